@@ -1,4 +1,4 @@
-import { defineConfig } from 'vitest/config';
+import { configDefaults, defineConfig } from 'vitest/config';
 
 // Packages are tested from their sources: the private `themis-src` export condition leads there.
 const conditions = ['themis-src', 'node', 'import', 'module', 'default'];
@@ -14,6 +14,8 @@ export default defineConfig({
       'conformance/**/*.test.ts',
       'bench/**/*.test.ts',
     ],
+    // `npm run test:slow` runs these.
+    exclude: [...configDefaults.exclude, '**/*.slow.test.ts'],
     pool: 'forks',
     maxWorkers: 2,
     // The files of a worker share its modules: loading them anew for each file took half of the time.

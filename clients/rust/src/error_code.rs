@@ -47,6 +47,14 @@ pub enum ErrorCode {
     Unauthenticated,
     /// The caller may not do this; the message names the permission that is missing.
     PermissionDenied,
+    /// A secured cluster is changed only by requests that an operator has signed.
+    SignatureRequired,
+    /// The signature does not fit the request, is too old, or its certificate does not count.
+    SignatureInvalid,
+    /// The certificate of the operator lacks a capability; the message names it.
+    CapabilityDenied,
+    /// This signed order was accepted before, and is not carried out again.
+    OrderRepeated,
     /// No user or API key of this name.
     UserNotFound,
     /// A user of this name exists.
@@ -292,6 +300,10 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::HostNotAllowed, "HOST_NOT_ALLOWED", ErrorKind::Denied, false),
     (ErrorCode::Unauthenticated, "UNAUTHENTICATED", ErrorKind::Denied, false),
     (ErrorCode::PermissionDenied, "PERMISSION_DENIED", ErrorKind::Denied, false),
+    (ErrorCode::SignatureRequired, "SIGNATURE_REQUIRED", ErrorKind::Denied, false),
+    (ErrorCode::SignatureInvalid, "SIGNATURE_INVALID", ErrorKind::Denied, false),
+    (ErrorCode::CapabilityDenied, "CAPABILITY_DENIED", ErrorKind::Denied, false),
+    (ErrorCode::OrderRepeated, "ORDER_REPEATED", ErrorKind::Conflict, false),
     (ErrorCode::UserNotFound, "USER_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::UserExists, "USER_EXISTS", ErrorKind::Conflict, false),
     (ErrorCode::LastAdmin, "LAST_ADMIN", ErrorKind::Conflict, false),

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { ThemisClient, type ClientTls, type Consistency } from '@themisdb/client';
 import { clientFolder, type ClientFolder } from './secure/client-folder.ts';
+import { operatorOf } from './secure/operator-key.ts';
 import { SavedLogins } from './saved-logins.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -27,7 +28,9 @@ export function connect(flags: ConnectionFlags, terminal: Terminal): ThemisClien
   const urls = url.split(',');
   const token = tokenFor(urls, terminal);
   const auth = token === undefined ? undefined : { token };
-  return new ThemisClient({ url: urls, namespace, consistency, auth, tls: tlsOf(terminal) });
+  const tls = tlsOf(terminal);
+  const operator = operatorOf(terminal, tls);
+  return new ThemisClient({ url: urls, namespace, consistency, auth, tls, operator });
 }
 
 /** `THEMIS_TOKEN`, or what `themisdb login` kept for one of the servers. */

@@ -53,10 +53,12 @@ export async function makeProgram(
       'after',
       '\nthemisdb COMMAND --help shows its flags; --verbose shows where an error came from.',
     );
-  for (const [name, { usage, description, load }] of Object.entries(commands)) {
+  for (const [name, { usage, description, load, signs }] of Object.entries(commands)) {
     const command = program.command(usage).description(description);
     command.exitOverride().copyInheritedSettings(program);
-    if (wanted.includes(name)) (await load())(command, terminal, fail);
+    if (!wanted.includes(name)) continue;
+    (await load())(command, terminal, fail);
+    if (signs === true) (await import('./secure/operator-key.ts')).withOperator(command, terminal);
   }
   return program;
 }

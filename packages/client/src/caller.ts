@@ -30,6 +30,8 @@ export interface Call extends CallOptions {
   /** The transaction has right of way after a conflict: others wait for its end. */
   readonly othersWait?: boolean | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** Makes the headers of a signature. Each attempt needs its own, as a signature is good once. */
+  readonly sign?: (() => Promise<Record<string, string>>) | undefined;
   /** Sent as JSON. */
   readonly json?: unknown;
   /** Sent unchanged, with the content type given in `headers`. A stream is never retried. */
@@ -157,6 +159,7 @@ export class Caller {
   ): Promise<{ readonly response: TransportResponse; readonly text: string }> {
     const { endpoints, transport, authorization } = this.#options;
     const headers = this.#headers(call, deadline);
+    if (call.sign !== undefined) Object.assign(headers, await call.sign());
     if (authorization !== undefined) headers['authorization'] ??= await authorization();
     const response = await transport.send({
       method: call.method,

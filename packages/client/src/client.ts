@@ -40,6 +40,7 @@ import { QueryCursor, type QueryOptions } from './cursor.ts';
 import { Endpoints, originOf } from './endpoints.ts';
 import { EntityCalls } from './entity-calls.ts';
 import type { LargeIntegers } from './json.ts';
+import type { OperatorKey, OrderSigner } from './order-signer.ts';
 import { RetryPolicy, type RetryOptions } from './retry.ts';
 import { Session } from './session.ts';
 import type { ClientProtocol, ClientTls, Transport } from './transport/transport.ts';
@@ -85,6 +86,8 @@ export interface ClientOptions {
   readonly certs?: string | undefined;
   /** The same as texts. */
   readonly tls?: ClientTls | undefined;
+  /** Signs the changes of a secured cluster that are sent by `request`. It works in browsers too. */
+  readonly operator?: OperatorKey | OrderSigner | undefined;
   /** How requests travel. Default `auto`; browsers and Bun always use HTTP. */
   readonly protocol?: ClientProtocol | undefined;
   /** Sent with every request. */
@@ -297,6 +300,8 @@ export interface TransactionOptions extends TransactionBeginRequest {
 }
 
 export interface RequestOptions extends CallOptions {
+  /** Overrides the client's `operator`. */
+  readonly operator?: OperatorKey | OrderSigner | undefined;
   /** Sent as JSON. */
   readonly json?: unknown;
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -377,7 +382,10 @@ export class ThemisClient extends Scope {
     options: RequestOptions = {},
   ): Promise<T> {
     const isRepeatable = method === 'GET';
-    const answer = await this.session.call({ ...options, method, path, isRepeatable });
+    const answer = await this.session.order(
+      { ...options, method, path, isRepeatable },
+      options.operator,
+    );
     return answer.body as T;
   }
 
@@ -484,6 +492,7 @@ function sessionFrom(options: ClientOptions): Session {
     namespace: options.namespace ?? 'default',
     coalesceReads: options.coalesceReads ?? true,
     newId: () => crypto.randomUUID(),
+    operator: options.operator,
   });
 }
 

@@ -14,6 +14,12 @@ export {
 export { Collection, type ImportOptions } from './collection.ts';
 export { QueryCursor, type QueryOptions } from './cursor.ts';
 export { parseJson, stringifyJson, type LargeIntegers } from './json.ts';
+export {
+  makeOrderSigner,
+  type OperatorKey,
+  type OrderSigner,
+  type UnsignedOrder,
+} from './order-signer.ts';
 export type { RetryOptions } from './retry.ts';
 export { makeTransport } from '#transport';
 export type {

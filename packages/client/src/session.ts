@@ -1,4 +1,7 @@
+import { hasCode } from '@themisdb/base';
+import { bodyText } from './body-text.ts';
 import type { Answer, Call, Caller } from './caller.ts';
+import { makeOrderSigner, type OperatorKey, type OrderSigner } from './order-signer.ts';
 import { ReadCoalescer } from './read-coalescer.ts';
 
 /** The namespace and, if there is one, the transaction that calls belong to. */
@@ -11,6 +14,7 @@ export interface SessionOptions {
   /** Combine point reads made in the same turn of the event loop into one request. */
   readonly coalesceReads: boolean;
   readonly newId: () => string;
+  readonly operator?: OperatorKey | OrderSigner | undefined;
 }
 
 export class Session {
@@ -34,6 +38,23 @@ export class Session {
 
   call(call: Omit<Call, 'namespace' | 'transaction'>): Promise<Answer> {
     return this.caller.call(this.scoped(call));
+  }
+
+  /** Sends a call, and once more with a signature if the server says that an operator has to sign it. */
+  async order(
+    call: Omit<Call, 'namespace' | 'transaction'>,
+    operator: SessionOptions['operator'] = this.#options.operator,
+  ): Promise<Answer> {
+    try {
+      return await this.call(call);
+    } catch (error) {
+      if (operator === undefined || !hasCode(error, 'SIGNATURE_REQUIRED')) throw error;
+      const sign = typeof operator === 'function' ? operator : await makeOrderSigner(operator);
+      const body = call.json === undefined ? '' : bodyText(call.json);
+      const cluster = error.details['cluster'] as string;
+      const { method, path } = call;
+      return this.call({ ...call, sign: () => sign({ method, path, body, cluster }) });
+    }
   }
 
   /**

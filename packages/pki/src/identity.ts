@@ -1,7 +1,8 @@
 import type { X509Certificate } from 'node:crypto';
+import { readLeaf, type Profile } from './profile.ts';
 
 /** The holder of a certificate. The kind follows from the authority that may issue it. */
-export interface Identity {
+export interface Identity extends Profile {
   readonly kind: 'node' | 'operator' | 'user';
   readonly cluster: string;
   /** The number of a node, the name of a person or program. */
@@ -22,15 +23,22 @@ export function isIdentityName(name: string): boolean {
  * another form, and for certificates that can issue others.
  */
 export function identityOf(certificate: X509Certificate): Identity | undefined {
-  if (certificate.ca) return undefined;
-  // Node puts names with unusual characters in quotes: ours have none.
-  const names = certificate.subjectAltName?.split(', ') ?? [];
-  const uris = names.filter((name) => name.startsWith('URI:'));
-  const match = /^URI:urn:themis:(node|operator|user):([^:]+):([^:]+)$/.exec(uris[0] ?? '');
-  if (uris.length !== 1 || match === null) return undefined;
-  const [, kind, cluster, name] = match as unknown as [string, Identity['kind'], string, string];
-  return [cluster, name].every(isIdentityName) ? { kind, cluster, name } : undefined;
+  const leaf = readLeaf(certificate);
+  if (leaf?.uris.length !== 1) return undefined;
+  const found = uriForms.map((form) => form.exec(leaf.uris[0]!)?.groups).find(Boolean);
+  if (found === undefined) return undefined;
+  const { kind, cluster, name } = found as unknown as Identity;
+  if (kind === 'node' && !/^[1-9]\d{0,8}$/.test(name)) return undefined;
+  return [cluster, name].every(isIdentityName)
+    ? { kind, cluster, name, ...leaf.profile }
+    : undefined;
 }
+
+/** The second form is for authorities that issue SPIFFE ids only. The issuer vouches for its domain. */
+const uriForms = [
+  /^urn:themis:(?<kind>node|operator|user):(?<cluster>[^:]+):(?<name>[^:]+)$/,
+  /^spiffe:\/\/[a-z0-9._-]+\/(?<cluster>[^/]+)\/(?<kind>node|operator|user)\/(?<name>[^/]+)$/,
+];
 
 /** Whether the authority signed the certificate. Dates are not looked at. */
 export function isIssuedBy(certificate: X509Certificate, authority: X509Certificate): boolean {

@@ -11,6 +11,7 @@ import {
 import { isIP } from 'node:net';
 import * as der from './der.ts';
 import { uriOf, type Identity } from './identity.ts';
+import { extension, profileExtensions } from './profile.ts';
 
 /** A certificate and the key that belongs to it. */
 export interface Certified {
@@ -69,6 +70,7 @@ export function issue(issuer: Certified, options: IssueOptions): Certified {
       extension('2.5.29.15', der.bits(Uint8Array.of(0b1000_0000), 7), true),
       extension('2.5.29.37', der.sequence(...usages.map(der.oid))),
       extension('2.5.29.17', der.sequence(...names)),
+      ...profileExtensions(identity),
     ],
   });
   return { certificate, key };
@@ -152,11 +154,6 @@ function distinguishedName(commonName: string): der.Der {
 
 function commonNameOf({ subject }: X509Certificate): string {
   return subject.replace(/^CN=/, '');
-}
-
-function extension(id: string, value: der.Der, isCritical = false): der.Der {
-  const critical = isCritical ? [der.boolean(true)] : [];
-  return der.sequence(der.oid(id), ...critical, der.bytesOf(value));
 }
 
 function uri(text: string): der.Der {

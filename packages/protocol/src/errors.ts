@@ -117,6 +117,27 @@ export const errorCatalogue = {
     arango: 11,
     meaning: 'The caller may not do this; the message names the permission that is missing.',
   },
+  SIGNATURE_REQUIRED: {
+    kind: 'denied',
+    status: 403,
+    meaning: 'A secured cluster is changed only by requests that an operator has signed.',
+  },
+  SIGNATURE_INVALID: {
+    kind: 'denied',
+    status: 403,
+    meaning:
+      'The signature does not fit the request, is too old, or its certificate does not count.',
+  },
+  CAPABILITY_DENIED: {
+    kind: 'denied',
+    status: 403,
+    meaning: 'The certificate of the operator lacks a capability; the message names it.',
+  },
+  ORDER_REPEATED: {
+    kind: 'conflict',
+    status: 409,
+    meaning: 'This signed order was accepted before, and is not carried out again.',
+  },
   USER_NOT_FOUND: {
     kind: 'not-found',
     status: 404,

@@ -12,6 +12,7 @@ export * from './names.ts';
 export * from './ndjson.ts';
 export * from './request-frame.ts';
 export { sha1 } from './sha1.ts';
+export * from './signed-order.ts';
 export * from './urn.ts';
 export * from './uuid.ts';
 export { version } from './version.ts';

@@ -46,6 +46,7 @@ import { Listener } from './http/routing/listener.ts';
 import type { Services } from './http/routing/services.ts';
 import type { Carrier } from './http/wire/carrier.ts';
 import { HostGuard } from './http/wire/host-guard.ts';
+import { Orders } from './orders/orders.ts';
 import { Watchdog } from './watchdog/watchdog.ts';
 
 export interface StartOptions extends Pick<OpenOptions, 'env' | 'log' | 'rules'> {
@@ -408,6 +409,9 @@ function makeServices(
     env,
     database,
     onLogin: ({ isRight, ...facts }) => audit.count(isRight ? 'LOGIN' : 'LOGIN_FAILED', facts),
+    // Every node writes it down, as the one that took the order may be the one that is cut off.
+    onRevoked: ({ who, serial, reason }) =>
+      audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
     catchUp: () =>
       data.shards.size > 1
         ? Promise.resolve(data.store.refresh())
@@ -441,6 +445,7 @@ function makeServices(
     cluster,
     access,
     users: new Users(access, env.clock),
+    orders: given.certificates && new Orders(database, given.certificates, env.clock),
     isAllowed,
     audit,
     auditHeads,

@@ -136,6 +136,30 @@ class PermissionDenied(DeniedError):
     code = "PERMISSION_DENIED"
 
 
+class SignatureRequired(DeniedError):
+    """A secured cluster is changed only by requests that an operator has signed."""
+
+    code = "SIGNATURE_REQUIRED"
+
+
+class SignatureInvalid(DeniedError):
+    """The signature does not fit the request, is too old, or its certificate does not count."""
+
+    code = "SIGNATURE_INVALID"
+
+
+class CapabilityDenied(DeniedError):
+    """The certificate of the operator lacks a capability; the message names it."""
+
+    code = "CAPABILITY_DENIED"
+
+
+class OrderRepeated(ConflictError):
+    """This signed order was accepted before, and is not carried out again."""
+
+    code = "ORDER_REPEATED"
+
+
 class UserNotFound(NotFoundError):
     """No user or API key of this name."""
 
@@ -797,6 +821,10 @@ _classes: tuple[type[ThemisError], ...] = (
     HostNotAllowed,
     Unauthenticated,
     PermissionDenied,
+    SignatureRequired,
+    SignatureInvalid,
+    CapabilityDenied,
+    OrderRepeated,
     UserNotFound,
     UserExists,
     LastAdmin,
@@ -937,6 +965,7 @@ __all__ = [
     "BadRequest",
     "BadUtf8",
     "BodyTooLarge",
+    "CapabilityDenied",
     "ChangesTrimmed",
     "CollectionExists",
     "CollectionNotFound",
@@ -999,6 +1028,7 @@ __all__ = [
     "NotImplemented",
     "NotLeader",
     "NumberOutOfRange",
+    "OrderRepeated",
     "PermissionDenied",
     "PointTooOld",
     "PreconditionFailed",
@@ -1014,6 +1044,8 @@ __all__ = [
     "RouteNotFound",
     "SchemaViolation",
     "ShuttingDown",
+    "SignatureInvalid",
+    "SignatureRequired",
     "SnapshotGone",
     "SnapshotInFuture",
     "SnapshotTooOld",

@@ -8,6 +8,8 @@ export interface CommandSpec {
   /** Name and arguments. */
   readonly usage: string;
   readonly description: string;
+  /** Whether it changes the cluster, which an operator has to sign. */
+  readonly signs?: boolean;
   /** Only the command that runs is loaded: the server takes as long as all others together. */
   readonly load: () => Promise<Setup>;
 }
@@ -72,16 +74,19 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     load: async () => (await import('./audit.ts')).setupAudit,
   },
   revoke: {
+    signs: true,
     usage: 'revoke <certificate>',
     description: 'Make a certificate worthless, for example of a stolen machine.',
     load: async () => (await import('./revoke.ts')).setupRevoke,
   },
   node: {
+    signs: true,
     usage: 'node <action> <id>',
     description: 'Add, remove or replace a node of the cluster, and move its replicas.',
     load: async () => (await import('./node.ts')).setupNode,
   },
   rebalance: {
+    signs: true,
     usage: 'rebalance [action]',
     description: 'Move ranges of tokens between shards, while everything is served.',
     load: async () => (await import('./rebalance.ts')).setupRebalance,

@@ -69,6 +69,7 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
     const revoked = await themis('revoke', 'shop/node1', '--reason', 'stolen');
     expect(revoked).toBe('shop/node1 is revoked: nobody gets in with it any more\n');
     await until(async () => /1 +not reachable[^]*leader/.test(await themis('topology')));
+    await until(async () => (await themis('audit', 'show')).includes('CERTIFICATE_REVOKED'));
     expect(await themis('audit', 'show')).toMatch(
       /"CERTIFICATE_REVOKED","who":"operator admin".*"reason":"stolen"/,
     );

@@ -1,5 +1,6 @@
 import { relative } from 'node:path';
 import { isIdentityName } from '@themisdb/pki';
+import { capabilities } from '@themisdb/protocol';
 import { makePassword } from '@themisdb/server';
 import { ask } from '../ask.ts';
 import { placeOf, type NodePlace } from '../secure/addresses.ts';
@@ -13,6 +14,7 @@ interface Flags {
   readonly add?: string;
   readonly user?: string;
   readonly operator?: string;
+  readonly capabilities?: readonly string[];
   readonly renew: boolean;
 }
 
@@ -25,7 +27,12 @@ export const setupSecure: Setup = (command, terminal) => {
     .option('--in <folder>', 'a folder made before, to add to it')
     .option('--add <address>', 'with --in: one more node')
     .option('--user <name>', 'with --in: a certificate for a user')
-    .option('--operator <name>', 'with --in: a certificate for one more administrator')
+    .option('--operator <name>', 'with --in: a certificate for one more operator')
+    .option(
+      '--capabilities <names>',
+      `with --operator, separated by commas: ${Object.keys(capabilities).join(', ')} (default: admin)`,
+      (list) => list.split(',').map((name) => name.trim()),
+    )
     .option('--renew', 'with --in: new certificates for everybody, valid for a year', false)
     .addHelpText(
       'after',
@@ -37,12 +44,22 @@ Examples:
   $ npx themisdb secure --cluster shop 10.0.0.1 10.0.0.2 10.0.0.3
   $ npx themisdb secure --cluster try 127.0.0.1:8081 127.0.0.1:8082 127.0.0.1:8083
   $ npx themisdb secure --in shop --add 10.0.0.4
+  $ npx themisdb secure --in shop --operator olga --capabilities rebalance,add_shard
   $ npx themisdb secure --in shop --renew`,
     )
     .action(async (addresses: readonly string[], flags: Flags) => {
       const names = [flags.cluster, flags.user ?? 'a', flags.operator ?? 'a'];
       const odd = names.find((name) => !isIdentityName(name));
       if (odd !== undefined) command.error(`error: ${JSON.stringify(odd)} cannot be a name`);
+      const unknown = flags.capabilities?.find((name) => !Object.hasOwn(capabilities, name));
+      if (unknown !== undefined) {
+        command.error(
+          `error: no such capability: ${unknown}; allowed: ${Object.keys(capabilities).join(', ')}`,
+        );
+      }
+      if (flags.capabilities && !(flags.in && flags.operator)) {
+        command.error('error: --capabilities needs --in and --operator');
+      }
       if (flags.in === undefined) return create(addresses, flags.cluster, terminal);
       if (flags.add === undefined && !flags.user && !flags.operator && !flags.renew) {
         command.error('error: with --in give --add, --user, --operator or --renew');
@@ -103,7 +120,7 @@ function extend(folder: ClusterFolder, flags: Flags, { stdout }: Terminal): void
   for (const kind of ['user', 'operator'] as const) {
     const name = flags[kind];
     if (name === undefined) continue;
-    const made = relative(process.cwd(), folder.addPerson(kind, name));
+    const made = relative(process.cwd(), folder.addPerson(kind, name, flags.capabilities));
     stdout.write(`${made}: for ${name}, who uses it with export THEMIS_CERTS=${made}\n`);
   }
 }

@@ -45,6 +45,7 @@ export function withGrant(command: Command): Command {
         'viewer',
         'editor',
         'owner',
+        'monitor',
         'operator',
         'admin',
       ]),

@@ -21,6 +21,8 @@ interface ClusterNotes {
   readonly nodes: readonly NodePlace[];
   readonly operators: readonly string[];
   readonly users: readonly string[];
+  /** The capabilities of operators, by name, so that a renewal gives the same. */
+  readonly capabilities?: Readonly<Record<string, readonly string[]>>;
 }
 
 const notesFile = 'cluster.json';
@@ -91,7 +93,13 @@ export class ClusterFolder {
   }
 
   /** Makes the certificate of a person or program; returns its folder. */
-  addPerson(kind: 'operator' | 'user', name: string): string {
+  addPerson(
+    kind: 'operator' | 'user',
+    name: string,
+    capabilities: readonly string[] = ['admin'],
+  ): string {
+    if (kind === 'operator')
+      this.#note({ capabilities: { ...this.#notes.capabilities, [name]: capabilities } });
     const list = `${kind}s` as const;
     const others = this.#notes[list].filter((other) => other !== name);
     this.#note({ [list]: [...others, name] });
@@ -109,7 +117,8 @@ export class ClusterFolder {
 
   #writePerson(kind: Identity['kind'], name: string): string {
     const folder = join(this.path, name);
-    const identity = { kind, cluster: this.#notes.cluster, name };
+    const capabilities = kind === 'operator' ? this.#notes.capabilities?.[name] : undefined;
+    const identity = { kind, cluster: this.#notes.cluster, name, capabilities };
     const url = `${this.nodes.map(urlOfPlace).join(',')}\n`;
     writeFiles(folder, { ...clientFiles(this.#authorities, identity, Date.now()), url });
     return folder;

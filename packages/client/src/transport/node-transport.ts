@@ -31,10 +31,15 @@ const callsMax = 1000;
 
 /** These differ from request to request, so they do not belong to the connection. */
 const ofOneRequest: ReadonlySet<string> = new Set([
+  'content-digest',
   'content-type',
   'idempotency-key',
   'if-match',
   'if-none-match',
+  'signature',
+  'signature-input',
+  'themis-cluster',
+  'themis-operator-certificate',
   'x-request-timeout',
   'x-themis-consistency',
   'x-themis-transaction',

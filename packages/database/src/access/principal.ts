@@ -24,6 +24,8 @@ export type Principal =
       readonly name: string;
       readonly token?: string;
       readonly certificate: string;
+      /** What the certificate limits the operator to. Absent: no limit. */
+      readonly capabilities?: readonly string[] | undefined;
     };
 
 export const anyone: Principal = { type: 'anyone' };

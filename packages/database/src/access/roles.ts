@@ -1,6 +1,6 @@
 import { everyCollection, type Need, type Permission } from './permission.ts';
 
-export type RoleName = 'viewer' | 'editor' | 'owner' | 'operator' | 'admin';
+export type RoleName = 'viewer' | 'editor' | 'owner' | 'monitor' | 'operator' | 'admin';
 
 export interface Role {
   readonly summary: string;
@@ -27,6 +27,7 @@ export const roles: Readonly<Record<RoleName, Role>> = {
     summary: 'Also creates, changes and drops collections and indexes, and stops queries.',
     permissions: owner,
   },
+  monitor: { summary: 'Reads metrics and the topology.', permissions: ['server:observe'] },
   operator: { summary: 'Runs the cluster and sees no data.', permissions: operator },
   admin: {
     summary: 'May do everything, backups and users included.',

@@ -1,4 +1,11 @@
-import { allNamespaces, Rights, type Grant, type Need, type Principal } from '@themisdb/database';
+import {
+  allNamespaces,
+  Rights,
+  type Grant,
+  type Need,
+  type Principal,
+  type RoleName,
+} from '@themisdb/database';
 import type { RevocationRecord, TokenRecord, UserRecord } from './access-records.ts';
 
 interface KnownUser {
@@ -12,8 +19,21 @@ interface KnownToken {
   readonly rights: Rights | undefined;
 }
 
-const operatorGrants: readonly Grant[] = [{ role: 'admin', namespaces: [allNamespaces] }];
-const operatorRights = new Rights(operatorGrants);
+const everywhere = (role: RoleName): { grants: readonly Grant[]; rights: Rights } => {
+  const grants = [{ role, namespaces: [allNamespaces] }];
+  return { grants, rights: new Rights(grants) };
+};
+const [admin, operator, monitor] = [
+  everywhere('admin'),
+  everywhere('operator'),
+  everywhere('monitor'),
+];
+
+/** The role that the capabilities in an operator's certificate give. Orders are checked again by their signature. */
+function roleOf(capabilities: readonly string[] | undefined): typeof admin {
+  if (capabilities === undefined || capabilities.includes('admin')) return admin;
+  return capabilities.every((one) => one === 'view_topology') ? monitor : operator;
+}
 
 /**
  * The users and tokens as this node knows them, compiled for quick decisions. It is replaced as a whole
@@ -91,7 +111,7 @@ export class AccessBook {
     if (principal.certificate !== undefined && this.isRevoked(principal.certificate)) return false;
     if (principal.type === 'operator') {
       const hasEnded = principal.token !== undefined && !this.#tokens.has(principal.token);
-      return !hasEnded && operatorRights.allow(need);
+      return !hasEnded && roleOf(principal.capabilities).rights.allow(need);
     }
     if (this.#users.get(principal.name)?.rights.allow(need) !== true) return false;
     if (principal.token === undefined) return true;
@@ -101,7 +121,7 @@ export class AccessBook {
 
   /** The grants that count for a principal: those of its key, if that may do less than its user. */
   grantsOf(principal: Principal): readonly Grant[] {
-    if (principal.type === 'operator') return operatorGrants;
+    if (principal.type === 'operator') return roleOf(principal.capabilities).grants;
     if (principal.type !== 'user') return [];
     const token = principal.token === undefined ? undefined : this.token(principal.token);
     return token?.grants ?? this.user(principal.name)?.grants ?? [];

@@ -19,6 +19,8 @@ export interface TokenRecord {
   readonly user: string;
   /** Present when an operator logged in: the serial number of the certificate. `user` is the operator. */
   readonly certificate?: string;
+  /** The capabilities in that certificate. */
+  readonly capabilities?: readonly string[];
   readonly hash: string;
   readonly label?: string;
   /** Present when the key may do less than its user. */
@@ -33,6 +35,8 @@ export interface RevocationRecord {
   /** The serial number, in upper-case hexadecimal digits. */
   readonly serial: string;
   readonly reason?: string;
+  /** The one who asked for it, as the audit log names them. */
+  readonly who?: string;
   readonly createdMs: number;
 }
 

@@ -9,6 +9,7 @@ import {
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { AccessBook } from './access-book.ts';
+import type { RevocationRecord } from './access-records.ts';
 import { AccessStore } from './access-store.ts';
 import { LoginGuard } from './login-guard.ts';
 import { tokenOfSession } from './session-cookie.ts';
@@ -24,6 +25,8 @@ export interface AccessOptions {
   readonly isSecured: boolean;
   /** Told of each password that was right or wrong. */
   readonly onLogin: (login: { user: string; address: string; isRight: boolean }) => void;
+  /** Told of each certificate that is revoked while this node runs. */
+  readonly onRevoked: (revocation: RevocationRecord) => void;
   /** Resolves when this node has applied everything that is committed. */
   readonly catchUp: () => Promise<unknown>;
 }
@@ -49,6 +52,7 @@ export class Access {
   readonly store: AccessStore;
   readonly #options: AccessOptions;
   readonly #guard: LoginGuard;
+  readonly #startedMs: number;
   #book: AccessBook;
   /** The state that `#book` was made from. */
   #seen: { readonly collectionId: number | undefined; readonly version: string | undefined } = {
@@ -71,6 +75,7 @@ export class Access {
 
   constructor(options: AccessOptions) {
     this.#options = options;
+    this.#startedMs = options.env.clock.nowMs();
     this.store = new AccessStore(options.database, options.isSecured);
     this.#book = new AccessBook(options.isSecured);
     this.#guard = new LoginGuard(options.env.clock);
@@ -156,7 +161,7 @@ export class Access {
     if (expiresMs <= this.#options.env.clock.nowMs()) return undefined;
     return certificate === undefined
       ? { type: 'user', name, token }
-      : { type: 'operator', name, token, certificate };
+      : { type: 'operator', name, token, certificate, capabilities: record.capabilities };
   }
 
   #ofBasic(value: string, address: string): Principal | Promise<Principal> {
@@ -215,11 +220,16 @@ export class Access {
     const version = collectionId === undefined ? undefined : await this.store.version();
     const { collectionId: seenId, version: seenVersion } = this.#seen;
     if (collectionId === seenId && version === seenVersion) return;
+    const before = this.#book;
     this.#book =
       collectionId === undefined
         ? new AccessBook(this.#options.isSecured)
         : await this.store.read();
     this.#seen = { collectionId, version };
+    for (const one of this.#book.revocations()) {
+      const isNew = one.createdMs >= this.#startedMs && !before.isRevoked(one.serial);
+      if (isNew) this.#options.onRevoked(one);
+    }
     this.onChange();
   }
 

@@ -8,6 +8,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   viewer: [...viewer, 'server:observe'],
   editor: [...viewer, 'server:observe', 'entity:write'],
   owner: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
+  monitor: ['server:observe'],
   operator: ['server:observe'],
   admin: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
 };

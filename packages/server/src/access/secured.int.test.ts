@@ -8,6 +8,7 @@ import { makeAuthorities } from '@themisdb/pki';
 import { makeConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
+import { signedOrder } from '../testing/test-orders.ts';
 import { testClient } from '../testing/test-server.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'themis-secured-'));
@@ -85,7 +86,8 @@ test('a revoked certificate gets nowhere, also on connections that were open', a
   const { serialNumber } = new X509Certificate(lost.cert);
   const json = { serial_number: serialNumber.toLowerCase(), reason: 'lost in a train' };
   const admin = testClient(server.url, operator);
-  expect((await admin.send('POST', '/api/admin/revocations', { json })).status).toBe(200);
+  const order = signedOrder(operator, '/api/admin/revocations', json);
+  expect((await admin.send('POST', '/api/admin/revocations', order)).status).toBe(200);
   await cut;
   await expect(thief.send('GET', '/collections')).rejects.toThrow(/socket hang up|ECONNRESET/);
   expect((await admin.send('GET', '/api/admin/revocations')).json.revocations).toMatchObject([

@@ -102,8 +102,16 @@ export class Users {
    * Ends what the certificate with this serial number proves, on every node. It cannot be taken back: make
    * a new certificate instead.
    */
-  async revoke({ serial, reason }: { serial: string; reason?: string | undefined }): Promise<void> {
-    const record = { type: 'revocation', serial, createdMs: this.#clock.nowMs() } as const;
+  async revoke({
+    serial,
+    who,
+    reason,
+  }: {
+    serial: string;
+    who: string;
+    reason?: string | undefined;
+  }): Promise<void> {
+    const record = { type: 'revocation', serial, who, createdMs: this.#clock.nowMs() } as const;
     await this.#change((change) =>
       change.put({ ...record, ...(reason === undefined ? {} : { reason }) }),
     );
@@ -145,11 +153,12 @@ export class Users {
   /** Makes a code by which whoever opens it in a browser is logged in as the caller. */
   addCode(principal: Principal): Promise<MadeToken> {
     if (!('name' in principal)) throw unauthenticated('a code needs somebody who has logged in');
-    const { name: user, certificate } = principal;
+    const { book } = this.#access;
+    const grants = principal.token === undefined ? undefined : book.token(principal.token)?.grants;
     return this.#addToken({
       kind: 'code',
-      user,
-      ...(principal.type === 'operator' ? { certificate: certificate! } : {}),
+      user: principal.name,
+      ...limitsOf(principal.type === 'operator' ? principal : { grants }),
       expiresMs: this.#clock.nowMs() + codeLifeMs,
     });
   }
@@ -157,7 +166,7 @@ export class Users {
   /** Uses up the code. UNAUTHENTICATED if it was used, is too old or never existed. */
   async logInByCode(code: string): Promise<MadeToken> {
     const now = this.#clock.nowMs();
-    const { user, certificate } = await this.#change(async (change) => {
+    const used = await this.#change(async (change) => {
       const hash = hashToken(code);
       const found = change.tokens().find((one) => one.kind === 'code' && one.hash === hash);
       if (found === undefined || found.expiresMs! <= now) {
@@ -168,8 +177,8 @@ export class Users {
     });
     return this.#addToken({
       kind: 'login',
-      user,
-      ...(certificate === undefined ? {} : { certificate }),
+      user: used.user,
+      ...limitsOf(used),
       expiresMs: now + loginLifeMs,
     });
   }
@@ -212,6 +221,18 @@ export class Users {
     await this.#access.refresh();
     return result;
   }
+}
+
+type Limits = Pick<TokenRecord, 'certificate' | 'capabilities' | 'grants'>;
+
+/** A login that is made with other credentials may do no more than they. */
+function limitsOf(from: { readonly [Name in keyof Limits]?: Limits[Name] | undefined }): Limits {
+  const { certificate, capabilities, grants } = from;
+  return {
+    ...(certificate === undefined ? {} : { certificate }),
+    ...(capabilities === undefined ? {} : { capabilities }),
+    ...(grants === undefined ? {} : { grants }),
+  };
 }
 
 function mustUser(change: AccessChange, name: string): UserRecord {

@@ -6,13 +6,16 @@ export type AuditEvent =
   | 'ACCESS_CHANGED'
   | 'ACCESS_DENIED'
   | 'BACKUP_READ'
+  | 'CAPABILITY_DENIED'
   | 'CERTIFICATE_REVOKED'
   | 'COLLECTION_DROPPED'
   | 'LOGIN'
   | 'LOGIN_FAILED'
   | 'MEMBER_CHANGED'
   | 'REBALANCE_INITIATED'
-  | 'REQUEST_FAILED';
+  | 'REQUEST_FAILED'
+  | 'SIGNATURE_FAILED'
+  | 'SIGNATURE_VERIFIED';
 
 type AuditEnv = Pick<Env, 'clock' | 'timers' | 'log'>;
 

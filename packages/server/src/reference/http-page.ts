@@ -3,6 +3,7 @@ import { exampleOf } from './http-examples.ts';
 import { errorsOf, openApiOf } from '../http/observing/openapi.ts';
 import { permissions } from '@themisdb/database';
 import type { Route } from '../http/routing/route.ts';
+import { isOrder } from '../http/routing/signed.ts';
 
 interface Schema {
   readonly $ref?: string;
@@ -135,7 +136,10 @@ function routeText(route: Route, operation: Operation): string {
   }
   const codes = errorsOf(route).filter((code) => route.errors.includes(code));
   if (codes.length > 0) out.push(`\nErrors: ${codes.join(', ')}.`);
-  out.push(`\nPermission: \`${route.permission}\`.\n`);
+  const signed = isOrder(route)
+    ? ' On a secured server it is a [signed order](signed-orders.md).'
+    : '';
+  out.push(`\nPermission: \`${route.permission}\`.${signed}\n`);
   return out.join('\n');
 }
 

@@ -29,8 +29,13 @@ export class TestCertificates {
   client(
     kind: 'operator' | 'user',
     name: string,
+    { nowMs = Date.now(), capabilities }: { nowMs?: number; capabilities?: readonly string[] } = {},
   ): { readonly cert: string; readonly key: string; readonly ca: string } {
-    const files = clientFiles(this.authorities, { kind, cluster: 'test', name }, Date.now());
+    const files = clientFiles(
+      this.authorities,
+      { kind, cluster: 'test', name, capabilities },
+      nowMs,
+    );
     return { cert: files['client.crt']!, key: files['client.key']!, ca: files['root.crt']! };
   }
 

@@ -9,6 +9,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { makeNodeEnv } from '../env/index.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { CuttableNetwork } from './cuttable-network.ts';
+import type { TestCertificates } from './test-certificates.ts';
 import { testClient, type TestClient } from './test-server.ts';
 
 /** One node of a cluster in this process. `running` is undefined while it is down. */
@@ -34,6 +35,8 @@ const timing = {
 export interface TestClusterOptions {
   /** What a node writes to, in the place of the real disk. */
   readonly diskOf?: (id: number, real: Disk) => Disk;
+  /** Secures the cluster. The clients of the nodes are operators then, and networks cannot be cut. */
+  readonly certificates?: TestCertificates;
 }
 
 /** Real servers with in-memory engines, connected over loopback. Node n + 1 stands at index n. */
@@ -63,7 +66,8 @@ export class TestCluster {
 
   async #addNode(): Promise<TestNode> {
     const [port, peerPort] = (await freePorts(2)) as [number, number];
-    const client = testClient(`http://127.0.0.1:${port}`);
+    const tls = this.#options.certificates?.client('operator', 'admin');
+    const client = testClient(`${tls === undefined ? 'http' : 'https'}://127.0.0.1:${port}`, tls);
     const network = new CuttableNetwork();
     const id = this.nodes.length + 1;
     const node: TestNode = { ...client, id, network, running: undefined, failed: undefined };
@@ -86,7 +90,9 @@ export class TestCluster {
   }
 
   async startNode(node: TestNode, flags: ConfigInput['flags'] = {}): Promise<void> {
-    const config = this.#config(node, this.nodes, flags);
+    const certs = this.#options.certificates?.node(node.id);
+    const secured = certs === undefined ? {} : { certs, 'cluster-id': 'test' };
+    const config = this.#config(node, this.nodes, { ...secured, ...flags });
     mkdirSync(config.data, { recursive: true });
     const real = makeNodeEnv({ dataRoot: config.data, log: silentLog });
     const env = { ...real, disk: this.#options.diskOf?.(node.id, real.disk) ?? real.disk };
@@ -95,7 +101,7 @@ export class TestCluster {
     node.running = await startServer(config, {
       log: silentLog,
       env,
-      network: node.network,
+      network: certs === undefined ? node.network : undefined,
       onReplicaFailed,
     });
   }

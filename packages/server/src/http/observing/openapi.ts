@@ -1,6 +1,7 @@
 import { permissions } from '@themisdb/database';
 import { errorSpec, type ErrorCode } from '@themisdb/protocol';
 import { z } from 'zod';
+import { isOrder } from '../routing/signed.ts';
 import { consistencyLevels } from '../routing/consistency.ts';
 import { jsonType, problemType } from '../wire/media-type.ts';
 import type { AnswerSpec, Route } from '../routing/route.ts';
@@ -75,8 +76,22 @@ export function openApiOf(routes: readonly Route[], version: string): Json {
 /** All error codes of a route, including those common to all routes. */
 export function errorsOf(route: Route): readonly ErrorCode[] {
   const withBody = route.body === undefined ? commonErrors : [...commonErrors, ...bodyErrors];
-  return [...new Set([...route.errors, ...withBody, ...clusterErrors(route)])];
+  return [
+    ...new Set([
+      ...route.errors,
+      ...withBody,
+      ...clusterErrors(route),
+      ...(isOrder(route) ? orderErrors : []),
+    ]),
+  ];
 }
+
+const orderErrors: readonly ErrorCode[] = [
+  'SIGNATURE_REQUIRED',
+  'SIGNATURE_INVALID',
+  'CAPABILITY_DENIED',
+  'ORDER_REPEATED',
+];
 
 /** Error codes that only occur in a cluster of several nodes. */
 function clusterErrors({ runs, headers, path }: Route): readonly ErrorCode[] {

@@ -106,6 +106,13 @@ const change = z
   })
   .meta({ id: 'MemberChange' });
 
+const capabilitiesFor = {
+  add: ['add_shard'],
+  'add-learner': ['add_shard'],
+  remove: ['remove_shard'],
+  replace: ['add_shard', 'remove_shard'],
+} as const;
+
 const timeoutDefaultMs = 120_000;
 
 export const adminRoutes: readonly Route[] = [
@@ -135,6 +142,7 @@ export const adminRoutes: readonly Route[] = [
     description:
       'Only one change can be made at a time. The answer comes when it is in force. `add` and `replace` wait until the new node has caught up. A removed node can be added again, even after it lost its disk. The new node must be running, with `cluster.join`, and be listed in `cluster.peers` of all others.',
     body: { schema: change },
+    capabilities: ({ type }) => capabilitiesFor[type],
     answers: { 200: { description: 'In force.', schema: z.object({ members: z.array(member) }) } },
     errors: ['MEMBER_CHANGE_REFUSED', 'NOT_LEADER', 'NO_LEADER'],
     handle: (exchange, { body }) => changeMembers(exchange, body),

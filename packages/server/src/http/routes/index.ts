@@ -16,6 +16,7 @@ import { healthRoutes } from './health.ts';
 import { hybridRoutes } from './hybrid.ts';
 import { importRoutes } from './import.ts';
 import { loginRoutes } from './login.ts';
+import { orderRoutes } from './orders.ts';
 import { queryRoutes } from './query.ts';
 import { revocationRoutes } from './revocations.ts';
 import { seriesRoutes } from './series.ts';
@@ -50,6 +51,7 @@ export const routes: readonly Route[] = [
   ...adminRoutes,
   ...rebalanceRoutes,
   ...auditRoutes,
+  ...orderRoutes,
   ...verifyRoutes,
   ...backupRoutes,
   ...healthRoutes,

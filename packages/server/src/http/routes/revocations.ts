@@ -1,3 +1,4 @@
+import { nameOf } from '@themisdb/database';
 import { z } from 'zod';
 import type { RevocationRecord } from '../../access/access-records.ts';
 import { leader } from '../routing/placement.ts';
@@ -38,6 +39,7 @@ export const revocationRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     audit: 'CERTIFICATE_REVOKED',
+    capabilities: () => ['revoke'],
     summary: 'Revoke a certificate.',
     description:
       'Every node ends the connections made with it within a second, and takes no new ones. It cannot be taken back.',
@@ -56,9 +58,9 @@ export const revocationRoutes: readonly Route[] = [
       200: { description: 'Revoked.', schema: z.object({ serial_number: z.string() }) },
     },
     errors: [],
-    async handle({ services }, { body }) {
+    async handle({ services, principal }, { body }) {
       const serial = body.serial_number.replaceAll(':', '').toUpperCase();
-      await services.users.revoke({ serial, reason: body.reason });
+      await services.users.revoke({ serial, who: nameOf(principal), reason: body.reason });
       return { ...json(200, { serial_number: serial }), isProven: true };
     },
   }),

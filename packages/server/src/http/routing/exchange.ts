@@ -24,6 +24,7 @@ import {
   themisError,
   type Problem,
 } from '@themisdb/protocol';
+import type { AcceptedOrder } from '../../orders/orders.ts';
 import type { Answer } from '../wire/answer.ts';
 import type { Carrier } from '../wire/carrier.ts';
 import { checkContentEncoding, checkContentType } from '../wire/media-type.ts';
@@ -70,6 +71,8 @@ export class Exchange implements Caller {
   principal: Principal = stranger;
   /** What the route needs. Set once it was granted. */
   permission: Permission | undefined;
+  /** The operator's signed order, once it was accepted. */
+  order: AcceptedOrder | undefined;
   /** Why the request has to end although it was allowed when it began. */
   denied: Error | undefined;
   /** The read token to send with an error that depends on the state of the data. */

@@ -1,5 +1,5 @@
 import type { Permission } from '@themisdb/database';
-import type { ErrorCode } from '@themisdb/protocol';
+import type { Capability, ErrorCode } from '@themisdb/protocol';
 import type { z } from 'zod';
 import type { AuditEvent } from '../../audit/audit-log.ts';
 import type { Answer } from '../wire/answer.ts';
@@ -37,6 +37,11 @@ export interface Route<
   readonly answers: Readonly<Record<number, AnswerSpec>>;
   /** What the audit log says of each request, before it is carried out. */
   readonly audit?: AuditEvent;
+  /**
+   * What the operator who signs the request must be capable of; default `rebalance`. On a secured server, all
+   * that changes something with the permission `server:manage` has to be signed.
+   */
+  capabilities?(body: z.output<Body>): readonly Capability[];
   /** Error codes that a correct client can get, besides those common to all routes. */
   readonly errors: readonly ErrorCode[];
   /** Whether the route is also served while the server stops (health, metrics). */

@@ -12,6 +12,7 @@ import type { Exchange } from './exchange.ts';
 import type { Placement } from './placement.ts';
 import type { Route, RouteInput } from './route.ts';
 import { readInput, type PathValues } from './route-input.ts';
+import { isOrder, mustBeSigned } from './signed.ts';
 
 type Input = RouteInput<never, never>;
 
@@ -35,6 +36,7 @@ export async function runRoute(
       // Without a body there is nothing to await, which keeps point reads fast.
       input = reading instanceof Promise ? await reading : reading;
     }
+    if (isOrder(route)) await mustBeSigned(route, exchange, input.body);
     const run = (): Promise<Answer> | Answer => route.handle(exchange, input as never);
     if (route.audit === undefined) return exchange.inTime(run());
     return exchange.inTime(audited(exchange, route.audit, { body: input.body, run }));

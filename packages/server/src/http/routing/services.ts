@@ -8,6 +8,7 @@ import type { AuditHeads } from '../../audit/audit-heads.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { NodeData } from '../../node-data/open.ts';
+import type { Orders } from '../../orders/orders.ts';
 import type { ServerMetrics } from '../observing/metrics.ts';
 import type { LateCommit } from './late-commit.ts';
 
@@ -25,6 +26,8 @@ export interface Services {
   readonly access: Access;
   readonly users: Users;
   readonly isAllowed: Decide;
+  /** Undefined without certificates: then nothing is signed. */
+  readonly orders: Orders | undefined;
   readonly audit: AuditLog;
   readonly auditHeads: AuditHeads;
   /** Commits that requests wait for. */

@@ -13,5 +13,7 @@ export function principalOf(
   if (isRevoked(certificate.serialNumber)) return undefined;
   const identity = current.identify(certificate);
   if (identity === undefined || identity.kind === 'node') return undefined;
-  return { type: identity.kind, name: identity.name, certificate: certificate.serialNumber };
+  const holder = { name: identity.name, certificate: certificate.serialNumber };
+  if (identity.kind === 'user') return { type: 'user', ...holder };
+  return { type: 'operator', ...holder, capabilities: identity.capabilities };
 }

@@ -74,6 +74,18 @@ public enum ErrorCode {
   /** The caller may not do this; the message names the permission that is missing. */
   PERMISSION_DENIED(ErrorKind.DENIED, false),
 
+  /** A secured cluster is changed only by requests that an operator has signed. */
+  SIGNATURE_REQUIRED(ErrorKind.DENIED, false),
+
+  /** The signature does not fit the request, is too old, or its certificate does not count. */
+  SIGNATURE_INVALID(ErrorKind.DENIED, false),
+
+  /** The certificate of the operator lacks a capability; the message names it. */
+  CAPABILITY_DENIED(ErrorKind.DENIED, false),
+
+  /** This signed order was accepted before, and is not carried out again. */
+  ORDER_REPEATED(ErrorKind.CONFLICT, false),
+
   /** No user or API key of this name. */
   USER_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 

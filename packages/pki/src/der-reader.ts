@@ -1,0 +1,59 @@
+/** One element of DER (X.690). */
+export interface DerElement {
+  readonly tag: number;
+  readonly content: Buffer;
+  /** The element with its tag and length. */
+  readonly whole: Buffer;
+}
+
+/** Thrown for bytes that are not DER, or not the structure that was expected. */
+export class MalformedDer extends Error {}
+
+/** Splits bytes into elements. Lengths that could be shorter, open lengths and trailing bytes are refused. */
+export function readElements(bytes: Buffer): DerElement[] {
+  const out: DerElement[] = [];
+  for (let at = 0; at < bytes.length;) {
+    const tag = bytes[at]!;
+    if ((tag & 0x1f) === 0x1f) throw new MalformedDer('a tag has several bytes');
+    const { start, length } = readLength(bytes, at + 1);
+    const end = start + length;
+    if (end > bytes.length) throw new MalformedDer('an element is cut short');
+    out.push({ tag, content: bytes.subarray(start, end), whole: bytes.subarray(at, end) });
+    at = end;
+  }
+  return out;
+}
+
+function readLength(bytes: Buffer, at: number): { start: number; length: number } {
+  const first = bytes[at] ?? 0x80;
+  if (first < 0x80) return { start: at + 1, length: first };
+  const digits = first & 0x7f;
+  const start = at + 1 + digits;
+  if (digits === 0 || digits > 4 || start > bytes.length) {
+    throw new MalformedDer('a length is missing');
+  }
+  const length = bytes.readUIntBE(at + 1, digits);
+  if (length < 0x80 || bytes[at + 1] === 0) throw new MalformedDer('a length is padded');
+  return { start, length };
+}
+
+/** The content of the one element that the bytes have to be. */
+export function readContent(bytes: Buffer | undefined, tag: number): Buffer {
+  const [first, ...others] = bytes === undefined ? [] : readElements(bytes);
+  if (first?.tag === tag && others.length === 0) return first.content;
+  throw new MalformedDer(`one element with the tag ${tag} was expected`);
+}
+
+export function readSequence(bytes: Buffer | undefined): DerElement[] {
+  return readElements(readContent(bytes, 0x30));
+}
+
+/** Undefined where `read` meets malformed bytes. */
+export function unlessMalformed<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof MalformedDer) return undefined;
+    throw error;
+  }
+}

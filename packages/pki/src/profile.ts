@@ -1,0 +1,109 @@
+import type { X509Certificate } from 'node:crypto';
+import * as der from './der.ts';
+import { MalformedDer, readContent, readSequence, unlessMalformed } from './der-reader.ts';
+
+/** What the extensions of ThemisDB say about the holder of a certificate. An absent one sets no limit. */
+export interface Profile {
+  /** The shards that a node may hold. */
+  readonly shards?: readonly string[] | undefined;
+  readonly datacenter?: string | undefined;
+  /** The first and last token that a node may hold, as 16 hexadecimal digits. */
+  readonly tokenRangeStart?: string | undefined;
+  readonly tokenRangeEnd?: string | undefined;
+  readonly capabilities?: readonly string[] | undefined;
+  readonly role?: string | undefined;
+}
+
+/** The enterprise number for examples (RFC 5612), until the project has its own. */
+const arc = '1.3.6.1.4.1.32473.7';
+
+interface Codec {
+  write(value: never): der.Der;
+  read(bytes: Buffer): string | string[];
+}
+
+const readText = (bytes: Buffer): string => readContent(bytes, 0x0c).toString();
+const text: Codec = { write: der.text, read: readText };
+const texts: Codec = {
+  write: (values: readonly string[]) => der.sequence(...values.map(der.text)),
+  read: (bytes) => readSequence(bytes).map(({ whole }) => readText(whole)),
+};
+const token: Codec = {
+  write: (digits: string) => der.bytesOf(Buffer.from(digits, 'hex')),
+  read(bytes) {
+    const content = readContent(bytes, 0x04);
+    if (content.length !== 8) throw new MalformedDer('a token has 8 bytes');
+    return content.toString('hex');
+  },
+};
+
+const fields: readonly (readonly [keyof Profile, string, Codec])[] = [
+  ['shards', `${arc}.1`, texts],
+  ['datacenter', `${arc}.2`, text],
+  ['tokenRangeStart', `${arc}.3`, token],
+  ['tokenRangeEnd', `${arc}.4`, token],
+  ['capabilities', `${arc}.5`, texts],
+  ['role', `${arc}.6`, text],
+];
+
+const idOf = (dotted: string): string => Buffer.from(der.oid(dotted)).toString('hex');
+const keyUsage = idOf('2.5.29.15');
+const alternativeNames = idOf('2.5.29.17');
+const basicConstraints = idOf('2.5.29.19');
+const mayBeCritical = [keyUsage, alternativeNames, basicConstraints, idOf('2.5.29.37')];
+
+export function extension(id: string, value: der.Der, isCritical = false): der.Der {
+  const critical = isCritical ? [der.boolean(true)] : [];
+  return der.sequence(der.oid(id), ...critical, der.bytesOf(value));
+}
+
+export function profileExtensions(profile: Profile): der.Der[] {
+  return fields
+    .filter(([name]) => profile[name] !== undefined)
+    .map(([name, id, codec]) => extension(id, codec.write(profile[name] as never)));
+}
+
+/**
+ * Reads the URIs and the profile of a node's or person's certificate. Undefined if it can sign other
+ * certificates, cannot sign at all, or has extensions that are malformed, doubled, or critical and unknown.
+ */
+export function readLeaf(
+  certificate: X509Certificate,
+): { readonly uris: readonly string[]; readonly profile: Profile } | undefined {
+  return unlessMalformed(() => {
+    const extensions = extensionsOf(certificate);
+    if (!isLeaf(extensions)) return undefined;
+    const names = readSequence(extensions.get(alternativeNames));
+    const present = fields.flatMap(([name, id, codec]) => {
+      const bytes = extensions.get(idOf(id));
+      return bytes === undefined ? [] : [[name, codec.read(bytes)]];
+    });
+    return {
+      uris: names.filter(({ tag }) => tag === 0x86).map(({ content }) => content.toString()),
+      profile: Object.fromEntries(present) as Profile,
+    };
+  });
+}
+
+function isLeaf(extensions: ReadonlyMap<string, Buffer>): boolean {
+  const [constraints, usage] = [extensions.get(basicConstraints), extensions.get(keyUsage)];
+  if (constraints !== undefined && readSequence(constraints)[0]?.content[0]) return false;
+  // digitalSignature is set; keyCertSign and cRLSign are not.
+  return usage === undefined || ((readContent(usage, 0x03)[1] ?? 0) & 0b1000_0110) === 0b1000_0000;
+}
+
+function extensionsOf({ raw }: X509Certificate): Map<string, Buffer> {
+  const body = readSequence(readSequence(raw)[0]?.whole);
+  const out = new Map<string, Buffer>();
+  for (const { whole } of readSequence(body.find(({ tag }) => tag === 0xa3)?.content)) {
+    const parts = readSequence(whole);
+    const id = parts[0]?.whole.toString('hex') ?? '';
+    const isCritical = parts.length === 3 && parts[1]!.content[0] !== 0;
+    if (out.has(id)) throw new MalformedDer('an extension is doubled');
+    if (isCritical && !mayBeCritical.includes(id)) {
+      throw new MalformedDer('a critical extension is unknown');
+    }
+    out.set(id, readContent(parts.at(-1)?.whole, 0x04));
+  }
+  return out;
+}

@@ -100,6 +100,8 @@ export class CommitPipeline {
   #isLeading = false;
   #leader: number | undefined;
   #applied: AppliedPlace;
+  /** What commands formed here have made of the catalog, in log order. */
+  #catalogs: { readonly index: number; readonly catalog: CatalogView }[] = [];
   readonly #partBytesMax: number;
   membership: Uint8Array | undefined;
   bytesLogged = 0;
@@ -127,9 +129,11 @@ export class CommitPipeline {
     this.#commandLog = log;
   }
 
-  /** The catalog after the last command applied; schema changes come one at a time. */
+  /** The catalog after the last command formed, applied or not: the next one builds on it. */
   get catalog(): CatalogView {
-    return this.#context.views.current.catalog;
+    const { index, catalog } = this.#context.views.current;
+    this.#catalogs = this.#catalogs.filter((formed) => formed.index > index);
+    return this.#catalogs.at(-1)?.catalog ?? catalog;
   }
 
   get applied(): AppliedPlace {
@@ -190,6 +194,7 @@ export class CommitPipeline {
   restart(applied: AppliedPlace, membership: Uint8Array | undefined): void {
     this.#applied = applied;
     this.membership = membership;
+    this.#catalogs = [];
     this.#parts.clear();
     this.#oldCommands.clear();
     for (const { index, timestamp, resolve } of this.#proposals.cutUpTo(applied.index))
@@ -367,6 +372,7 @@ export class CommitPipeline {
     const { payload } = formed.command;
     const index = firstIndex + entriesNeeded(payload.length, this.#partBytesMax) - 1;
     recent.record(index, formed.written, formed.ranges ?? []);
+    if (formed.catalog !== undefined) this.#catalogs.push({ index, catalog: formed.catalog });
     return { ...waiting, formed, firstIndex, index, timestamp, term: 0 };
   }
 
@@ -375,6 +381,7 @@ export class CommitPipeline {
     if (first === undefined) return;
     for (const { formed } of [...batch].reverse()) formed.undo?.();
     this.#context.recent.undo(first.firstIndex);
+    this.#catalogs = this.#catalogs.filter(({ index }) => index < first.firstIndex);
   }
 
   async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<void> {

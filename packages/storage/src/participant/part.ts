@@ -1,6 +1,8 @@
 import { ByteReader, ByteWriter, type Value, type ValueObject, objectFrom } from '@themisdb/base';
 import { themisError, uuidFromBytes } from '@themisdb/protocol';
 import { openValue, sealValue } from '../catalog/catalog-codec.ts';
+import type { CatalogView } from '../catalog/catalog.ts';
+import type { IndexInfo } from '../contract/catalog.ts';
 import type { RememberedAnswer } from '../contract/transaction.ts';
 import type { StoreContext } from '../context.ts';
 import {
@@ -170,10 +172,7 @@ export function effectsOf(context: StoreContext, part: Part): Effects {
     overlay.bytes += key.length + (body?.length ?? 0) + (committed?.length ?? 0) + 110;
   }
   for (const { key, value, existed } of part.entries) {
-    const id = ownerOf(key);
-    const index =
-      (spaceOf(key) === space.placed ? catalog.claimedBy(id) : catalog.indexById(id)) ??
-      gone('index');
+    const index = indexOfEntry(catalog, key) ?? gone('index');
     overlay.entries.append(new PendingEntry(key, { index, existed, value }));
     overlay.bytes += key.length + (value?.length ?? 0) + 8;
   }
@@ -186,6 +185,12 @@ export function effectsOf(context: StoreContext, part: Part): Effects {
     answers: new Map(part.answers),
     points: part.points.length === 0 ? undefined : PendingPoints.of(part.points),
   };
+}
+
+/** The index to which an entry, or the claim of a unique value, belongs. */
+export function indexOfEntry(catalog: CatalogView, key: Uint8Array): IndexInfo | undefined {
+  const id = ownerOf(key);
+  return spaceOf(key) === space.placed ? catalog.claimedBy(id) : catalog.indexById(id);
 }
 
 function readSetOf({ keys, ranges }: NonNullable<Part['reads']>): ReadSet {

@@ -45,3 +45,24 @@ test('a decision that is asked for twice is made once', async () => {
     expect(await shard.outcome(id)).toEqual({ type: 'committed', version });
   });
 });
+
+test('where the end of a part is lost with its leader, all who asked for it hear so', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const group = await ShardGroup.open(env, 1, 2);
+    const { participant } = group.replicas[0]!.store;
+    const id = await participant.expect();
+    const stamp = await participant.prepare(id, 2, nothing);
+    const elected = group.elect(1, 'none');
+    const heard: string[] = [];
+    for (let n = 0; n < 2; n++)
+      participant.finish(id, stamp + 1n).then(
+        () => heard.push('finished'),
+        () => heard.push('failed'),
+      );
+    await elected;
+    // A snapshot replaces all that the old leader has prepared, which is not the end of any of it.
+    await group.replicas[0]!.machine.install(group.replicas[1]!.machine.hold().entries());
+    expect(heard).toEqual(['failed', 'failed']);
+  });
+});

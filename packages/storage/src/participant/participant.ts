@@ -209,17 +209,11 @@ export class Participant implements Shard {
     this.#mustLead();
     const entry = this.#context.prepared.get(id);
     if (entry === undefined) return false;
-    if (entry.isEnding) {
-      await entry.ended;
-      return true;
-    }
-    entry.isEnding = true;
-    try {
-      await this.#submit(new EndProposal(this.#parts, entry, version));
-      return true;
-    } finally {
-      entry.isEnding = false;
-    }
+    entry.ending ??= this.#submit(new EndProposal(this.#parts, entry, version)).finally(
+      () => (entry.ending = undefined),
+    );
+    await entry.ending;
+    return true;
   }
 
   async #submit(proposal: Proposal): Promise<Timestamp> {

@@ -1,10 +1,12 @@
+import type { CatalogView } from '../catalog/catalog.ts';
 import { answerPlace } from '../changes/answers.ts';
 import { keyText, metaName, ownerOf, type KeySpace, type KeyText } from '../keys.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import { PendingPoints } from '../series/pending-points.ts';
 import { Footprint, footprintOf, writesInto } from '../transaction/footprint.ts';
 import type { TextRange } from '../transaction/recent-writes.ts';
 import type { Effects } from '../transaction/validation.ts';
-import { decodePart, type Part } from './part.ts';
+import { decodePart, indexOfEntry, type Part } from './part.ts';
 
 /** A transaction over several shards that is prepared on this one: it will be finished or aborted. */
 export class Prepared {
@@ -18,11 +20,11 @@ export class Prepared {
   readonly ended: Promise<void>;
   /** False once its end is on its way to the log: what it changed is then validated like any commit. */
   isLocking = true;
-  /** Somebody is ending it. */
-  isEnding = false;
+  /** Its end while that is on its way. It may be lost, which all who ask for it meanwhile must hear. */
+  ending: Promise<unknown> | undefined;
   settle!: () => void;
   #part: Part | undefined;
-  #locks: { readonly written: Footprint; readonly touched: Footprint } | undefined;
+  #locks: HeldLocks | undefined;
 
   constructor(given: Pick<Prepared, 'id' | 'decider' | 'stamp' | 'bytes'>) {
     this.id = given.id;
@@ -36,13 +38,22 @@ export class Prepared {
     return (this.#part ??= decodePart(this.bytes));
   }
 
-  /** What it writes, and that with what it read. Made when somebody asks: followers never do. */
+  /** They are made when somebody asks: followers never do. */
   locks(
     keys: KeySpace,
+    catalog: CatalogView,
     changeLocks: (part: Part) => Locks | undefined,
-  ): { readonly written: Footprint; readonly touched: Footprint } {
-    return (this.#locks ??= locksOf(this.part, keys, changeLocks(this.part)));
+  ): HeldLocks {
+    return (this.#locks ??= locksOf(this.part, keys, catalog, changeLocks(this.part)));
   }
+}
+
+interface HeldLocks {
+  readonly written: Footprint;
+  /** What is written or was read. */
+  readonly touched: Footprint;
+  /** Where points are added. Others may add theirs, but must not rely on what they have read there. */
+  readonly appended: Footprint;
 }
 
 /** Keys and ranges that a change of the catalogue writes. */
@@ -54,19 +65,32 @@ export interface Locks {
 function locksOf(
   part: Part,
   keys: KeySpace,
+  catalog: CatalogView,
   change: Locks | undefined,
-): { readonly written: Footprint; readonly touched: Footprint } {
+): HeldLocks {
   const texts = new Set<KeyText>(change?.keys);
   const touched = new Set<KeyText>([...part.guards, ...(part.reads?.keys ?? [])]);
+  const collections = new Set<number>();
   for (const { key } of part.records) {
     texts.add(keyText(key));
-    // The definition it was planned with must stay as it is.
-    touched.add(keyText(keys.meta(metaName.collection, ownerOf(key))));
+    collections.add(ownerOf(key));
   }
-  for (const { key } of part.entries) texts.add(keyText(key));
+  for (const { key } of part.entries) {
+    texts.add(keyText(key));
+    const index = indexOfEntry(catalog, key);
+    if (index !== undefined) collections.add(index.collectionId);
+  }
+  // The definitions it was planned with must stay as they are, or it could not be finished.
+  for (const id of collections) touched.add(keyText(keys.meta(metaName.collection, id)));
   for (const [name] of part.answers) texts.add(keyText(keys.answer(answerPlace(name))));
+  const days: TextRange[] = [];
+  PendingPoints.of(part.points).forEachRange((range) => days.push(range));
   const written = new Footprint(texts, change?.ranges ?? []);
-  return { written, touched: written.with(new Footprint(touched, part.reads?.ranges ?? [])) };
+  return {
+    written,
+    touched: written.with(new Footprint(touched, part.reads?.ranges ?? [])),
+    appended: new Footprint(new Set(), days),
+  };
 }
 
 /** A transaction over several shards that this one has decided to commit. */
@@ -116,12 +140,13 @@ export class PreparedBook {
   }
 
   /** Whether a commit writes what is locked here, or has read what is being written. */
-  locksOut(effects: Effects, keys: KeySpace): boolean {
+  locksOut(effects: Effects, keys: KeySpace, catalog: CatalogView): boolean {
     let all: Footprint | undefined;
     return this.all.some((entry) => {
       if (!entry.isLocking) return false;
-      const { written, touched } = entry.locks(keys, this.changeLocks);
+      const { written, touched, appended } = entry.locks(keys, catalog, this.changeLocks);
       if (writesInto(effects, keys, touched)) return true;
+      if (entry.part.points.length > 0 && hasScanned(effects, appended)) return true;
       return (all ??= withDefinitions(effects, keys)).overlaps(written);
     });
   }
@@ -135,12 +160,23 @@ export class PreparedBook {
   }
 }
 
-/** All that was read and written, with the definitions of the collections written to. */
+function hasScanned({ reads }: Effects, footprint: Footprint): boolean {
+  let isTouched = false;
+  reads?.forEach(
+    () => {},
+    (range) => (isTouched ||= footprint.hasPartOf(range)),
+  );
+  return isTouched;
+}
+
+/** All that was read and written, answers too, with the definitions of the collections written to. */
 function withDefinitions(effects: Effects, keys: KeySpace): Footprint {
   const texts = new Set<KeyText>();
   const note = (id: number): unknown => texts.add(keyText(keys.meta(metaName.collection, id)));
   const { overlay } = effects;
   if (overlay.bulk !== undefined) note(overlay.bulk.collection.id);
   else overlay.records.forEach(({ parts }) => note(parts.collection.id));
+  overlay.entries.forEach(({ index }) => note(index.collectionId));
+  for (const name of effects.answers.keys()) texts.add(keyText(keys.answer(answerPlace(name))));
   return footprintOf(effects, keys).with(new Footprint(texts, []));
 }

@@ -1,16 +1,14 @@
 import { expect, test } from 'vitest';
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { equalArcs } from '@themisdb/sharding';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import type { Shard } from '../contract/shard.ts';
 import type { Change, ChangeToken, Store } from '../contract/store.ts';
 import { attempt, checkHistory, makeWorkplace, type Attempt } from '../testing/serial-history.ts';
-import { rangeOf, space, spaceOf } from '../keys.ts';
-import { ShardGroup, type Carry } from '../testing/shard-group.ts';
-import { verify } from '../verify.ts';
-import { tokenOfKey } from './route.ts';
-import { SpanningStore } from './spanning-store.ts';
+import { openOverGroups, type Carry } from '../testing/coordinators.ts';
+import { checkSettled } from '../testing/settled.ts';
+import { ShardGroup } from '../testing/shard-group.ts';
+import type { SpanningStore } from './spanning-store.ts';
 
 // Strategy: clients on two nodes run transactions over three shards, while calls between nodes are delayed,
 // lost, repeated and overtake each other, leaders change, ranges of tokens move between the shards, and nodes that
@@ -54,16 +52,7 @@ class Coordinator {
     { node, isFaulty }: { readonly node: number; readonly isFaulty: () => boolean },
   ): Promise<Coordinator> {
     const coordinator = new Coordinator(env, isFaulty);
-    coordinator.store = await SpanningStore.open({
-      env,
-      map: equalArcs(groups.length),
-      shards: new Map(groups.map((group) => [group.id, group.reach(coordinator.#carry)])),
-      stores: new Map(groups.map(({ id, replicas }) => [id, replicas[node]!.store])),
-      catchUp: async (timestamp) => {
-        const { machine } = groups[0]!.replicas[node]!;
-        while (machine.applied.timestamp < timestamp) await env.timers.sleep(1);
-      },
-    });
+    coordinator.store = await openOverGroups(groups, node, coordinator.#carry);
     return coordinator;
   }
 
@@ -72,7 +61,7 @@ class Coordinator {
     this.died();
   }
 
-  readonly #carry: Carry = async (name, run) => {
+  readonly #carry: Carry = async ({ name }, run) => {
     const { prng, timers } = this.#env;
     const arrives = (): Promise<unknown> => (this.isDead ? new Promise(() => {}) : run());
     await timers.sleep(prng.float() * 2);
@@ -138,8 +127,6 @@ interface Outcome {
   readonly steps: number;
 }
 
-const tokens = 2n ** 64n;
-
 /** Moves ranges between shards as long as it may; each step may fail at any point. */
 async function moveRanges(
   env: SimEnv,
@@ -166,26 +153,6 @@ async function moveRanges(
     await timers.sleep(prng.float() * 200);
   }
   return steps;
-}
-
-/** Invariant 5. */
-async function checkOwners(groups: readonly ShardGroup[], store: SpanningStore): Promise<void> {
-  await store.refresh();
-  const map = store.shardMap;
-  expect(map.ranges.reduce((sum, { start, end }) => sum + end - start, 0n)).toBe(tokens);
-  for (const { id, replicas } of groups) {
-    const { engine, keys } = replicas[0]!.store.context;
-    for await (const batch of engine.scan(rangeOf(keys.prefix())))
-      for (const { key } of batch) {
-        const token = isExpiry(key) ? undefined : tokenOfKey(key);
-        if (token !== undefined) expect(map.shardOf(token)).toBe(id);
-      }
-  }
-}
-
-/** It is ordered by time. */
-function isExpiry(key: Uint8Array): boolean {
-  return spaceOf(key) === space.dedup && key[5] === 3;
 }
 
 async function runFaults(env: SimEnv): Promise<Outcome> {
@@ -245,15 +212,9 @@ async function runFaults(env: SimEnv): Promise<Outcome> {
   await timers.sleep(15_000);
 
   const committed = await checkHistory(coordinators[0]!.store, workplace, attempts, true);
-  for (let node = 0; node < nodes; node++) {
-    const stores = groups.map(({ replicas }) => replicas[node]!.store);
-    for (const { context } of stores)
-      expect([...context.prepared.all, ...context.prepared.decisions]).toEqual([]);
-    expect((await verify(...stores)).faults).toEqual([]);
-  }
   while (await follower.read(prng.pick(coordinators).store, 100));
   checkChanges(follower.changes, attempts);
-  await checkOwners(groups, coordinators[0]!.store);
+  await checkSettled(groups, coordinators[0]!.store);
   return { committed, steps, unknown: attempts.filter(({ told }) => told === 'unknown').length };
 }
 

@@ -3,6 +3,7 @@ import { equalArcs } from '@themisdb/sharding';
 import type { Shard } from '../contract/shard.ts';
 import type { Store } from '../contract/store.ts';
 import { participantOf, SpanningStore } from '../spanning/spanning-store.ts';
+import type { ShardGroup } from './shard-group.ts';
 
 /** What a coordinator asks of a shard when it commits. */
 export const commitCalls = ['commit', 'expect', 'prepare', 'decide', 'finish', 'abort'] as const;
@@ -35,4 +36,24 @@ export function openCoordinator(
     [...stores].map(([id, store]) => [id, carried(participantOf(store), carry)]),
   );
   return SpanningStore.open({ env, map: equalArcs(stores.size), shards, stores });
+}
+
+/** The same over replicated shards, on the node with that number. */
+export function openOverGroups(
+  groups: readonly ShardGroup[],
+  node: number,
+  carry: Carry,
+): Promise<SpanningStore> {
+  const { env, replicas: ofFirst } = groups[0]!;
+  const reach = (group: ShardGroup): Shard =>
+    group.reach((name, run) => carry({ shard: group.id, name }, run));
+  return SpanningStore.open({
+    env,
+    map: equalArcs(groups.length),
+    shards: new Map(groups.map((group) => [group.id, reach(group)])),
+    stores: new Map(groups.map(({ id, replicas }) => [id, replicas[node]!.store])),
+    catchUp: async (timestamp) => {
+      while (ofFirst[node]!.machine.applied.timestamp < timestamp) await env.timers.sleep(1);
+    },
+  });
 }

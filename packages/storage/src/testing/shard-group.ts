@@ -25,6 +25,8 @@ export class ShardGroup {
   #committed = 0;
   #term = 1;
   #leader: ShardReplica | undefined;
+  /** Called when the leader has appended entries, which are not committed yet. */
+  onAppend: (() => void) | undefined;
 
   private constructor(env: SimEnv, id: number) {
     this.env = env;
@@ -47,14 +49,17 @@ export class ShardGroup {
     return this.#leader === replica && this.#term === term;
   }
 
-  async elect(node: number): Promise<void> {
+  /** `keeps`: how much of what is not committed the next leader has. Default: by chance. */
+  async elect(node: number, keeps?: 'all' | 'none'): Promise<void> {
     const { prng, timers } = this.env;
     const old = this.#leader;
     const next = this.replicas[node]!;
     this.#leader = undefined;
     const term = ++this.#term;
     const committedIndex = this.#committed;
-    this.#entries.length = prng.between(this.#committed, this.#entries.length);
+    if (keeps === 'none') this.#entries.length = committedIndex;
+    if (keeps === undefined)
+      this.#entries.length = prng.between(committedIndex, this.#entries.length);
     const hears = timers
       .sleep(old === next ? 0 : prng.float() * 50)
       .then(() => old?.follow({ leader: node, committedIndex }));
@@ -80,6 +85,7 @@ export class ShardGroup {
       this.#committed = index;
       this.#tellAll();
     });
+    this.onAppend?.();
   }
 
   committedAfter(index: number): readonly LogEntry[] {

@@ -42,8 +42,8 @@ export class Validation {
 
   run(): void {
     const { view, overlay, reads, guards, answers } = this.#effects;
-    const { recent, prepared, keys } = this.#context;
-    if (!prepared.isEmpty && prepared.locksOut(this.#effects, keys))
+    const { recent, prepared, keys, pipeline } = this.#context;
+    if (!prepared.isEmpty && prepared.locksOut(this.#effects, keys, pipeline.catalog))
       this.#conflict('something it read or wrote is being changed by another transaction');
     const from = view.index;
     if (recent.isForgotten(from)) this.#conflict('it was open for too long');

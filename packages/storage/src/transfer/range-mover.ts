@@ -14,7 +14,7 @@ import { KeySpace, ownerOf, space, spaceOf } from '../keys.ts';
 import { sinceNothing, type Part } from '../participant/part.ts';
 import { onShard } from '../spanning/route.ts';
 import { withoutRange, withRange, type OwnedRanges } from './owned.ts';
-import { encodeTransfer, keyRangesOf, partOfTransfer, textRangesOf } from './transfer.ts';
+import { encodeTransfer, keyRangesOf, partOfTransfer, readsOfTransfer } from './transfer.ts';
 
 /** A range of tokens that is to go from one shard to another. */
 export interface RangeMove {
@@ -119,7 +119,7 @@ export class RangeMover {
         operations: content.puts,
         counts,
       });
-      const ranges = textRangesOf(new KeySpace(from), catalog, part);
+      const ranges = readsOfTransfer(new KeySpace(from), catalog, part);
       const parts = new Map([
         [from, partOfTransfer(given, { since: source.index, reads: { keys: [], ranges } })],
         [to, partOfTransfer(taken, { since: sinceNothing, reads: undefined })],

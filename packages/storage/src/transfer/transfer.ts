@@ -130,6 +130,19 @@ export function textRangesOf(
   });
 }
 
+/**
+ * What must not have changed since a range was read. The definitions of collections are among it: of a collection or
+ * index that is newer than the copy, nothing would be taken along.
+ */
+export function readsOfTransfer(
+  keys: KeySpace,
+  catalog: CatalogView,
+  range: TokenRange,
+): readonly TextRange[] {
+  const { gte, lt } = rangeOf(keys.meta(metaName.collection));
+  return [{ gte: keyText(gte), lt: keyText(lt) }, ...textRangesOf(keys, catalog, range)];
+}
+
 /** What nobody else may use while a range changes its owner. */
 export function locksOfTransfer(
   { keys, pipeline }: Pick<StoreContext, 'keys' | 'pipeline'>,

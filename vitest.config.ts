@@ -1,7 +1,8 @@
 import { configDefaults, defineConfig } from 'vitest/config';
 
 // Packages are tested from their sources: the private `themis-src` export condition leads there.
-const conditions = ['themis-src', 'node', 'import', 'module', 'default'];
+// Node gets this list too, so with `import` in it a library's `require` would be given ES modules.
+const conditions = ['themis-src', 'node', 'module', 'default'];
 
 export default defineConfig({
   resolve: { conditions },

@@ -8,9 +8,9 @@ say() { echo "test servers: $*"; }
 
 # Program that must be there, package that brings it, what needs it.
 wanted=(
-  'etcd etcd-server W12 and W13 of the benchmarks'
+  'etcd etcd-server the metadata store, W12 and W13 of the benchmarks'
   'etcdctl etcd-client looking into etcd'
-  'initdb postgresql W1 to W6 of the benchmarks'
+  'initdb postgresql the metadata store, W1 to W6 of the benchmarks'
   'cc gcc the shim for disk faults'
   'mkfs.ext4 e2fsprogs power cuts on a disk image'
   'ip iproute2 network namespaces'

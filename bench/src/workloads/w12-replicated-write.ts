@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { cpuSecondsOf } from '@themisdb/testing/server-process';
-import { startEtcd } from '../etcd.ts';
+import { startEtcd } from '@themisdb/testing/etcd-process';
 import { buildLoadProgram, runLoad, type LoadOptions } from '../load-program.ts';
 import { startThemisCluster } from '../themis-cluster.ts';
 import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { startEtcd, type Etcd } from '../etcd.ts';
+import { startEtcd, type Etcd } from '@themisdb/testing/etcd-process';
 import { measureFailover, type FailoverSystem } from '../failover.ts';
 import { percentile } from '../percentiles.ts';
 import { startThemisCluster, type ThemisCluster } from '../themis-cluster.ts';

@@ -152,6 +152,9 @@ pub enum ErrorCode {
     /// No leader of the shard could be reached in time; the request had no effect and may be
     /// repeated.
     NoLeader,
+    /// The metadata store failed or did not answer in time. Data is still served; changes of the
+    /// topology have to wait.
+    MetadataUnavailable,
     /// The change of members would leave too few replicas, names an unknown one, or another is
     /// under way.
     MemberChangeRefused,
@@ -349,6 +352,7 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::ChangesTrimmed, "CHANGES_TRIMMED", ErrorKind::NotFound, false),
     (ErrorCode::NotLeader, "NOT_LEADER", ErrorKind::Unavailable, true),
     (ErrorCode::NoLeader, "NO_LEADER", ErrorKind::Unavailable, true),
+    (ErrorCode::MetadataUnavailable, "METADATA_UNAVAILABLE", ErrorKind::Unavailable, true),
     (ErrorCode::MemberChangeRefused, "MEMBER_CHANGE_REFUSED", ErrorKind::Conflict, false),
     (ErrorCode::MoveRefused, "MOVE_REFUSED", ErrorKind::Conflict, false),
     (ErrorCode::ReplicaForgotten, "REPLICA_FORGOTTEN", ErrorKind::Corruption, false),

@@ -406,6 +406,13 @@ export const errorCatalogue = {
     meaning:
       'No leader of the shard could be reached in time; the request had no effect and may be repeated.',
   },
+  METADATA_UNAVAILABLE: {
+    kind: 'unavailable',
+    status: 503,
+    retryable: true,
+    meaning:
+      'The metadata store failed or did not answer in time. Data is still served; changes of the topology have to wait.',
+  },
   MEMBER_CHANGE_REFUSED: {
     kind: 'conflict',
     status: 409,

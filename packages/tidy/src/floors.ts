@@ -29,6 +29,8 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   wal: { floor: 2 },
   storage: { floor: 2, beside: ['wal'] },
   channel: { floor: 2, only: ['base', 'protocol'] },
+  // Only `metadata/servers` uses Node; the main export is pure.
+  metadata: { floor: 3, node: true },
   models: { floor: 3 },
   query: { floor: 3, beside: ['models'] },
   replication: { floor: 4 },

@@ -441,6 +441,14 @@ class NoLeader(UnavailableError):
     retryable = True
 
 
+class MetadataUnavailable(UnavailableError):
+    """The metadata store failed or did not answer in time. Data is still served; changes of the
+    topology have to wait."""
+
+    code = "METADATA_UNAVAILABLE"
+    retryable = True
+
+
 class MemberChangeRefused(ConflictError):
     """The change of members would leave too few replicas, names an unknown one, or another is
     under way."""
@@ -870,6 +878,7 @@ _classes: tuple[type[ThemisError], ...] = (
     ChangesTrimmed,
     NotLeader,
     NoLeader,
+    MetadataUnavailable,
     MemberChangeRefused,
     MoveRefused,
     ReplicaForgotten,
@@ -1017,6 +1026,7 @@ __all__ = [
     "LimitExceeded",
     "LogCorrupt",
     "MemberChangeRefused",
+    "MetadataUnavailable",
     "MethodNotAllowed",
     "ModelMismatch",
     "MoveRefused",

@@ -243,6 +243,12 @@ public enum ErrorCode {
   NO_LEADER(ErrorKind.UNAVAILABLE, true),
 
   /**
+   * The metadata store failed or did not answer in time. Data is still served; changes of the
+   * topology have to wait.
+   */
+  METADATA_UNAVAILABLE(ErrorKind.UNAVAILABLE, true),
+
+  /**
    * The change of members would leave too few replicas, names an unknown one, or another is
    * under way.
    */

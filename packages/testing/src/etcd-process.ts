@@ -2,7 +2,7 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@themisdb/testing/server-process';
+import { freePorts } from './server-process.ts';
 
 export class EtcdMember {
   /** host:port of its clients. */
@@ -35,7 +35,7 @@ export class EtcdMember {
   }
 
   async untilHealthy(): Promise<void> {
-    for (let i = 0; i < 300; i++) {
+    for (let i = 0; i < 1200; i++) {
       if (!this.isRunning) throw new Error('a member of etcd ended');
       try {
         const answer = await fetch(`http://${this.endpoint}/health`);
@@ -45,7 +45,7 @@ export class EtcdMember {
       }
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
-    throw new Error('etcd was not healthy within 30 s');
+    throw new Error('etcd was not healthy within two minutes');
   }
 }
 
@@ -57,11 +57,22 @@ export interface Etcd {
   stop(): Promise<void>;
 }
 
+export interface EtcdOptions {
+  /** More flags, without their dashes. */
+  readonly flags?: Readonly<Record<string, string>>;
+  /** A second address for the clients of a single member, such as one with TLS. */
+  readonly secondUrl?: string;
+}
+
 /** Undefined, with the reason printed, where etcd is not installed. */
-export async function startEtcd(folder: string, count: number): Promise<Etcd | undefined> {
+export async function startEtcd(
+  folder: string,
+  count: number,
+  { flags: more, secondUrl }: EtcdOptions = {},
+): Promise<Etcd | undefined> {
   const version = installedVersion();
   if (version === undefined) {
-    console.log('etcd is not installed (Debian package etcd-server): measured without it.');
+    console.log('etcd is not installed (Debian package etcd-server): going on without it.');
     return undefined;
   }
   mkdirSync(folder, { recursive: true });
@@ -73,16 +84,17 @@ export async function startEtcd(folder: string, count: number): Promise<Etcd | u
     const settings = {
       name: `m${n}`,
       'data-dir': join(folder, `m${n}`),
-      'listen-client-urls': `http://${endpoint}`,
+      'listen-client-urls': [`http://${endpoint}`, secondUrl].filter(Boolean).join(','),
       'advertise-client-urls': `http://${endpoint}`,
       'listen-peer-urls': peerUrl(n),
       'initial-advertise-peer-urls': peerUrl(n),
       'initial-cluster': cluster,
-      'initial-cluster-token': 'bench',
+      'initial-cluster-token': 'themis',
       logger: 'zap',
       'log-level': 'panic',
+      ...more,
     };
-    const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
+    const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
     return new EtcdMember(endpoint, flags);
   });
   await Promise.all(members.map((member) => member.untilHealthy()));

@@ -1,0 +1,2 @@
+export type { MetadataEntry, MetadataStore } from './contract.ts';
+export { MemoryMetadata } from './memory-metadata.ts';

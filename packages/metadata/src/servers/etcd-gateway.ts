@@ -1,0 +1,72 @@
+import { once } from 'node:events';
+import * as http from 'node:http';
+import * as https from 'node:https';
+import { text } from 'node:stream/consumers';
+import type { EtcdAddress } from './etcd-url.ts';
+
+/** The token has expired, or etcd has forgotten it in a restart. The request had no effect. */
+class StaleToken extends Error {}
+
+const staleToken = /invalid auth token|revision (of auth store|in header) is old/;
+
+/** One member of etcd, reached through the JSON gateway to its gRPC interface. */
+export class EtcdGateway {
+  readonly #origin: string;
+  readonly #address: EtcdAddress;
+  #agent: http.Agent | undefined;
+  #token: string | undefined;
+
+  constructor(endpoint: string, address: EtcdAddress) {
+    this.#origin = `${address.readTls === undefined ? 'http' : 'https'}://${endpoint}`;
+    this.#address = address;
+  }
+
+  /** Logs in first where that is needed. */
+  async call<T>(method: string, body: object, signal: AbortSignal): Promise<T> {
+    const { login } = this.#address;
+    if (login === undefined) return this.#post(method, body, signal);
+    try {
+      if (this.#token !== undefined) return await this.#post(method, body, signal, this.#token);
+    } catch (error) {
+      if (!(error instanceof StaleToken)) throw error;
+    }
+    const { token } = await this.#post<{ token: string }>('auth/authenticate', login, signal);
+    this.#token = token;
+    return this.#post(method, body, signal, token);
+  }
+
+  /** Ends all connections. The next call opens new ones, with the certificates as they are then. */
+  disconnect(): void {
+    this.#agent?.destroy();
+    this.#agent = undefined;
+  }
+
+  async #post<T>(method: string, body: object, signal: AbortSignal, token?: string): Promise<T> {
+    const { readTls } = this.#address;
+    const protocol = readTls === undefined ? http : https;
+    this.#agent ??= new protocol.Agent({ keepAlive: true, secureContext: readTls?.() });
+    const request = protocol.request(`${this.#origin}/v3/${method}`, {
+      method: 'POST',
+      agent: this.#agent,
+      signal,
+      // A member without a leader then refuses at once.
+      headers: { 'grpc-metadata-hasleader': 'true', ...(token && { authorization: token }) },
+    });
+    // An error after the head of the response also fails the reading of its body.
+    request.on('error', () => undefined).end(JSON.stringify(body));
+    const [response] = (await once(request, 'response')) as [http.IncomingMessage];
+    return parseAnswer(response.statusCode, await text(response)) as T;
+  }
+}
+
+function parseAnswer(status: number | undefined, body: string): object {
+  const answer = (body.startsWith('{') ? JSON.parse(body) : {}) as {
+    header?: object;
+    message?: string;
+  };
+  // Without this check, the `{}` of some other server would look like an absent key.
+  if (status === 200 && answer.header !== undefined) return answer;
+  const message =
+    answer.message ?? `unexpected answer ${status} ${JSON.stringify(body.slice(0, 120))}`;
+  throw staleToken.test(message) ? new StaleToken(message) : new Error(message);
+}

@@ -1,0 +1,116 @@
+import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { freePorts } from './server-process.ts';
+
+/** A private PostgreSQL with a folder and a port of its own, which trusts everybody on loopback. */
+export class PostgresProcess {
+  readonly url: string;
+  readonly #bin: string;
+  readonly #folder: string;
+  readonly #flags: readonly string[];
+  readonly #user = asUser();
+  #child: ChildProcess | undefined;
+
+  private constructor(bin: string, folder: string, port: number, settings: readonly string[]) {
+    this.url = `postgres://themis@127.0.0.1:${port}/postgres`;
+    this.#bin = bin;
+    this.#folder = folder;
+    const address = ['-p', String(port), '-h', '127.0.0.1', '-k', folder];
+    this.#flags = ['-D', 'data', ...address, ...settings.flatMap((setting) => ['-c', setting])];
+  }
+
+  /** Undefined, with the reason printed, where PostgreSQL is not installed. */
+  static async create(
+    folder: string,
+    settings: readonly string[] = [],
+  ): Promise<PostgresProcess | undefined> {
+    const bin = binaries();
+    if (bin === undefined) {
+      console.log('PostgreSQL is not installed (Debian package postgresql): going on without it.');
+      return undefined;
+    }
+    const [port] = await freePorts(1);
+    const postgres = new PostgresProcess(bin, folder, port!, settings);
+    await postgres.#initialize();
+    await postgres.start();
+    return postgres;
+  }
+
+  get isRunning(): boolean {
+    return this.#child?.exitCode === null && this.#child.signalCode === null;
+  }
+
+  /** Resolves when the server takes connections. */
+  async start(): Promise<void> {
+    const options = { ...this.#user, cwd: this.#folder, stdio: 'ignore' as const };
+    this.#child = spawn(join(this.#bin, 'postgres'), this.#flags, options);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#run('pg_isready', ['-d', this.url]);
+      } catch (cause) {
+        if (!this.isRunning || attempt > 1200)
+          throw new Error('PostgreSQL did not start', { cause });
+        await sleep(100);
+      }
+    }
+  }
+
+  /** SIGINT stops it in order. After SIGQUIT it has to recover as after a crash. */
+  async end(signal: 'SIGINT' | 'SIGQUIT'): Promise<void> {
+    if (!this.isRunning) return;
+    this.#child!.kill(signal);
+    await once(this.#child!, 'exit');
+  }
+
+  execute(sql: string): Promise<void> {
+    return this.#run('psql', ['-X', '-d', this.url, '-c', sql]);
+  }
+
+  async #initialize(): Promise<void> {
+    const { uid, gid } = this.#user;
+    mkdirSync(this.#folder, { recursive: true });
+    if (uid !== undefined) {
+      chownSync(this.#folder, uid, gid!);
+      // That user has to get through the folder above, which is ours alone.
+      chmodSync(dirname(this.#folder), 0o711);
+    }
+    chmodSync(this.#folder, 0o700);
+    await this.#run('initdb', [
+      '-D',
+      'data',
+      '-A',
+      'trust',
+      '-U',
+      'themis',
+      '-E',
+      'UTF8',
+      '--no-sync',
+    ]);
+  }
+
+  async #run(program: string, flags: readonly string[]): Promise<void> {
+    await promisify(execFile)(join(this.#bin, program), flags, {
+      ...this.#user,
+      cwd: this.#folder,
+    });
+  }
+}
+
+function binaries(): string | undefined {
+  const base = '/usr/lib/postgresql';
+  if (!existsSync(base)) return undefined;
+  const [newest] = readdirSync(base).sort((a, b) => Number(b) - Number(a));
+  const folder = join(base, newest ?? '', 'bin');
+  return existsSync(join(folder, 'initdb')) ? folder : undefined;
+}
+
+/** PostgreSQL refuses to run as root, so root hands the folder to the package's own user. */
+function asUser(): { uid?: number; gid?: number } {
+  if (process.getuid?.() !== 0) return {};
+  const id = (flag: string): number => Number(execFileSync('id', [flag, 'postgres']).toString());
+  return { uid: id('-u'), gid: id('-g') };
+}

@@ -8,6 +8,7 @@ export * from './errors.ts';
 export * from './json.ts';
 export { stringifyExactly, stringifyJson } from './json-writer.ts';
 export * from './key-uuid.ts';
+export type * from './metrics.ts';
 export * from './names.ts';
 export * from './ndjson.ts';
 export * from './request-frame.ts';

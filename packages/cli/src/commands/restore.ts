@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createGunzip } from 'node:zlib';
 import { themisError } from '@themisdb/protocol';
@@ -30,36 +30,59 @@ export const setupRestore: Setup = (command, terminal) => {
       'after',
       `
 Every file is checked before anything is written. Start a server on the folder afterwards.
+The file that the web console downloads can stand in place of the folder; it has no checksum.
 
 Example:
   $ npx themisdb restore /backups/shop --data ./restored --to 2026-12-17T18:00:00Z`,
     )
     .action(async (folder: string, flags: RestoreFlags) => {
-      const parts = partsUpTo(folder, flags.to);
-      for (const part of parts) await check(folder, part);
+      const isFile = statSync(folder, { throwIfNoEntry: false })?.isFile() === true;
+      const { streams, expected, time } = isFile
+        ? fromFile(folder, flags.to)
+        : await fromFolder(folder, flags.to);
       // Loaded here: the other commands need no server.
       const { restoreInto, timestampOfMs, formatTimestamp } = await import('@themisdb/server');
       const progress = new Progress(progressSink(terminal), 'documents');
-      const expected = parts.reduce((sum, { count }) => sum + count, 0);
       const upTo =
         flags.to === undefined
           ? undefined
           : formatTimestamp(timestampOfMs(flags.to.getTime() + 1) - 1n);
-      const count = await restoreInto(
-        flags.data,
-        parts.map((part) => read(folder, part)),
-        {
-          upTo,
-          shards: flags.shards,
-          onProgress: (done) => progress.update(done, Math.min(1, done / expected)),
-          onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
-        },
-      );
+      const count = await restoreInto(flags.data, streams, {
+        upTo,
+        shards: flags.shards,
+        onProgress: (done) => progress.update(done, expected && Math.min(1, done / expected)),
+        onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
+      });
       progress.end();
-      const when = flags.to?.toISOString() ?? parts.at(-1)!.time;
-      terminal.stdout.write(`${flags.data}: ${plural(count, 'record')}, as of ${when}\n`);
+      const when = time === undefined ? '' : `, as of ${time}`;
+      terminal.stdout.write(`${flags.data}: ${plural(count, 'record')}${when}\n`);
     });
 };
+
+interface Source {
+  readonly streams: readonly AsyncIterable<Uint8Array>[];
+  /** The number of records and their moment, where a manifest tells them. */
+  readonly expected?: number;
+  readonly time?: string;
+}
+
+async function fromFolder(folder: string, to: Date | undefined): Promise<Source> {
+  const parts = partsUpTo(folder, to);
+  for (const part of parts) await check(folder, part);
+  return {
+    streams: parts.map((part) => read(folder, part)),
+    expected: parts.reduce((sum, { count }) => sum + count, 0),
+    time: to?.toISOString() ?? parts.at(-1)!.time,
+  };
+}
+
+/** A full backup as the server sends it, which is what the web console downloads. */
+function fromFile(path: string, to: Date | undefined): Source {
+  if (to === undefined && path.endsWith('.jsonl')) return { streams: [createReadStream(path)] };
+  throw themisError('INVALID_FIELD', {
+    message: `${path} is a file: give the folder that themisdb backup wrote, or the .jsonl file of the web console without --to`,
+  });
+}
 
 function parseTime(text: string): Date {
   const time = new Date(text);

@@ -109,6 +109,7 @@ export class Access {
       return this.#catchUp().then(() => this.identify(asker));
     }
     if (header === undefined) return stranger;
+    if (asker.headers.authorization === undefined) return this.#ofSession(tokenOfSession(asker)!);
     const [, scheme, value] = /^(\w+) +([^ ]+) *$/.exec(header) ?? [];
     if (value !== undefined && header.length <= headerLengthMax) {
       if (scheme!.toLowerCase() === 'bearer') return this.#ofToken(value);
@@ -137,6 +138,16 @@ export class Access {
     const read = this.#reading.then(() => this.#read());
     this.#reading = read.catch(() => undefined);
     return read;
+  }
+
+  /** The cookie of an ended session counts as none, or it would keep its browser from logging in again. */
+  async #ofSession(token: string): Promise<Principal> {
+    try {
+      return await this.#ofToken(token);
+    } catch (error) {
+      if (hasCode(error, 'UNAUTHENTICATED')) return stranger;
+      throw error;
+    }
   }
 
   #ofToken(text: string): Principal | Promise<Principal> {

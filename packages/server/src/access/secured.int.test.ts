@@ -51,6 +51,16 @@ test('a secured server is closed from the start; an operator lets people in', as
   expect((await nobody.send('GET', '/collections')).code).toBe('PERMISSION_DENIED');
 });
 
+test('the certificates that a node holds or was shown are listed below their authorities', async () => {
+  const { json, text } = await testClient(server.url, operator).send(
+    'GET',
+    '/api/admin/pki/certificates',
+  );
+  const names = json.certificates.map(({ name }: { name: string }) => name);
+  expect(names.slice(0, 6)).toEqual(['root', 'nodes', '1', 'operators', 'admin', 'users']);
+  expect(text).not.toContain('PRIVATE KEY');
+});
+
 test('a code logs in one browser, whose cookie works only for pages of this server', async () => {
   const admin = testClient(server.url, operator);
   const browser = testClient(server.url, { ca });

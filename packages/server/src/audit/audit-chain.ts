@@ -62,7 +62,7 @@ export class AuditCheck {
   }
 }
 
-function entryOf(line: string): AuditEntry | undefined {
+export function entryOf(line: string): AuditEntry | undefined {
   try {
     const entry = JSON.parse(line) as AuditEntry | null;
     return Number.isInteger(entry?.n) ? entry! : undefined;

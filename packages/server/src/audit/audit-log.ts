@@ -5,6 +5,7 @@ import { emptyHead, hashOfLine, type AuditEntry, type AuditHead } from './audit-
 export type AuditEvent =
   | 'ACCESS_CHANGED'
   | 'ACCESS_DENIED'
+  | 'BACKUP_COMPLETED'
   | 'BACKUP_READ'
   | 'CAPABILITY_DENIED'
   | 'CERTIFICATE_REVOKED'

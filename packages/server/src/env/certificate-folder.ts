@@ -7,6 +7,7 @@ import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../config/server-config.ts';
 import { Certificates } from './certificates.ts';
 
+const shownMax = 1000;
 const pollMs = 1000;
 const watched = ['node.crt', 'node.key', 'root.crt', 'nodes.crt', 'operators.crt', 'users.crt'];
 
@@ -28,6 +29,7 @@ export class CertificateFolder {
   #seen: string;
   #isClosed = false;
   readonly #connections = new Map<Socket, Watched>();
+  readonly #shown = new Map<string, X509Certificate>();
   /** Tells whether a certificate was revoked, by its serial number. */
   isRevoked: (serial: string) => boolean = () => false;
 
@@ -44,10 +46,17 @@ export class CertificateFolder {
     return this.#current;
   }
 
+  /** The certificate that each other holder has shown last. */
+  get shown(): Iterable<X509Certificate> {
+    return this.#shown.values();
+  }
+
   /** Ends the connection when the certificate that the other end has shown expires or is revoked. */
   watch(socket: Socket, certificate: X509Certificate): void {
     const { serialNumber: serial, validTo } = certificate;
     this.#connections.set(socket, { serial, expiresMs: Date.parse(validTo) });
+    this.#shown.set(/URI:[^,]+/.exec(certificate.subjectAltName ?? '')?.[0] ?? serial, certificate);
+    if (this.#shown.size > shownMax) this.#shown.delete(this.#shown.keys().next().value!);
     socket.once('close', () => this.#connections.delete(socket));
   }
 

@@ -24,7 +24,8 @@ export class Certificates {
   readonly serial: string;
   /** Everything TLS needs for both ends of a connection. */
   readonly context: SecureContextOptions;
-  readonly #authorities: Readonly<Record<Identity['kind'], X509Certificate>>;
+  readonly own: X509Certificate;
+  readonly authorities: Readonly<Record<Identity['kind'], X509Certificate>>;
 
   private constructor(
     certificate: X509Certificate,
@@ -41,7 +42,12 @@ export class Certificates {
     this.expiresMs = Date.parse(certificate.validTo);
     this.serial = certificate.serialNumber;
     this.context = parts.context;
-    this.#authorities = parts.authorities;
+    this.own = certificate;
+    this.authorities = parts.authorities;
+  }
+
+  get root(): X509Certificate {
+    return new X509Certificate(this.context.ca as string);
   }
 
   /** CONFIG_INVALID if a file is missing, damaged or does not fit the others. */
@@ -71,7 +77,7 @@ export class Certificates {
   identify(certificate: X509Certificate): Identity | undefined {
     const identity = identityOf(certificate);
     if (identity === undefined || identity.cluster !== this.identity.cluster) return undefined;
-    return isIssuedBy(certificate, this.#authorities[identity.kind]) ? identity : undefined;
+    return isIssuedBy(certificate, this.authorities[identity.kind]) ? identity : undefined;
   }
 }
 

@@ -6,6 +6,7 @@ import type { Access } from '../../access/access.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { NodeData } from '../../node-data/open.ts';
+import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-history.ts';
 import { MetricsRegistry, type HistogramSeries, type Reader } from './metrics-registry.ts';
 
 // In seconds, from a point read served from memory to a long query.
@@ -34,6 +35,8 @@ export class ServerMetrics {
     'Answers that were errors, by code.',
     ['code'],
   );
+  readonly #durationsByKind = byKind(() => new Set<HistogramSeries>());
+  #errorCount = 0;
   inFlight = 0;
 
   constructor() {
@@ -46,6 +49,8 @@ export class ServerMetrics {
 
   forRoute(method: string, route: string): RouteMetrics {
     const durations = this.#durations.series(method, route);
+    const kind = kindOfRoute(method, route);
+    if (kind !== undefined) this.#durationsByKind[kind].add(durations);
     const byStatus = new Map<number, { value: number }>();
     return {
       durations,
@@ -63,6 +68,26 @@ export class ServerMetrics {
 
   failed(code: string): void {
     this.#errors.series(code).value++;
+    this.#errorCount++;
+  }
+
+  /** Begins to keep the past of the main metrics, until `stopping` aborts. */
+  keepHistory({ env, store, stats }: NodeData, stopping: AbortSignal): MetricsHistory {
+    const read = (): Totals => ({
+      durations: byKind((kind) =>
+        Array.from({ length: durationBuckets.length + 1 }, (_, bucket) =>
+          [...this.#durationsByKind[kind]].reduce((sum, { counts }) => sum + counts[bucket]!, 0),
+        ),
+      ),
+      commits: store.stats().commits,
+      syncs: stats.wal().syncs,
+      errors: this.#errorCount,
+      cpuSeconds: cpuSeconds(),
+      memoryBytes: process.memoryUsage.rss(),
+    });
+    const history = new MetricsHistory(env, durationBuckets);
+    history.record(read, stopping);
+    return history;
   }
 
   watchAudit(audit: AuditLog): void {
@@ -151,10 +176,7 @@ export class ServerMetrics {
     registry.gauge('themis_process_resident_memory_bytes', 'Resident memory.', () =>
       process.memoryUsage.rss(),
     );
-    registry.counted('themis_process_cpu_seconds_total', 'CPU time, user and system.', () => {
-      const { user, system } = process.cpuUsage();
-      return (user + system) / 1e6;
-    });
+    registry.counted('themis_process_cpu_seconds_total', 'CPU time, user and system.', cpuSeconds);
   }
 
   /** With several shards there is a series for each, with the label `shard`. */
@@ -224,6 +246,11 @@ export class ServerMetrics {
       () => nodes.peersUp,
     );
   }
+}
+
+function cpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
 }
 
 function bySeries<Shard>(

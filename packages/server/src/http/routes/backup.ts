@@ -1,5 +1,6 @@
-import { backUp } from '@themisdb/database';
+import { backUp, nameOf } from '@themisdb/database';
 import { z } from 'zod';
+import type { Exchange } from '../routing/exchange.ts';
 import { fresh } from '../routing/placement.ts';
 import { defineRoute, type Route } from '../routing/route.ts';
 import { ndjsonType } from '../wire/media-type.ts';
@@ -22,13 +23,34 @@ export const backupRoutes: readonly Route[] = [
     answers: { 200: { description: 'The stream.', schema: anyJson, mediaTypes: [ndjsonType] } },
     errors: ['CHANGES_TRIMMED', 'INVALID_FIELD'],
     async handle(exchange, { query }) {
-      const lines = backUp(exchange.session, query.after);
+      const lines = recordedBackup(exchange, query.after);
       // The first piece is read now, so that an error is reported before the answer begins.
       const first = await lines.next();
       return { status: 200, contentType: ndjsonType, stream: joined(first, lines) };
     },
   }),
 ];
+
+/** The lines of a backup. Only one that was read to its end is noted as completed. */
+async function* recordedBackup(
+  exchange: Exchange,
+  after: string | undefined,
+): AsyncGenerator<string> {
+  const { audit, env } = exchange.services;
+  const startedMs = env.clock.monotonicMs();
+  let bytes = 0;
+  for await (const piece of backUp(exchange.session, after)) {
+    bytes += Buffer.byteLength(piece);
+    yield piece;
+  }
+  await audit.record('BACKUP_COMPLETED', {
+    who: nameOf(exchange.principal),
+    request_id: exchange.requestId,
+    kind: after === undefined ? 'full' : 'changes',
+    bytes,
+    duration_ms: Math.round(env.clock.monotonicMs() - startedMs),
+  });
+}
 
 /** Puts the first line, which was already read, back in front. Stopping early closes the source. */
 function joined(

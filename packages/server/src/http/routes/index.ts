@@ -4,8 +4,10 @@ import { adminRoutes } from './admin.ts';
 import { rebalanceRoutes } from './rebalance.ts';
 import { auditRoutes } from './audit.ts';
 import { verifyRoutes } from './verify.ts';
+import { auditSearchRoutes } from './audit-search.ts';
 import { backupRoutes } from './backup.ts';
 import { batchRoutes } from './batch.ts';
+import { certificateListRoutes } from './certificate-list.ts';
 import { changefeedRoutes } from './changefeed.ts';
 import { collectionRoutes } from './collections.ts';
 import { entityListRoutes } from './entity-list.ts';
@@ -17,6 +19,8 @@ import { hybridRoutes } from './hybrid.ts';
 import { importRoutes } from './import.ts';
 import { loginRoutes } from './login.ts';
 import { orderRoutes } from './orders.ts';
+import { metricsHistoryRoutes } from './metrics-history.ts';
+import { permissionRoutes } from './permissions.ts';
 import { queryRoutes } from './query.ts';
 import { revocationRoutes } from './revocations.ts';
 import { seriesRoutes } from './series.ts';
@@ -46,14 +50,18 @@ export const routes: readonly Route[] = [
   ...transactionRoutes,
   ...changefeedRoutes,
   ...loginRoutes,
+  ...permissionRoutes,
   ...accessRoutes,
+  ...certificateListRoutes,
   ...revocationRoutes,
   ...adminRoutes,
   ...rebalanceRoutes,
   ...auditRoutes,
   ...orderRoutes,
+  ...auditSearchRoutes,
   ...verifyRoutes,
   ...backupRoutes,
   ...healthRoutes,
+  ...metricsHistoryRoutes,
   ...welcomeRoutes,
 ];

@@ -9,6 +9,10 @@ import { grant, password } from './access-schemas.ts';
 
 const place = { tag: 'access', permission: 'public' } as const;
 
+const login = z
+  .strictObject({ user: z.string().min(1).max(256), password: z.string().min(1).max(1024) })
+  .meta({ id: 'Login' });
+
 /** Routes by which users prove who they are. */
 export const loginRoutes: readonly Route[] = [
   defineRoute({
@@ -20,9 +24,7 @@ export const loginRoutes: readonly Route[] = [
     description:
       'Send the token as `Authorization: Bearer` from then on. Wrong passwords are answered more and more slowly. `Authorization: Basic` works as well, on any route.',
     body: {
-      schema: z
-        .strictObject({ user: z.string().min(1).max(256), password: z.string().min(1).max(1024) })
-        .meta({ id: 'Login' }),
+      schema: login,
     },
     answers: {
       200: {
@@ -63,10 +65,13 @@ export const loginRoutes: readonly Route[] = [
     method: 'POST',
     path: '/auth/session',
     runs: leader,
-    summary: 'Log in a browser with a code.',
+    summary: 'Log in a browser with a code, or with a password.',
     description: 'The login is kept in a cookie that scripts cannot read.',
     body: {
-      schema: z.strictObject({ code: z.string().min(1).max(256) }).meta({ id: 'SessionStart' }),
+      schema: z.union([
+        z.strictObject({ code: z.string().min(1).max(256) }).meta({ id: 'SessionStart' }),
+        login,
+      ]),
     },
     answers: {
       200: {
@@ -75,9 +80,11 @@ export const loginRoutes: readonly Route[] = [
         headers: ['Set-Cookie'],
       },
     },
-    errors: ['UNAUTHENTICATED'],
-    async handle({ services }, { body }) {
-      const { text, record } = await services.users.logInByCode(body.code);
+    errors: ['UNAUTHENTICATED', 'TOO_MANY_REQUESTS'],
+    async handle({ services: { users }, carrier }, { body }) {
+      const { text, record } = await ('code' in body
+        ? users.logInByCode(body.code)
+        : users.logIn(body.user, body.password, carrier.address));
       const lifeMs = record.expiresMs! - record.createdMs;
       const headers = { 'set-cookie': sessionCookie(text, lifeMs) };
       const expires = new Date(record.expiresMs!).toISOString();

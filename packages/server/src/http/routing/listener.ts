@@ -190,8 +190,11 @@ export class Listener {
       headers['retry-after'] = String(Math.ceil(problem.retry_after_ms / 1000));
     }
     if (hasCode(error, 'UNAUTHENTICATED')) {
-      // Browsers ask for a user name and a password then.
-      headers['www-authenticate'] = 'Basic realm="ThemisDB", charset="UTF-8"';
+      // Browsers ask for a user name and a password at Basic. The console has a form of its own.
+      const isConsole = exchange.header('sec-fetch-site') === 'same-origin';
+      headers['www-authenticate'] = isConsole
+        ? 'Bearer realm="ThemisDB"'
+        : 'Basic realm="ThemisDB", charset="UTF-8"';
     }
     if (hasCode(error, 'METHOD_NOT_ALLOWED')) {
       headers['allow'] = (error.details['allowed'] as string[]).join(', ');

@@ -7,9 +7,11 @@ import type { Users } from '../../access/users.ts';
 import type { AuditHeads } from '../../audit/audit-heads.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { NodeData } from '../../node-data/open.ts';
 import type { Orders } from '../../orders/orders.ts';
 import type { ServerMetrics } from '../observing/metrics.ts';
+import type { MetricsHistory } from '../observing/metrics-history.ts';
 import type { LateCommit } from './late-commit.ts';
 
 /** The components that handlers use. There is one set per server. */
@@ -25,6 +27,8 @@ export interface Services {
   /** Users and their credentials. */
   readonly access: Access;
   readonly users: Users;
+  /** Undefined on a server without certificates. */
+  readonly certificates: CertificateFolder | undefined;
   readonly isAllowed: Decide;
   /** Undefined without certificates: then nothing is signed. */
   readonly orders: Orders | undefined;
@@ -33,6 +37,7 @@ export interface Services {
   /** Commits that requests wait for. */
   readonly commits: Set<LateCommit>;
   readonly metrics: ServerMetrics;
+  readonly metricsHistory: MetricsHistory;
   /** Aborts when the server begins to stop. Requests that only wait end at once. */
   readonly stopping: AbortSignal;
   /** Aborts when the grace period for stopping is over. All remaining requests end. */

@@ -13,6 +13,7 @@ export {
 } from './client.ts';
 export { Collection, type ImportOptions } from './collection.ts';
 export { QueryCursor, type QueryOptions } from './cursor.ts';
+export { EncryptedCollection, type ClientEncryption } from './encryption/encrypted-collection.ts';
 export { parseJson, stringifyJson, type LargeIntegers } from './json.ts';
 export {
   makeOrderSigner,

@@ -66,3 +66,4 @@ export {
   findTransaction,
   rollbackTransaction,
 } from './transactions/transactions.ts';
+export { KeyChanges } from './encryption/key-changes.ts';

@@ -13,7 +13,7 @@ import {
 import { GatedTransaction, ungated } from './access/gated-transaction.ts';
 import { visibleCatalog } from './access/visible-catalog.ts';
 import type { Caller } from './caller.ts';
-import { DecryptingTransaction, hasEncryption } from './encryption/decrypting-transaction.ts';
+import { DecryptingTransaction, encryptedNamespaces } from './encryption/decrypting-transaction.ts';
 import { resolveReference, type EntityReference } from './entities/reference.ts';
 import type { KeyedWrite } from './idempotency/idempotency.ts';
 import type { OpenDatabase } from './open-database.ts';
@@ -111,9 +111,16 @@ export class Session {
   gate = (transaction: Transaction): Transaction => {
     const { caller, database } = this;
     const { isAllowed: decide, cipher } = database;
-    if (hasEncryption(transaction.catalog))
-      return new DecryptingTransaction(transaction, { owner: caller, decide, cipher });
-    if (caller.principal.type === 'anyone') return transaction;
+    const isAnyone = caller.principal.type === 'anyone';
+    if (encryptedNamespaces(transaction.catalog).size > 0) {
+      // The server reads its own namespace as `anyone`, also when it has users.
+      return new DecryptingTransaction(transaction, {
+        owner: caller,
+        decide: isAnyone ? () => true : decide,
+        cipher,
+      });
+    }
+    if (isAnyone) return transaction;
     return new GatedTransaction(transaction, caller, decide);
   };
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { FieldCipher } from './field-cipher.ts';
+import { RootKeys } from './root-keys.ts';
 import { decrypt, encrypt } from './xaes.ts';
 
 const place = { collection: 'shop/users', entity: 'a', field: 'email' };
@@ -7,9 +8,7 @@ const text = Buffer.from('anna@example.org');
 const keys = [1, 2].map((n) => Buffer.alloc(32, n).toString('base64'));
 
 function cipherOf(...lines: readonly string[]): FieldCipher {
-  const cipher = FieldCipher.parse(lines.join('\n'));
-  if (typeof cipher === 'string') throw new Error(cipher);
-  return cipher;
+  return new FieldCipher(lines.map((line) => Buffer.from(line, 'base64')));
 }
 
 test('XAES-256-GCM gives what C2SP says', () => {
@@ -51,7 +50,7 @@ test('a new key encrypts, and the old one still decrypts; tokens stay', () => {
 });
 
 test('what is no key is named by its line', () => {
-  expect(FieldCipher.parse(' \n')).toMatch(/holds no key/);
-  expect(FieldCipher.parse(`${keys[0]}\n\nsecret\n`)).toMatch(/line 3 is no key/);
-  expect(FieldCipher.parse(Buffer.alloc(16).toString('base64'))).toMatch(/line 1 is no key/);
+  expect(RootKeys.parse(' \n')).toMatch(/holds no key/);
+  expect(RootKeys.parse(`${keys[0]}\n\nsecret\n`)).toMatch(/line 3 is no key/);
+  expect(RootKeys.parse(Buffer.alloc(16).toString('base64'))).toMatch(/line 1 is no key/);
 });

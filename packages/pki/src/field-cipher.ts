@@ -10,42 +10,29 @@ export interface FieldPlace {
   readonly field: string;
 }
 
-const keyBytes = 32;
-const keysMax = 255;
+export const keyBytes = 32;
+export const keysMax = 255;
 
 /**
- * Encrypts the values of single attributes. Each collection has keys of its own, derived from the root keys. The
- * newest root key encrypts; older ones still decrypt. The first makes the tokens by which equal values are found.
+ * Encrypts the values of single attributes. The newest of the given keys encrypts;
+ * older ones still decrypt. The first makes the tokens by which values are found.
  */
 export class FieldCipher {
-  readonly #roots: readonly Uint8Array[];
+  readonly #keys: readonly Uint8Array[];
   readonly #derived = new Map<string, Uint8Array>();
 
-  private constructor(roots: readonly Uint8Array[]) {
-    this.#roots = roots;
+  constructor(keys: readonly Uint8Array[]) {
+    this.#keys = keys;
   }
 
-  /**
-   * Reads root keys of 32 bytes, one a line as base64, the oldest first. Returns what is wrong with the text, if
-   * anything.
-   */
-  static parse(text: string): FieldCipher | string {
-    const lines = text.split('\n').map((line) => line.trim());
-    const given = lines.flatMap((line, n) => (line === '' ? [] : [{ line, n: n + 1 }]));
-    if (given.length === 0) return 'it holds no key; make one with: openssl rand -base64 32';
-    if (given.length > keysMax) return `it holds more than ${keysMax} keys`;
-    const roots = given.map(({ line }) => Buffer.from(line, 'base64'));
-    const odd = given.find(
-      ({ line }, i) => roots[i]!.length !== keyBytes || roots[i]!.toString('base64') !== line,
-    );
-    if (odd !== undefined)
-      return `line ${odd.n} is no key of 32 bytes in base64; make one with: openssl rand -base64 32`;
-    return new FieldCipher(roots);
+  /** Whether a text was encrypted with another key than the newest. */
+  isStale(encrypted: string): boolean {
+    return Buffer.from(encrypted.slice(0, 4), 'base64url')[0] !== this.#keys.length;
   }
 
-  /** The encrypted text, as base64url: number of the root key, nonce, ciphertext, tag. */
+  /** The encrypted text, as base64url: number of the key, nonce, ciphertext, tag. */
   encrypt(place: FieldPlace, text: Uint8Array): string {
-    const version = this.#roots.length;
+    const version = this.#keys.length;
     const nonce = randomBytes(nonceBytes);
     const key = this.#key(version, 'data', place.collection);
     const sealed = encrypt(key, nonce, { text, context: contextOf(place) });
@@ -56,7 +43,7 @@ export class FieldCipher {
   decrypt(place: FieldPlace, encrypted: string): Uint8Array | undefined {
     const bytes = Buffer.from(encrypted, 'base64url');
     const version = bytes[0] ?? 0;
-    if (bytes.length < 1 + nonceBytes + tagBytes || version < 1 || version > this.#roots.length)
+    if (bytes.length < 1 + nonceBytes + tagBytes || version < 1 || version > this.#keys.length)
       return undefined;
     const nonce = bytes.subarray(1, 1 + nonceBytes);
     const sealed = bytes.subarray(1 + nonceBytes);
@@ -79,7 +66,7 @@ export class FieldCipher {
     const name = `themisdb ${purpose} ${version} ${collection}`;
     let key = this.#derived.get(name);
     if (key === undefined) {
-      key = new Uint8Array(hkdfSync('sha256', this.#roots[version - 1]!, '', name, keyBytes));
+      key = new Uint8Array(hkdfSync('sha256', this.#keys[version - 1]!, '', name, keyBytes));
       this.#derived.set(name, key);
     }
     return key;

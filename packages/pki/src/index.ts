@@ -19,3 +19,4 @@ export {
   type Certified,
   type IssueOptions,
 } from './issue.ts';
+export { RootKeys, splitKeys, withNewKey } from './root-keys.ts';

@@ -1,3 +1,4 @@
+import type { EncryptedSearch } from './encrypted-value.ts';
 import type { TextPosition, Value, ValueObject } from '@themisdb/base';
 import type { Model } from './names.ts';
 
@@ -197,10 +198,12 @@ export interface CollectionSpecBody {
 
 export interface EncryptionBody {
   /**
-   * By the name of an attribute, how it can be searched by index: not at all, or for equal values. `*` stands for all
+   * By the name of an attribute, how it can be searched by index: for equal values, beginnings or ranges. `*` stands for all
    * attributes that are not named.
    */
-  readonly fields: Readonly<Record<string, readonly 'equality'[]>>;
+  readonly fields: Readonly<Record<string, readonly EncryptedSearch[]>>;
+  /** With `client` the server has no key, and refuses plaintext. Default `server`. */
+  readonly keys?: 'server' | 'client' | undefined;
 }
 
 /** What a collection of model `vector` holds. */

@@ -688,6 +688,11 @@ export const errorCatalogue = {
     meaning:
       'Attributes are encrypted, and this server has no key for them: see the setting `encryptionKeys`.',
   },
+  ENCRYPTION_KEY_DESTROYED: {
+    kind: 'not-found',
+    status: 410,
+    meaning: 'The keys of the namespace were destroyed, so its encrypted attributes are lost.',
+  },
   FORMAT_UNKNOWN: {
     kind: 'unsupported',
     status: 500,

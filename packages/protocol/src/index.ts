@@ -2,6 +2,7 @@ export type * from './api.ts';
 export * from './date-math.ts';
 export * from './date-parse.ts';
 export type * from './documents.ts';
+export * from './encrypted-value.ts';
 export * from './entity-id.ts';
 export * from './error-body.ts';
 export * from './errors.ts';

@@ -11,7 +11,13 @@ import {
   ShardAccess,
   type ShardService,
 } from '@themisdb/cluster';
-import { makeDatabase, OpenDatabase, type Database, type Decide } from '@themisdb/database';
+import {
+  KeyChanges,
+  makeDatabase,
+  OpenDatabase,
+  type Database,
+  type Decide,
+} from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { Access } from './access/access.ts';
@@ -195,7 +201,7 @@ export class DatabaseNode {
       const data = await openData(config.data, {
         ...opening,
         env,
-        cipher: readEncryptionKeys(config),
+        rootKeys: readEncryptionKeys(config),
         cacheBytes: config.cacheBytes,
         indexMemoryBytes: config.indexMemoryBytes,
         queryLimits: config.query,
@@ -291,6 +297,7 @@ export class DatabaseNode {
   async close(): Promise<void> {
     await this.#listener.idle();
     this.#services.access.close();
+    this.#services.keyChanges.close();
     this.#services.auditHeads.close();
     await this.#services.audit.close();
     this.certificates?.close();
@@ -445,6 +452,7 @@ function makeServices(
     cluster,
     access,
     users: new Users(access, env.clock),
+    keyChanges: new KeyChanges(database, () => data.replica.status().role === 'leader'),
     orders: given.certificates && new Orders(database, given.certificates, env.clock),
     isAllowed,
     audit,

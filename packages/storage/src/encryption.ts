@@ -1,35 +1,33 @@
+import { searchesOf, tokenNames, type EncryptedSearch } from '@themisdb/protocol';
 import type { AttributePath, CollectionSpec } from './contract/catalog.ts';
 
-/**
- * What stands for an encrypted value in stored documents: an object with the ciphertext and, where equal values can
- * be found, a token. Null is not encrypted.
- */
-export const ciphertextName = '$encrypted';
-export const tokenName = '$eq';
-
-/** They say where an entity is, or follow from that. */
-const systemAttributes = ['_key', '_from', '_to', '_id', '_rev', '_urn'];
-
-/** In the place of a name: all attributes that are not named. */
-export const otherAttributes = '*';
+type Declared = Pick<CollectionSpec, 'encryption'>;
 
 /** How an attribute can be searched if it is encrypted; undefined if it is not. */
 export function encryptionOf(
-  { encryption }: Pick<CollectionSpec, 'encryption'>,
+  { encryption }: Declared,
   attribute: string,
-): readonly 'equality'[] | undefined {
-  if (encryption === undefined || systemAttributes.includes(attribute)) return undefined;
-  const { fields } = encryption;
-  if (Object.hasOwn(fields, attribute)) return fields[attribute];
-  return Object.hasOwn(fields, otherAttributes) ? fields[otherAttributes] : undefined;
+): readonly EncryptedSearch[] | undefined {
+  return encryption && searchesOf(encryption.fields, attribute);
 }
 
-/** The encrypted attribute whose tokens an index has at `path`; undefined for all other paths. */
-export function attributeOfTokens(
-  collection: Pick<CollectionSpec, 'encryption'>,
-  { steps }: AttributePath,
-): string | undefined {
-  const [attribute, last] = steps;
-  const isToken = steps.length === 2 && last === tokenName;
-  return isToken && encryptionOf(collection, attribute!) !== undefined ? attribute : undefined;
+/** Whether the server encrypts attributes of the collection. What clients encrypt is ordinary data to it. */
+export function hasServerKeys({ encryption }: Declared): boolean {
+  return encryption !== undefined && encryption.keys !== 'client';
+}
+
+export interface IndexedTokens {
+  readonly attribute: string;
+  readonly search: EncryptedSearch;
+}
+
+/** The tokens, made by the server, that an index has at `path`; undefined for all other paths. */
+export function tokensAt(
+  collection: Declared,
+  path: AttributePath | undefined,
+): IndexedTokens | undefined {
+  if (!hasServerKeys(collection) || path?.steps.length !== 2) return undefined;
+  const [attribute, last] = path.steps as [string, string];
+  const search = encryptionOf(collection, attribute)?.find((one) => tokenNames[one] === last);
+  return search && { attribute, search };
 }

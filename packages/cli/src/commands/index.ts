@@ -73,6 +73,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'Show who changed rights, keys and the cluster, or verify that nobody changed that: show, verify.',
     load: async () => (await import('./audit.ts')).setupAudit,
   },
+  encryption: {
+    signs: true,
+    usage: 'encryption <action> [namespace]',
+    description: 'Manage the keys of encrypted attributes: status, rotate, destroy.',
+    load: async () => (await import('./encryption.ts')).setupEncryption,
+  },
   revoke: {
     signs: true,
     usage: 'revoke <certificate>',

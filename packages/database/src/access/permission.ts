@@ -6,6 +6,7 @@ export type Permission =
   | 'public'
   | 'entity:read'
   | 'entity:write'
+  | 'encrypted:read'
   | 'query:run'
   | 'query:manage'
   | 'collection:read'
@@ -22,6 +23,8 @@ export const permissions: Readonly<Record<Permission, string>> = {
   public: 'Everybody has it: health checks, logging in, and the description of the API.',
   'entity:read': 'Read entities of a collection.',
   'entity:write': 'Create, change and remove entities of a collection.',
+  'encrypted:read':
+    'See encrypted attributes as plaintext, find them by index, and change entities that have some.',
   'query:run': 'Run AQL; what it reads and writes needs `entity:read` and `entity:write`.',
   'query:manage': 'See and stop queries under way.',
   'collection:read': 'See collections, indexes and schemas.',

@@ -9,6 +9,7 @@ export interface Role {
 
 const viewer: readonly Permission[] = [
   'entity:read',
+  'encrypted:read',
   'query:run',
   'collection:read',
   'transaction:use',
@@ -63,6 +64,7 @@ const serverWide: ReadonlySet<Permission> = new Set([
 const inCollections: ReadonlySet<Permission> = new Set([
   'entity:read',
   'entity:write',
+  'encrypted:read',
   'query:run',
   'collection:read',
   'transaction:use',

@@ -260,7 +260,10 @@ async function bringUpToDate(
   collection: CollectionInfo,
   { spec }: BackedUpCollection,
 ): Promise<CollectionInfo> {
-  const wanted = alterable(spec);
+  // Keys were perhaps rotated since the first part. Those of a later collection of the same name would not fit.
+  const { encryption } = spec;
+  const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
+  const wanted = { ...alterable(spec), ...(isSameRing ? { encryption } : {}) };
   const isEqual = stringifyJson(wanted as never) === stringifyJson(alterable(collection) as never);
   return isEqual ? collection : store.alterCollection(collection, wanted);
 }

@@ -1,6 +1,7 @@
 import { hasCode, objectFrom } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
+  hasServerKeys,
   vectorSpecOf,
   type AlterableSpec,
   type CollectionInfo,
@@ -71,8 +72,11 @@ export class Collections {
   ): Promise<{ readonly collection: CollectionInfo; readonly isNew: boolean }> {
     const { database, namespace } = this.#beginChange();
     database.checkSpec(namespace, spec);
+    const keyring =
+      hasServerKeys(spec) && database.cipher.keyrings.make({ namespace, name: spec.name });
+    const keyed = keyring ? { ...spec, encryption: { ...spec.encryption!, keyring } } : spec;
     try {
-      return { collection: await database.store.createCollection(namespace, spec), isNew: true };
+      return { collection: await database.store.createCollection(namespace, keyed), isNew: true };
     } catch (error) {
       const found = this.#store.catalog().find(namespace, spec.name);
       if (!ifNotExists || !hasCode(error, 'COLLECTION_EXISTS') || found === undefined) throw error;
@@ -85,7 +89,7 @@ export class Collections {
   async alter(name: string, change: CollectionChange): Promise<CollectionInfo> {
     const { database, namespace } = this.#beginChange();
     const collection = this.get(name);
-    const { model, type } = collection;
+    const { model, type, encryption } = collection;
     const { schema = collection.schema, retention = collection.retention } = change;
     const next: AlterableSpec = {
       schema: schema ?? undefined,
@@ -94,7 +98,7 @@ export class Collections {
       retention: retention ?? undefined,
     };
     const vector = vectorSpecOf(collection);
-    database.checkSpec(namespace, { name, model, type, vector, ...next });
+    database.checkSpec(namespace, { name, model, type, vector, encryption, ...next });
     return database.store.alterCollection(collection, next);
   }
 
@@ -156,6 +160,12 @@ export class Collections {
 
 /** Checks the model and the type, which cannot be changed later. COLLECTION_EXISTS. */
 function mustBeAlike(found: CollectionInfo, spec: CollectionSpec): void {
+  if (spec.encryption !== undefined && found.encryption === undefined) {
+    throw themisError('COLLECTION_EXISTS', {
+      message: `there is a collection ${found.name}, and it is not encrypted; copy it into a new one`,
+      details: { collection: found.name },
+    });
+  }
   const { model = found.model, type = found.type } = spec;
   if (found.model === model && found.type === type) return;
   throw themisError('COLLECTION_EXISTS', {

@@ -9,6 +9,7 @@ import { vectorSpecOf, type CollectionInfo, type IndexInfo, type Store } from '@
 export function describeCollection(store: Store, collection: CollectionInfo): CollectionBody {
   const { id, namespace, name, model, type, schema, columns, foreignKeys } = collection;
   const { retention, encryption } = collection;
+  const { keyring: _keyring, ...declared } = encryption ?? {};
   const vector = vectorSpecOf(collection);
   return {
     id,
@@ -21,7 +22,7 @@ export function describeCollection(store: Store, collection: CollectionInfo): Co
     ...(foreignKeys === undefined ? {} : { foreignKeys }),
     ...(vector === undefined ? {} : { vector }),
     ...(retention === undefined ? {} : { retention }),
-    ...(encryption === undefined ? {} : { encryption }),
+    ...(encryption === undefined ? {} : { encryption: declared }),
     indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
     count: store.approximateCount(collection),
     schemaVersion: collection.schemaVersion,

@@ -1,7 +1,8 @@
-import type { Value, ValueObject } from '@themisdb/base';
+import type { ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
-  attributeOfTokens,
+  hasServerKeys,
+  tokensAt,
   type Catalog,
   type CollectionInfo,
   type IndexEntry,
@@ -16,10 +17,11 @@ import {
   type WriteResult,
 } from '@themisdb/storage';
 import { GatedTransaction } from '../access/gated-transaction.ts';
-import type { Decide } from '../access/permission.ts';
+import { mustBeAllowed, type Decide } from '../access/permission.ts';
 import type { Owner } from '../access/principal.ts';
 import { DecryptedRecord } from './decrypted-record.ts';
 import type { DocumentCipher } from './document-cipher.ts';
+import { tokenRanges } from './encrypted-index.ts';
 
 /**
  * A gated transaction that also decrypts what it reads. Values to be found in an index of an encrypted attribute
@@ -27,6 +29,8 @@ import type { DocumentCipher } from './document-cipher.ts';
  */
 export class DecryptingTransaction extends GatedTransaction {
   readonly #cipher: DocumentCipher;
+  readonly #owner: Owner;
+  readonly #decide: Decide;
 
   constructor(
     inner: Transaction,
@@ -34,6 +38,8 @@ export class DecryptingTransaction extends GatedTransaction {
   ) {
     super(inner, owner, decide);
     this.#cipher = cipher;
+    this.#owner = owner;
+    this.#decide = decide;
   }
 
   override async get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {
@@ -57,14 +63,16 @@ export class DecryptingTransaction extends GatedTransaction {
     }
   }
 
-  override scanIndex(
+  override async *scanIndex(
     collection: CollectionInfo,
     index: IndexInfo,
     range: IndexRange,
     request?: ScanRequest,
   ): AsyncIterableIterator<IndexEntry[]> {
-    const equal = range.equal.map((value, n) => this.#indexed(collection, index, n, value));
-    return super.scanIndex(collection, index, { ...range, equal }, request);
+    if (index.paths.some((path) => tokensAt(collection, path))) this.#mustDecrypt(collection);
+    for (const stretch of tokenRanges(this.#cipher, collection, index, range)) {
+      yield* super.scanIndex(collection, index, stretch, request);
+    }
   }
 
   override async insert(
@@ -88,6 +96,7 @@ export class DecryptingTransaction extends GatedTransaction {
     document: ValueObject,
     options?: PutOptions,
   ): Promise<WriteResult> {
+    this.#mustDecrypt(collection);
     return this.#result(collection, await super.put(collection, document, asStored(options)));
   }
 
@@ -97,6 +106,7 @@ export class DecryptingTransaction extends GatedTransaction {
     document: ValueObject,
     options?: WriteOptions,
   ): Promise<WriteResult> {
+    this.#mustDecrypt(collection);
     const result = await super.replace(collection, uuid, document, asStored(options));
     return this.#result(collection, result);
   }
@@ -107,6 +117,7 @@ export class DecryptingTransaction extends GatedTransaction {
     patch: ValueObject,
     options?: WriteOptions,
   ): Promise<WriteResult> {
+    this.#mustDecrypt(collection);
     const result = await super.update(collection, uuid, patch, asStored(options));
     return this.#result(collection, result);
   }
@@ -123,7 +134,7 @@ export class DecryptingTransaction extends GatedTransaction {
     collection: CollectionInfo,
     record: StoredRecord | undefined,
   ): StoredRecord | undefined {
-    if (record === undefined || collection.encryption === undefined) return record;
+    if (record === undefined || !this.#decrypts(collection)) return record;
     return new DecryptedRecord(record, collection, this.#cipher);
   }
 
@@ -133,9 +144,23 @@ export class DecryptingTransaction extends GatedTransaction {
     return { ...result, before, after: this.#decrypted(collection, result.after) };
   }
 
-  #indexed(collection: CollectionInfo, index: IndexInfo, n: number, value: Value): Value {
-    const attribute = attributeOfTokens(collection, index.paths[n]!);
-    return attribute === undefined ? value : this.#cipher.token(collection, attribute, value);
+  /** Without the permission, attributes are handed out as they are stored. */
+  #decrypts(collection: CollectionInfo): boolean {
+    if (!hasServerKeys(collection)) return false;
+    const { namespace, name } = collection;
+    return this.#decide(this.#owner.principal, {
+      permission: 'encrypted:read',
+      namespace,
+      collection: name,
+    });
+  }
+
+  /** Tokens would tell of values, and a document that was read encrypted would be written back encrypted twice. */
+  #mustDecrypt(collection: CollectionInfo): void {
+    if (!hasServerKeys(collection)) return;
+    const { principal } = this.#owner;
+    const { namespace, name } = collection;
+    mustBeAllowed({ principal, namespace }, 'encrypted:read', this.#decide, name);
   }
 }
 
@@ -145,17 +170,15 @@ function asStored<Options extends WriteOptions>(options: Options | undefined): O
   return current instanceof DecryptedRecord ? { ...options!, current: current.stored } : options;
 }
 
-const encrypting = new WeakMap<Catalog, boolean>();
+const encrypting = new WeakMap<Catalog, ReadonlySet<string>>();
 
-/** Whether any collection has encrypted attributes: then transactions have to decrypt. */
-export function hasEncryption(catalog: Catalog): boolean {
+/** The namespaces in which the server encrypts attributes. */
+export function encryptedNamespaces(catalog: Catalog): ReadonlySet<string> {
   let known = encrypting.get(catalog);
   if (known === undefined) {
-    known = catalog
-      .namespaces()
-      .some((namespace) =>
-        catalog.collections(namespace).some(({ encryption }) => encryption !== undefined),
-      );
+    known = new Set(
+      catalog.namespaces().filter((name) => catalog.collections(name).some(hasServerKeys)),
+    );
     encrypting.set(catalog, known);
   }
   return known;

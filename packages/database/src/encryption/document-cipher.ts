@@ -7,24 +7,34 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { encodeTuple } from '@themisdb/kv';
-import type { FieldCipher, FieldPlace } from '@themisdb/pki';
-import { parseJson, stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
+import type { FieldPlace, RootKeys } from '@themisdb/pki';
 import {
   ciphertextName,
+  parseJson,
+  stringifyJson,
+  themisError,
+  tokenNames,
+  type Uuid,
+} from '@themisdb/protocol';
+import {
   encryptionOf,
-  tokenName,
+  hasServerKeys,
   type CollectionInfo,
   type CollectionRules,
+  type IndexedTokens,
   type RulesFactory,
 } from '@themisdb/storage';
+import { mustBeEncrypted } from './client-encrypted.ts';
+import { Keyrings } from './keyrings.ts';
+import { prefixToken, rangeToken, type Mac } from './search-tokens.ts';
 
 /** Encrypts and decrypts those attributes of documents for which their collection asks. */
 export class DocumentCipher {
-  readonly #cipher: FieldCipher | undefined;
+  readonly keyrings: Keyrings;
 
-  /** Without a cipher, everything that needs one is refused with ENCRYPTION_KEY_MISSING. */
-  constructor(cipher: FieldCipher | undefined) {
-    this.#cipher = cipher;
+  /** Without root keys, everything that needs one is refused with ENCRYPTION_KEY_MISSING. */
+  constructor(readRoots: (() => RootKeys) | undefined) {
+    this.keyrings = new Keyrings(readRoots);
   }
 
   /** The rules of collections, which also encrypt what is stored. */
@@ -32,6 +42,9 @@ export class DocumentCipher {
     return (collection, catalog): CollectionRules | undefined => {
       const given = others(collection, catalog);
       if (collection.encryption === undefined) return given;
+      if (!hasServerKeys(collection)) {
+        return { ...given, encrypt: (document) => mustBeEncrypted(collection, document) };
+      }
       return {
         ...given,
         encrypt: (document, uuid) => this.encrypt(collection, uuid, document),
@@ -46,8 +59,12 @@ export class DocumentCipher {
       if (searches === undefined || value === null) return value;
       const out = makeObject();
       const text = utf8Encode(stringifyJson(value));
-      out[ciphertextName] = this.#mustCipher().encrypt(placeOf(collection, uuid, name), text);
-      if (searches.includes('equality')) out[tokenName] = this.token(collection, name, value);
+      out[ciphertextName] = this.keyrings
+        .cipherOf(collection)
+        .encrypt(placeOf(collection, uuid, name), text);
+      for (const search of searches) {
+        out[tokenNames[search]] = this.token(collection, { attribute: name, search }, value);
+      }
       return out;
     });
   }
@@ -64,7 +81,7 @@ export class DocumentCipher {
     const encrypted = isObject(stored) ? stored[ciphertextName] : undefined;
     const text =
       typeof encrypted === 'string'
-        ? this.#mustCipher().decrypt(placeOf(collection, uuid, name), encrypted)
+        ? this.keyrings.cipherOf(collection).decrypt(placeOf(collection, uuid, name), encrypted)
         : undefined;
     if (text !== undefined) return parseJson(utf8Decode(text));
     throw themisError('ENCRYPTION_KEY_MISSING', {
@@ -73,39 +90,37 @@ export class DocumentCipher {
     });
   }
 
-  /** Encrypts a text that is no part of a document; `name` says what it is. */
-  encryptText(name: string, text: string): string {
-    return this.#mustCipher().encrypt(placeOfText(name), utf8Encode(text));
-  }
-
-  decryptText(name: string, encrypted: string): string {
-    const text = this.#mustCipher().decrypt(placeOfText(name), encrypted);
-    if (text !== undefined) return utf8Decode(text);
-    throw themisError('ENCRYPTION_KEY_MISSING', { message: 'no key of this server decrypts it' });
+  /** Whether a stored document has an attribute that is not encrypted with the newest key. */
+  isStale(collection: CollectionInfo, stored: ValueObject): boolean {
+    const cipher = this.keyrings.cipherOf(collection);
+    return Object.entries(stored).some(
+      ([name, value]) =>
+        encryptionOf(collection, name) !== undefined &&
+        isObject(value) &&
+        cipher.isStale(value[ciphertextName] as string),
+    );
   }
 
   /** What an index has for a value. */
-  token(collection: CollectionInfo, field: string, value: Value): Value {
+  token(collection: CollectionInfo, tokens: IndexedTokens, value: Value): Value {
     if (value === null) return null;
-    const cipher = this.#mustCipher();
-    return cipher.token({ collection: nameOf(collection), field }, encodeTuple([value]));
+    if (tokens.search === 'prefix') return prefixToken(this.mac(collection, tokens), value);
+    if (tokens.search === 'range') return rangeToken(this.mac(collection, tokens), value);
+    const place = { collection: nameOf(collection), field: tokens.attribute };
+    return this.keyrings.cipherOf(collection).token(place, encodeTuple([value]));
   }
 
-  #mustCipher(): FieldCipher {
-    if (this.#cipher !== undefined) return this.#cipher;
-    throw themisError('ENCRYPTION_KEY_MISSING', {
-      message:
-        'there are encrypted attributes, and this server has no keys for them; name them by the setting encryptionKeys',
-    });
+  /** Makes the pieces of tokens for beginnings and ranges. */
+  mac(collection: CollectionInfo, { attribute, search }: IndexedTokens): Mac {
+    const cipher = this.keyrings.cipherOf(collection);
+    // No collection has such a name, so these tokens have a key of their own.
+    const place = { collection: `${nameOf(collection)} ${search}`, field: attribute };
+    return (text) => cipher.token(place, utf8Encode(text));
   }
 }
 
 function placeOf(collection: CollectionInfo, entity: Uuid, field: string): FieldPlace {
   return { collection: nameOf(collection), entity, field };
-}
-
-function placeOfText(name: string): FieldPlace {
-  return { collection: '', entity: name, field: '' };
 }
 
 function nameOf({ namespace, name }: CollectionInfo): string {

@@ -1,13 +1,15 @@
-import { themisError } from '@themisdb/protocol';
+import { themisError, tokenNames } from '@themisdb/protocol';
 import {
-  attributeOfTokens,
   encryptionOf,
   parseAttributePath,
-  tokenName,
+  tokensAt,
+  type IndexRange,
   type CollectionInfo,
   type IndexInfo,
   type IndexSpec,
 } from '@themisdb/storage';
+import type { DocumentCipher } from './document-cipher.ts';
+import { prefixCover, rangeCover } from './search-tokens.ts';
 
 /** The index as the store makes it: of an encrypted attribute it has the tokens. INVALID_INDEX. */
 export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): IndexSpec {
@@ -16,22 +18,56 @@ export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): Ind
     encryptionOf(collection, parseAttributePath(field).steps[0]!) !== undefined;
   const stored = spec.storedValues?.find(isEncrypted);
   if (stored !== undefined) throw invalid(stored, 'an index cannot have a copy of it');
-  const fields = spec.fields.map((field) => {
+  const fields = spec.fields.map((field, n) => {
     if (!isEncrypted(field)) return field;
     const searches = encryptionOf(collection, field);
     if (spec.type !== 'persistent') throw invalid(field, 'only persistent indexes can have it');
     if (searches === undefined) throw invalid(field, 'an index can have it only as a whole');
-    if (searches.includes('equality')) return `${field}.${tokenName}`;
-    throw invalid(field, 'the collection was declared without "equality" for it');
+    const mayBeLossy = !spec.unique && !spec.sparse && n === spec.fields.length - 1;
+    const lossy = searches.find((search) => search !== 'equality');
+    if (mayBeLossy && lossy !== undefined) return `${field}.${tokenNames[lossy]}`;
+    if (searches.includes('equality')) return `${field}.${tokenNames.equality}`;
+    const why =
+      lossy === undefined
+        ? ''
+        : `, and "${lossy}" serves only the last field of an index that is neither unique nor sparse`;
+    throw invalid(field, `the collection was declared without "equality" for it${why}`);
   });
   return { ...spec, fields };
 }
 
 /** The fields of an index as they were declared. */
 export function declaredFields(collection: CollectionInfo, index: IndexInfo): readonly string[] {
-  return index.fields.map(
-    (field, n) => attributeOfTokens(collection, index.paths[n] ?? { steps: [] }) ?? field,
-  );
+  return index.fields.map((field, n) => tokensAt(collection, index.paths[n])?.attribute ?? field);
+}
+
+/** The stretches of an index of tokens that hold all values of a range, and perhaps more. */
+export function tokenRanges(
+  cipher: DocumentCipher,
+  collection: CollectionInfo,
+  { paths }: IndexInfo,
+  range: IndexRange,
+): readonly IndexRange[] {
+  const equal = range.equal.map((value, n) => {
+    const tokens = tokensAt(collection, paths[n]);
+    return tokens === undefined ? value : cipher.token(collection, tokens, value);
+  });
+  const bounded = tokensAt(collection, paths[equal.length]);
+  if (bounded === undefined || !(range.lower ?? range.upper)) return [{ ...range, equal }];
+  const mac = cipher.mac(collection, bounded);
+  const lower = range.lower?.value ?? null;
+  const beginnings =
+    bounded.search === 'range'
+      ? rangeCover(mac, lower, range.upper?.value)
+      : prefixCover(mac, lower);
+  if (beginnings === undefined) return [{ equal }];
+  const stretches = beginnings.map((value) => ({
+    equal,
+    lower: { value, inclusive: true },
+    // The tilde comes after all characters of base64url.
+    upper: { value: `${value}~`, inclusive: false },
+  }));
+  return lower === null ? [{ equal: [...equal, null] }, ...stretches] : stretches;
 }
 
 function invalid(field: string, why: string): Error {

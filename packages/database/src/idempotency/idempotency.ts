@@ -7,9 +7,10 @@ import {
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
+import { ungated } from '../access/gated-transaction.ts';
 import { nameOf, type Owner } from '../access/principal.ts';
 import type { Caller } from '../caller.ts';
-import { hasEncryption } from '../encryption/decrypting-transaction.ts';
+import { encryptedNamespaces } from '../encryption/decrypting-transaction.ts';
 import type { DocumentCipher } from '../encryption/document-cipher.ts';
 
 /** The name of a stored answer: a key of one principal must not give the answer of another. */
@@ -61,6 +62,7 @@ export class Idempotency {
     }
     const turn = work(
       new KeyedWrite(this.#store, this.#cipher, {
+        namespace: caller.namespace,
         name,
         fingerprint: idempotency.fingerprint,
       }),
@@ -81,16 +83,22 @@ export class Idempotency {
 export class KeyedWrite {
   readonly #store: Store;
   readonly #cipher: DocumentCipher;
+  readonly #namespace: string;
   readonly #name: string;
   readonly #fingerprint: string;
 
   constructor(
     store: Store,
     cipher: DocumentCipher,
-    { name, fingerprint }: { readonly name: string; readonly fingerprint: string },
+    {
+      namespace,
+      name,
+      fingerprint,
+    }: Readonly<Record<'namespace' | 'name' | 'fingerprint', string>>,
   ) {
     this.#store = store;
     this.#cipher = cipher;
+    this.#namespace = namespace;
     this.#name = name;
     this.#fingerprint = fingerprint;
   }
@@ -124,9 +132,10 @@ export class KeyedWrite {
   }
 
   /** The answer may repeat what is encrypted in the documents. */
-  #stored(text: string, { catalog }: Transaction): Pick<StoredAnswer, 'body' | 'encrypted'> {
-    if (!hasEncryption(catalog)) return { body: text };
-    return { encrypted: this.#cipher.encryptText(this.#name, text) };
+  #stored(text: string, transaction: Transaction): Pick<StoredAnswer, 'body' | 'encrypted'> {
+    if (!encryptedNamespaces(ungated(transaction).catalog).has(this.#namespace))
+      return { body: text };
+    return { encrypted: this.#cipher.keyrings.encryptText(this.#namespace, this.#name, text) };
   }
 
   #endIfKnown(known: RememberedAnswer | undefined): void {
@@ -134,7 +143,7 @@ export class KeyedWrite {
     if (known.fingerprint === this.#fingerprint) {
       const { encrypted, ...body } = known.body as StoredAnswer;
       if (encrypted === undefined) throw new CarriedOut(keptOf(known));
-      const text = this.#cipher.decryptText(this.#name, encrypted);
+      const text = this.#cipher.keyrings.decryptText(this.#namespace, this.#name, encrypted);
       throw new CarriedOut(keptOf({ ...known, body: objectFrom({ ...body, body: text }) }));
     }
     throw themisError('IDEMPOTENCY_MISMATCH', {
@@ -168,7 +177,7 @@ const keptMax = 1024 * 1024;
 interface StoredAnswer {
   readonly provisional?: string;
   readonly body?: string;
-  /** In the place of `body` where the database has encrypted attributes. */
+  /** In the place of `body` where the namespace has encrypted attributes. */
   readonly encrypted?: string;
   readonly oversize?: number;
 }

@@ -1,10 +1,9 @@
 import { suggest } from '@themisdb/base';
-import { isModel, models, mustName, themisError } from '@themisdb/protocol';
+import { isModel, models, mustName, otherAttributes, themisError } from '@themisdb/protocol';
 import {
   encryptionOf,
   isPersistent,
   isRetention,
-  otherAttributes,
   type Catalog,
   type CollectionSpec,
   type ColumnSpec,
@@ -64,6 +63,12 @@ function checkEncryption(spec: CollectionSpec): void {
       'encryption',
       `${JSON.stringify(odd.slice(0, 80))} cannot be encrypted: give the name of a whole attribute, no part of one, and none of _key, _from, _to`,
     );
+  for (const [name, searches] of Object.entries(spec.encryption!.fields)) {
+    if (searches.includes('prefix') && searches.includes('range'))
+      throw invalid('encryption', `${name} can have "prefix" or "range", not both`);
+    if (spec.encryption!.keys === 'client' && searches.some((search) => search !== 'equality'))
+      throw invalid('encryption', `with the keys at the client, ${name} can have only "equality"`);
+  }
   const { field = 'embedding' } = spec.vector ?? {};
   const known = [
     ...(spec.model === 'vector' ? [[field, 'it holds the vectors to search'] as const] : []),

@@ -1,12 +1,13 @@
 import type { Expression } from '@themisdb/aql';
 import {
-  attributeOfTokens,
   isPersistent,
+  tokensAt,
+  type IndexedTokens,
   type AttributePath,
   type IndexInfo,
 } from '@themisdb/storage';
 import { sameSteps } from './attribute-access.ts';
-import { conditionsOf, excludesNull, type Condition } from './condition.ts';
+import { excludesNull, type Condition } from './condition.ts';
 import { estimateAccess } from './cost.ts';
 import type {
   EqualBound,
@@ -19,6 +20,7 @@ import type {
 import { conjuncts } from './rewrite.ts';
 import type { RuleContext } from './rule.ts';
 import { disjuncts } from './rules/replace-or-with-in.ts';
+import { scanConditions } from './token-conditions.ts';
 
 /** A way to the rows of a scan that beats reading all of them. */
 export interface AccessChoice {
@@ -35,7 +37,7 @@ export function accessChoices(
   filters: readonly Expression[],
   context: RuleContext,
 ): AccessChoice[] {
-  const conditions = filters.flatMap((filter) => conditionsOf(filter, scan.variable));
+  const conditions = filters.flatMap((filter) => scanConditions(filter, scan));
   const choices: AccessChoice[] = primaryChoices(scan, conditions, context);
   if (!context.indexesReadable || scan.hint?.disable === true) return choices;
   for (const index of usableIndexes(scan)) {
@@ -82,20 +84,21 @@ function primaryChoices(
 interface Match {
   readonly range: IndexRangePlan;
   readonly used: readonly Condition[];
-  readonly deduplicate: boolean;
+  /** Different values share tokens in this index, so it finds too much, and some of it twice. */
+  readonly isLossy: boolean;
 }
 
 /** What an index has at one of its places: values of an attribute, or tokens of an encrypted one. */
 interface IndexedPath extends AttributePath {
-  readonly isToken?: boolean;
+  readonly search?: IndexedTokens['search'];
 }
 
 /** The paths as conditions name them. */
 function pathsOf({ collection }: ScanNode, { paths }: IndexInfo): readonly IndexedPath[] {
   if (collection.encryption === undefined) return paths;
   return paths.map((path) => {
-    const attribute = attributeOfTokens(collection, path);
-    return attribute === undefined ? path : { steps: [attribute], isToken: true };
+    const tokens = tokensAt(collection, path);
+    return tokens === undefined ? path : { steps: [tokens.attribute], search: tokens.search };
   });
 }
 
@@ -119,7 +122,7 @@ function matchIndex(
       equal.push({ value: list.value, many: list.kind === 'in' });
       continue;
     }
-    if (path.expandAfter !== undefined || path.isToken === true) break;
+    if (path.expandAfter !== undefined || path.search === 'equality') break;
     lower = on.find(({ kind }) => kind === 'lower');
     upper = on.find(({ kind }) => kind === 'upper');
     break;
@@ -131,7 +134,7 @@ function matchIndex(
   return {
     range: { index, equal, lower: boundOf(lower), upper: boundOf(upper) },
     used,
-    deduplicate: false,
+    isLossy: paths.some(({ search }) => search === 'prefix' || search === 'range'),
   };
 }
 
@@ -176,10 +179,10 @@ function singleChoice(scan: ScanNode, match: Match, context: RuleContext): Acces
     ranges: [match.range],
     reverse: false,
     covering: false,
-    deduplicate: match.deduplicate,
+    deduplicate: match.isLossy,
   };
   const { cost } = estimateAccess(access, scan, context.statistics);
-  return { access, covered: coveredFilters(match.used), cost };
+  return { access, covered: match.isLossy ? [] : coveredFilters(match.used), cost };
 }
 
 /** Filters all of whose conditions the index makes true. */
@@ -198,7 +201,7 @@ function unionChoice(
   if (sides.length < 2) return undefined;
   const ranges: IndexRangePlan[] = [];
   for (const side of sides) {
-    const own = conjuncts(side).flatMap((part) => conditionsOf(part, scan.variable));
+    const own = conjuncts(side).flatMap((part) => scanConditions(part, scan));
     const matches = usableIndexes(scan).flatMap((index) => {
       const match = matchIndex(scan, index, [...own, ...others], context);
       return match !== undefined && match.used.some((used) => own.includes(used)) ? [match] : [];

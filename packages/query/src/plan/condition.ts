@@ -87,7 +87,8 @@ function ofBinary(filter: Binary, variable: string): Condition[] {
   }
 }
 
-function compare(
+/** The condition that compares an attribute of `variable` with a value, if the operands are such. */
+export function compare(
   kind: Condition['kind'],
   inclusive: boolean,
   attribute: Expression,

@@ -1,26 +1,43 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
-import { FieldCipher } from '@themisdb/pki';
+import { RootKeys } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from './server-config.ts';
 
 const commandTimeoutMs = 30_000;
 
-/** Reads the keys for encrypted attributes, if the settings name any. CONFIG_INVALID. */
+/**
+ * Reads the keys for encrypted attributes, if the settings name any. The result reads a file again at each call; a
+ * command runs only once. CONFIG_INVALID.
+ */
 export function readEncryptionKeys({
   encryptionKeys: path,
   encryptionKeysCommand: command,
-}: Pick<ServerConfig, 'encryptionKeys' | 'encryptionKeysCommand'>): FieldCipher | undefined {
+}: Pick<ServerConfig, 'encryptionKeys' | 'encryptionKeysCommand'>): (() => RootKeys) | undefined {
   if (path !== '' && command !== '')
     throw invalid('encryptionKeys', 'there is encryptionKeysCommand, too; give one of them');
-  if (path !== '') return parsed('encryptionKeys', readPrivate(path));
-  return command === '' ? undefined : parsed('encryptionKeysCommand', outputOf(command));
+  if (path !== '') {
+    const read = (): RootKeys => parsed('encryptionKeys', readPrivate(path));
+    read();
+    return () => readAgain(read);
+  }
+  if (command === '') return undefined;
+  const keys = parsed('encryptionKeysCommand', outputOf(command));
+  return () => keys;
 }
 
-function parsed(setting: string, text: string): FieldCipher {
-  const cipher = FieldCipher.parse(text);
-  if (typeof cipher === 'string') throw invalid(setting, cipher);
-  return cipher;
+function readAgain(read: () => RootKeys): RootKeys {
+  try {
+    return read();
+  } catch (cause) {
+    throw themisError('ENCRYPTION_KEY_MISSING', { message: (cause as Error).message, cause });
+  }
+}
+
+function parsed(setting: string, text: string): RootKeys {
+  const keys = RootKeys.parse(text);
+  if (typeof keys === 'string') throw invalid(setting, keys);
+  return keys;
 }
 
 function readPrivate(path: string): string {

@@ -2,6 +2,7 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { restoreInto } from './restore.ts';
 import { startTestServer, type TestAnswer, type TestServer } from '../testing/test-server.ts';
@@ -9,7 +10,7 @@ import { startTestServer, type TestAnswer, type TestServer } from '../testing/te
 const folder = mkdtempSync(join(tmpdir(), 'themis-encrypted-'));
 const keys = join(folder, 'keys');
 const key = (n: number): string => `${Buffer.alloc(32, n).toString('base64')}\n`;
-const secrets = Array.from({ length: 200 }, (_, n) => `secret-${n}@example.org`);
+const secrets = Array.from({ length: 500 }, (_, n) => `secret-${n}@example.org`);
 let server: TestServer;
 
 const start = (more: object = { 'encryption-keys': keys }): Promise<TestServer> =>
@@ -58,18 +59,78 @@ test('what is encrypted is found by index and stands in no file', async () => {
   expect((await server.aql(find, { email: secrets[7] })).json.results).toHaveLength(1);
 });
 
-test('with a new key the old values are read, and written anew by a query', async () => {
-  await server.stop();
+test('beginnings and ranges are found without reading the rest', async () => {
+  const encryption = { fields: { name: ['prefix'], age: ['range'] } };
+  await post('/collections', { name: 'people', encryption });
+  await server.aql('FOR n IN 100..299 INSERT { name: CONCAT("n", n), age: n } INTO people');
+  for (const field of ['name', 'age'])
+    await post('/collections/people/indexes', { fields: [field] });
+  for (const filter of ['p.name LIKE "n12%"', 'p.age >= 120 AND p.age <= 129']) {
+    const { results, stats } = (await server.aql(`FOR p IN people FILTER ${filter} RETURN 1`)).json;
+    expect([results.length, stats.scannedFull]).toEqual([10, 0]);
+    expect(stats.scannedIndex).toBeLessThan(200);
+  }
+  const unique = await post('/collections/people/indexes', { fields: ['age'], unique: true });
+  expect(unique.code).toBe('INVALID_INDEX');
+});
+
+test('a rotation goes on after a restart, and the old root key is not needed any more', async () => {
+  const versions = async (): Promise<Set<number | undefined>> => {
+    const { text } = await server.send('GET', '/api/admin/backup');
+    const all = [...text.matchAll(/"\$encrypted":"(.{4})/g)];
+    return new Set(all.map(([, start]) => Buffer.from(start!, 'base64url')[0]));
+  };
+  expect(await versions()).toEqual(new Set([1]));
+  // Entities that a later schema would refuse are rotated like all others.
+  const schema = { rule: { required: ['missing'] }, level: 'strict' };
+  expect((await server.send('PATCH', '/collections/people', { json: { schema } })).status).toBe(
+    200,
+  );
   writeFileSync(keys, key(1) + key(2));
+  expect((await post('/api/admin/encryption/rotate', { namespace: 'default' })).status).toBe(200);
+  await server.stop();
+  writeFileSync(keys, key(2));
   server = await start();
-  const count = 'RETURN LENGTH(FOR u IN users FILTER u.email LIKE "secret-%" RETURN 1)';
-  expect((await server.aql(count)).json.results).toEqual([secrets.length]);
-  const before = (await server.send('GET', '/api/admin/backup')).text;
-  expect((await server.aql('FOR u IN users UPDATE u WITH {} IN users')).status).toBe(200);
-  const after = (await server.send('GET', '/api/admin/backup')).text;
-  // The first byte is the number of the key.
-  expect([/"AQ[\w-]{40}/.test(before), /"Ag[\w-]{40}/.test(before)]).toEqual([true, false]);
-  expect([/"AQ[\w-]{40}/.test(after), /"Ag[\w-]{40}/.test(after)]).toEqual([false, true]);
+  let writes = 0;
+  const count =
+    'FOR u IN users FILTER u.email == @email UPDATE u WITH { n: u.n + 1 } IN users RETURN NEW.n';
+  while ((await server.send('GET', '/api/admin/encryption')).text.includes('rewriting')) {
+    expect((await server.aql(count, { email: secrets[9] })).json.results).toEqual([++writes]);
+    await sleep(50);
+  }
+  expect(await versions()).toEqual(new Set([2]));
+});
+
+test("destroying a tenant's keys erases him, and with his root key gone his backups too", async () => {
+  const headers = { 'x-themis-namespace': 'tenant' };
+  const read = (from: TestServer): Promise<TestAnswer> =>
+    from.send('GET', '/entity/notes/a', { headers });
+  writeFileSync(keys, `${key(2)}tenant ${key(3)}`);
+  await post('/collections', { name: 'notes', encryption: { fields: { '*': [] } } }, headers);
+  const written = await post('/entity/notes', { _key: 'a', text: 'secret-note' }, headers);
+  expect((await read(server)).text).toContain('secret-note');
+  const backup = Buffer.from((await server.send('GET', '/api/admin/backup')).text);
+
+  expect((await post('/api/admin/encryption/destroy', { namespace: 'tenant' })).status).toBe(200);
+  const earlier = {
+    query: 'FOR n IN notes RETURN n',
+    options: { asOf: written.headers['x-themis-token'] },
+  };
+  const refused = [
+    await read(server),
+    await post('/query/aql', earlier, headers),
+    await post('/entity/notes', { text: 'new' }, headers),
+  ];
+  expect(refused.map(({ code }) => code)).toEqual(Array(3).fill('ENCRYPTION_KEY_DESTROYED'));
+
+  writeFileSync(keys, key(2));
+  const data = join(folder, 'erased');
+  await restoreInto(data, [Readable.from([backup])]);
+  const copy = await start({ data, 'encryption-keys': keys });
+  const [his, others] = [await read(copy), await copy.aql('FOR u IN users LIMIT 1 RETURN u.email')];
+  await copy.stop();
+  expect(his.code).toBe('ENCRYPTION_KEY_MISSING');
+  expect(others.text).toContain('secret-');
 });
 
 test('a restored backup is read with the same keys, and an import is encrypted, too', async () => {

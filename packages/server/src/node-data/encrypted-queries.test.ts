@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { isThemisError, silentLog } from '@themisdb/base';
-import type { Database } from '@themisdb/database';
-import { FieldCipher } from '@themisdb/pki';
-import { stringifyJson } from '@themisdb/protocol';
+import { KeyChanges, makeDatabase, type Database } from '@themisdb/database';
+import { RootKeys } from '@themisdb/pki';
+import { stringifyJson, type EncryptionBody } from '@themisdb/protocol';
 import { parseScript, type ScriptCommand } from '@themisdb/testing';
 import { expect, test } from 'vitest';
-import { open } from './open.ts';
+import { embedded, open, openData } from './open.ts';
 
 /**
  * The scripts of the query engine, on plain and on encrypted copies of their collections: encryption must not change
@@ -13,18 +13,27 @@ import { open } from './open.ts';
  */
 const folder = new URL('../../../query/testdata/query/', import.meta.url);
 const files = 'basics collect indexes manual modify paths patterns subqueries traversal'.split(' ');
-const cipher = FieldCipher.parse(Buffer.alloc(32, 7).toString('base64')) as FieldCipher;
+const keys = RootKeys.parse(Buffer.alloc(32, 7).toString('base64')) as RootKeys;
 
 test.each(files)('%s gives the same where everything is encrypted', async (file) => {
   const name = `${file}.txt`;
   const commands = parseScript(readFileSync(new URL(name, folder), 'utf8'), name);
   const plain = await open('unused', { engine: 'memory', log: silentLog });
-  const encrypted = await open('unused', { engine: 'memory', log: silentLog, cipher });
-  for (const command of commands) {
-    const encryption = { fields: { '*': ['equality'] as const } };
+  const opened = embedded(
+    await openData('unused', { engine: 'memory', log: silentLog, rootKeys: () => keys }),
+  );
+  const encrypted = makeDatabase(opened, 'default');
+  // Nothing is written anew, so old and new keys stay mixed.
+  const changes = new KeyChanges(opened, () => false);
+  for (const [n, command] of commands.entries()) {
+    if (n % 10 === 9 && changes.collections().length > 0) await changes.rotate('default');
+    const searches =
+      file === 'indexes' ? (['equality', 'range'] as const) : (['equality'] as const);
+    const encryption = { fields: { '*': searches } };
     const [wanted, found] = [await run(command, plain), await run(command, encrypted, encryption)];
     if (command.name === 'query') expect(found, `${name}:${command.line}`).toEqual(wanted);
   }
+  changes.close();
   await plain.close();
   await encrypted.close();
 });
@@ -32,7 +41,7 @@ test.each(files)('%s gives the same where everything is encrypted', async (file)
 async function run(
   { name, args, input }: ScriptCommand,
   database: Database,
-  encryption?: { readonly fields: Readonly<Record<string, readonly 'equality'[]>> },
+  encryption?: EncryptionBody,
 ): Promise<readonly string[]> {
   const values = (key: string): readonly string[] =>
     args.find((arg) => arg.key === key)?.values ?? [];

@@ -22,7 +22,7 @@ import {
   type Replica,
   type ReplicaOptions,
 } from '@themisdb/replication';
-import type { FieldCipher } from '@themisdb/pki';
+import type { RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import {
   participantOf,
@@ -51,7 +51,7 @@ export interface OpenOptions {
   readonly env?: Env | undefined;
   readonly rules?: RulesFactory | undefined;
   /** The keys for encrypted attributes. Without them such attributes can be neither read nor written. */
-  readonly cipher?: FieldCipher | undefined;
+  readonly rootKeys?: (() => RootKeys) | undefined;
   readonly queryLimits?: Partial<QueryLimits> | undefined;
   /** How long old versions and changes are kept. Default: 24 hours. */
   readonly retention?: Partial<Retention> | undefined;
@@ -130,7 +130,7 @@ export interface NodeData extends DatabaseParts {
  * its lock also protects the log from a second process.
  */
 export async function openData(path: string, given: OpenDataOptions): Promise<NodeData> {
-  const cipher = new DocumentCipher(given.cipher);
+  const cipher = new DocumentCipher(given.rootKeys);
   const options = { ...given, rules: given.rules ?? cipher.rules(collectionRules) };
   const isMemory = options.engine === 'memory';
   const env = envOf(path, options);
@@ -149,6 +149,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       ? undefined
       : await openSpanning(env, shards, { ...options, firstMap, isMapKnown });
   const store = ranges ?? replica.store;
+  cipher.keyrings.catalog = () => store.catalog();
   const memoryBytesTotalMax = Math.floor(getHeapStatistics().heap_size_limit * queryHeapShare);
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
   const queries = makeQueryEngine({ store, env, limits, onTurn: options.onTurn });

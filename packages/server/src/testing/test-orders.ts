@@ -8,7 +8,7 @@ export function signedOrder(
   json: unknown,
   { method = 'POST', query = '?', cluster = 'test', nowMs = Date.now() } = {},
 ): TestRequest {
-  const sha256 = (bytes: string | Buffer): string =>
+  const sha256 = (bytes: string | Uint8Array): string =>
     createHash('sha256').update(bytes).digest('base64');
   const { raw } = new X509Certificate(cert);
   const body = JSON.stringify(json);

@@ -95,6 +95,11 @@ export class SchemaChanges {
 
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
     return this.#alter(collection.id, ({ info, ...rest }) => {
+      // A keyring that was made from an older one would lose a key.
+      if (change.encryption !== undefined && info.schemaVersion !== collection.schemaVersion) {
+        const message = `the collection ${info.name} was changed while its keys were; try again`;
+        throw themisError('WRITE_CONFLICT', { message });
+      }
       const next = { ...info, ...change, schemaVersion: info.schemaVersion + 1 };
       checkColumns(next, info.model);
       return { ...rest, info: next };

@@ -1,4 +1,4 @@
-import type { Model, Uuid } from '@themisdb/protocol';
+import type { EncryptionBody, Model, Uuid } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { IndexDefinition } from './index-kind.ts';
 
@@ -18,22 +18,30 @@ export interface CollectionSpec {
   readonly vector?: VectorSpec | undefined;
   /** How long points are kept, for model `timeseries`: an ISO 8601 duration. Default: forever. */
   readonly retention?: string | undefined;
-  /** Which attributes are encrypted before they are stored. It cannot be changed later. */
+  /** Which attributes are encrypted before they are stored. Only its keyring changes later. */
   readonly encryption?: EncryptionSpec | undefined;
 }
 
-export interface EncryptionSpec {
-  /**
-   * By the name of an attribute, how it can be searched by index: not at all, or for equal values. `*` stands for all
-   * attributes that are not named.
-   */
-  readonly fields: Readonly<Record<string, readonly 'equality'[]>>;
+export interface EncryptionSpec extends EncryptionBody {
+  /** Absent where clients have the keys, and in collections from before there were keyrings. */
+  readonly keyring?: Keyring | undefined;
+}
+
+/** The keys of one collection. */
+export interface Keyring {
+  /** Stays the same through rotations, and differs from that of a later collection of the same name. */
+  readonly id: string;
+  /** All keys that the collection has had, encrypted with a root key. */
+  readonly wrapped: string;
+  readonly version: number;
+  /** `rewriting`: some entities may still be encrypted with an older key. */
+  readonly state: 'ready' | 'rewriting' | 'destroyed';
 }
 
 /** What can be changed of a collection later. */
 export type AlterableSpec = Pick<
   CollectionSpec,
-  'schema' | 'columns' | 'foreignKeys' | 'retention'
+  'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption'
 >;
 
 /** A vector index that comes with its collection and goes with it. */

@@ -114,6 +114,8 @@ export interface WriteOptions {
   readonly removeNulls?: boolean | undefined;
   /** update: merge nested objects rather than replace them. Default true. */
   readonly mergeObjects?: boolean | undefined;
+  /** update: ignore the patch, and store the same content again without validating it. */
+  readonly isUnchanged?: boolean | undefined;
   /** The record as this transaction just read it (from a scan, say): saves reading it again. */
   readonly current?: StoredRecord | undefined;
 }

@@ -201,8 +201,9 @@ export class TransactionWriter {
   #patch(
     found: Found,
     patch: ValueObject,
-    { mergeObjects = true, removeNulls = false }: WriteOptions,
+    { mergeObjects = true, removeNulls = false, isUnchanged }: WriteOptions,
   ): Promise<WriteResult> {
+    if (isUnchanged === true) return this.#rewrite('update', found);
     return this.#rewrite('update', found, (old) =>
       mergePatch(old, patch, { mergeObjects, removeNulls }),
     );
@@ -211,13 +212,13 @@ export class TransactionWriter {
   async #rewrite(
     operation: 'replace' | 'update',
     { collection, uuid, before }: Found,
-    change: (before: ValueObject) => ValueObject,
+    change?: (before: ValueObject) => ValueObject,
   ): Promise<WriteResult> {
     const rules = this.#state.context.rulesOf(collection);
     const old = storedDocument(before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
-    const wanted = change(known);
-    const prepared = rules?.prepare?.(wanted, { operation, before: known }) ?? wanted;
+    const wanted = change?.(known) ?? known;
+    const prepared = (change && rules?.prepare?.(wanted, { operation, before: known })) ?? wanted;
     const key = old['_key'] as string;
     const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;

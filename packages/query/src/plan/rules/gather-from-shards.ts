@@ -1,3 +1,4 @@
+import { hasServerKeys } from '@themisdb/storage';
 import type { Expression } from '@themisdb/aql';
 import { isMovable } from '../../expression/movable.ts';
 import type { CollectNode, GatherNode, Pipeline, PlanNode, ScanNode } from '../node.ts';
@@ -95,6 +96,8 @@ function givesOneRow(node: PlanNode): boolean {
 }
 
 function canRunThere(scan: ScanNode): boolean {
+  // Attributes are decrypted at the node that knows who is asking; the shards would compare ciphertext.
+  if (hasServerKeys(scan.collection)) return false;
   return ['full', 'index', 'geo', 'points'].includes(scan.access.type) && isEachMovable(scan);
 }
 

@@ -1,4 +1,4 @@
-import { attributeOfTokens } from '@themisdb/storage';
+import { tokensAt } from '@themisdb/storage';
 import { coveredBy } from '../covering.ts';
 import type { IndexAccess, PlanNode, ScanNode } from '../node.ts';
 import type { Rule } from '../rule.ts';
@@ -35,8 +35,7 @@ function isCovered(node: ScanNode, { ranges }: IndexAccess): boolean {
     ranges.every((range) => range.index === index) &&
     node.output.projections.every(
       (path) =>
-        coveredBy(index, path.steps) !== undefined &&
-        attributeOfTokens(node.collection, path) === undefined,
+        coveredBy(index, path.steps) !== undefined && tokensAt(node.collection, path) === undefined,
     )
   );
 }

@@ -10,6 +10,7 @@ import { batchRoutes } from './batch.ts';
 import { certificateListRoutes } from './certificate-list.ts';
 import { changefeedRoutes } from './changefeed.ts';
 import { collectionRoutes } from './collections.ts';
+import { encryptionRoutes } from './encryption.ts';
 import { entityListRoutes } from './entity-list.ts';
 import { entityRoutes } from './entity.ts';
 import { graphWalkRoutes } from './graph-walks.ts';
@@ -59,6 +60,7 @@ export const routes: readonly Route[] = [
   ...auditRoutes,
   ...orderRoutes,
   ...auditSearchRoutes,
+  ...encryptionRoutes,
   ...verifyRoutes,
   ...backupRoutes,
   ...healthRoutes,

@@ -1,3 +1,5 @@
+import { hideLiterals } from '@themisdb/aql';
+import { hasServerKeys } from '@themisdb/storage';
 import { runQuery } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
@@ -219,12 +221,16 @@ function ofCursor(
 
 function listQueries(exchange: Exchange): Answer {
   const { queries } = exchange.services.database;
+  const isSecret = exchange.services.database.store
+    .catalog()
+    .collections(exchange.namespace)
+    .some(hasServerKeys);
   const own = queries.running().filter((query) => query.namespace === exchange.namespace);
   return json(200, {
     queries: own.map((query) => ({
       id: query.id,
       namespace: query.namespace,
-      query: query.text,
+      query: isSecret ? hideLiterals(query.text) : query.text,
       started: new Date(query.startedMs).toISOString(),
       runtime_ms: query.runtimeMs,
       memory_bytes: query.memoryBytes,

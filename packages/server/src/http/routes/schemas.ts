@@ -207,10 +207,13 @@ export const retention: z.ZodString = z.string().meta({
 });
 
 const encryption = z
-  .strictObject({ fields: z.record(z.string(), z.array(z.enum(['equality']))) })
+  .strictObject({
+    fields: z.record(z.string(), z.array(z.enum(['equality', 'prefix', 'range']))),
+    keys: z.enum(['server', 'client']).optional(),
+  })
   .meta({
     description:
-      'Attributes that are encrypted before they are stored, each with the ways it can be searched by index: `{"fields": {"email": ["equality"], "*": []}}`; `*` stands for all that are not named. It cannot be changed later.',
+      'Attributes that are encrypted before they are stored, each with the ways it can be searched by index: `{"fields": {"email": ["equality"], "*": []}}`; `*` stands for all that are not named. With `"keys": "client"` the clients encrypt, and the server refuses plaintext. It cannot be changed later.',
   });
 
 const collectionShape = {

@@ -5,7 +5,10 @@ import type { Answer } from '../wire/answer.ts';
 import type { Exchange } from './exchange.ts';
 
 /** The fields of bodies that say what a change is about. Passwords and the like are not among them. */
-const toldFields = 'name user grants type id by from to first last serial_number reason'.split(' ');
+const toldFields =
+  'name namespace user grants permissions type id by from to first last serial_number reason'.split(
+    ' ',
+  );
 
 /**
  * Carries out a change of rights, keys or the cluster once the audit log has it on disk. A change that

@@ -1,6 +1,6 @@
 import type { Env, InvariantError } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
-import type { Decide, OpenDatabase } from '@themisdb/database';
+import type { Decide, KeyChanges, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { Access } from '../../access/access.ts';
 import type { Users } from '../../access/users.ts';
@@ -32,6 +32,7 @@ export interface Services {
   readonly isAllowed: Decide;
   /** Undefined without certificates: then nothing is signed. */
   readonly orders: Orders | undefined;
+  readonly keyChanges: KeyChanges;
   readonly audit: AuditLog;
   readonly auditHeads: AuditHeads;
   /** Commits that requests wait for. */

@@ -14,6 +14,7 @@ export {
   roles,
   systemNamespace,
   type Grant,
+  type Role,
   type RoleName,
 } from './access/roles.ts';
 export { backUp } from './backup/backup.ts';

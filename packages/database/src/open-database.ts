@@ -96,8 +96,7 @@ export class OpenDatabase {
   }
 
   /** Ends the cursors and open transactions of principals who may no longer use them. */
-  async endDenied(): Promise<void> {
-    const { isAllowed: decide } = this;
+  async endDenied(decide: Decide): Promise<void> {
     this.transactions.rollbackOf(
       ({ principal, namespace }) =>
         !decide(principal, { permission: 'transaction:use', namespace }),

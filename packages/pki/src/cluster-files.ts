@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { Identity } from './identity.ts';
 import { decryptKey, encryptKey, issue, keyText, makeAuthority, type Certified } from './issue.ts';
+import { nodeProfile } from './profile.ts';
 
 /**
  * The authorities of a cluster: a root, and below it one for each kind of certificate. They all have the
@@ -35,7 +36,7 @@ export function nodeFiles(
   authorities: Authorities,
   { cluster, node, hosts, nowMs }: NodeCertificate,
 ): Files {
-  const identity = { kind: 'node', cluster, name: String(node) } as const;
+  const identity = { kind: 'node', cluster, name: String(node), ...nodeProfile } as const;
   const own = issue(authorities.node, { identity, hosts, nowMs, days });
   const files = { 'node.crt': chain(own, authorities.node), 'node.key': keyText(own.key) };
   return { ...files, ...certificateFiles(authorities) };

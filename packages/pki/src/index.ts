@@ -20,3 +20,5 @@ export {
   type IssueOptions,
 } from './issue.ts';
 export { RootKeys, splitKeys, withNewKey } from './root-keys.ts';
+export { normalSerial, readCertificates, readRevokedSerials } from './pem.ts';
+export { limitOfNode, type Profile } from './profile.ts';

@@ -14,6 +14,28 @@ export interface Profile {
   readonly role?: string | undefined;
 }
 
+export const nodeProfile = { role: 'node', capabilities: ['read', 'write', 'replicate'] } as const;
+
+/**
+ * Every node may come to hold, lead and serve every shard. A certificate that allows less is therefore refused,
+ * rather than its limit ignored. Returns the reason, if there is one.
+ */
+export function limitOfNode(profile: Profile): string | undefined {
+  const {
+    role = 'node',
+    capabilities,
+    shards,
+    tokenRangeStart = '0',
+    tokenRangeEnd = 'f',
+  } = profile;
+  const missing = nodeProfile.capabilities.find((one) => capabilities?.includes(one) === false);
+  if (role !== 'node') return `its role is ${role}, and only the role node can be a member`;
+  if (missing !== undefined) return `it lacks the capability ${missing}, which every node needs`;
+  if (shards === undefined && /^0+$/.test(tokenRangeStart) && /^f+$/.test(tokenRangeEnd))
+    return undefined;
+  return 'it limits the node to some shards or tokens, which this version cannot keep to; issue one without';
+}
+
 /** The enterprise number for examples (RFC 5612), until the project has its own. */
 const arc = '1.3.6.1.4.1.32473.7';
 

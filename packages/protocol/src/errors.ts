@@ -150,6 +150,12 @@ export const errorCatalogue = {
     arango: 1702,
     meaning: 'A user of this name exists.',
   },
+  ROLE_NOT_FOUND: { kind: 'not-found', status: 404, meaning: 'No role of this name.' },
+  ROLE_IN_USE: {
+    kind: 'conflict',
+    status: 409,
+    meaning: 'A role cannot be removed while a user or an API key has it.',
+  },
   LAST_ADMIN: {
     kind: 'conflict',
     status: 409,

@@ -22,6 +22,7 @@ import { themisError, version } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { Access } from './access/access.ts';
 import { keptIn, keptPlan } from './cluster/kept.ts';
+import { watchCertificates } from './access/certificate-watch.ts';
 import { Users } from './access/users.ts';
 import { AuditHeads } from './audit/audit-heads.ts';
 import { AuditLog } from './audit/audit-log.ts';
@@ -133,19 +134,21 @@ export class DatabaseNode {
     this.#listener = new Listener({
       services: this.#services,
       routes,
-      guard: new HostGuard([...config.hosts, ...(this.certificates?.current.hosts ?? [])]),
+      guard: new HostGuard(
+        [...config.hosts, ...(this.certificates?.current.hosts ?? [])],
+        config.origins,
+      ),
       idPrefix: `${randomBytes(5).toString('base64url')}-`,
     });
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
     this.#placeData(leaderSpreadMs);
-    if (this.certificates !== undefined) {
-      this.certificates.isRevoked = (serial) => access.book.isRevoked(serial);
-    }
-    access.onChange = () => {
+    if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
+    access.onChange = (mayGoOn) => {
+      const decide: Decide = (who, need) => database.isAllowed(who, need) && mayGoOn(who, need);
       this.#endRevoked();
-      this.#listener.endDenied();
-      database.endDenied().catch((error: unknown) => {
+      this.#listener.endDenied(decide);
+      database.endDenied(decide).catch((error: unknown) => {
         failedInBackground(env, error, parts.onBrokenInvariant);
       });
     };
@@ -413,6 +416,9 @@ function makeServices(
   const access = new Access({
     passwordCost: limits.passwordCost,
     isSecured: config.certs !== '',
+    oidc: config.oidc,
+    // With several shards, reading the users fails on such a node.
+    isCutOff: () => data.shards.size === 1 && !data.replica.status().leader,
     env,
     database,
     onLogin: ({ isRight, ...facts }) => audit.count(isRight ? 'LOGIN' : 'LOGIN_FAILED', facts),

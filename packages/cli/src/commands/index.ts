@@ -128,6 +128,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'Manage users: list, add, grant, password, remove. The first one is the administrator; from then on everybody has to log in.',
     load: async () => (await import('./user.ts')).setupUser,
   },
+  role: {
+    usage: 'role <action> [name]',
+    description: 'Manage roles of your own: list, set, remove.',
+    load: async () => (await import('./role.ts')).setupRole,
+  },
   key: {
     usage: 'key <action> [id]',
     description: 'Manage API keys, by which programs log in: list, add, remove.',

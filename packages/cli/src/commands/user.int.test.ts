@@ -31,6 +31,11 @@ test('from an open server to users, logins and API keys', async () => {
   expect((await cli.run([...query, '-n', 'shop'], '', asProgram)).out).toBe('1\n');
   expect((await cli.run(query, '', asProgram)).err).toMatch(/query:run in namespace default/);
 
+  await cli.run(['role', 'set', 'support', '--permissions', 'entity:read,query:run']);
+  expect((await cli.run(['role', 'list'])).out).toMatch(/support +entity:read,query:run/);
+  expect((await cli.run(['user', 'grant', 'anna', '-r', 'suport'])).err).toMatch(/mean support/);
+  expect((await cli.run(['role', 'remove', 'support'])).code).toBe(0);
+
   expect((await cli.run(['logout'])).code).toBe(0);
   expect((await cli.run(query)).err).toMatch(/UNAUTHENTICATED/);
 });

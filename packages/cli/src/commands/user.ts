@@ -1,4 +1,4 @@
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import type { ThemisClient } from '@themisdb/client';
 import { ask } from '../ask.ts';
 import { connect } from '../connection.ts';
@@ -32,7 +32,7 @@ interface Work {
   readonly client: ThemisClient;
   readonly terminal: Terminal;
   readonly name: string;
-  readonly flags: GrantFlags;
+  readonly flags: GrantFlags & { readonly oidc?: boolean };
 }
 
 const path = '/api/admin/users';
@@ -40,15 +40,9 @@ const path = '/api/admin/users';
 /** The flags that say what somebody may do, and where. */
 export function withGrant(command: Command): Command {
   return withUrl(command)
-    .addOption(
-      new Option('-r, --role <role>', 'what the user may do').choices([
-        'viewer',
-        'editor',
-        'owner',
-        'monitor',
-        'operator',
-        'admin',
-      ]),
+    .option(
+      '-r, --role <role>',
+      'viewer, editor, owner, monitor, operator, admin, or a role of your own',
     )
     .option('-n, --namespace <names>', 'where, separated by commas; * for everywhere', '*')
     .option('--collections <names>', 'only in these collections, separated by commas');
@@ -62,7 +56,7 @@ export function grantsOf(flags: GrantFlags): readonly Grant[] | undefined {
   return [{ role, namespaces: namesIn(namespace), ...only }];
 }
 
-function namesIn(list: string): readonly string[] {
+export function namesIn(list: string): readonly string[] {
   return list.split(',').map((name) => name.trim());
 }
 
@@ -78,7 +72,10 @@ export function describeGrants(grants: readonly Grant[]): string {
 const actions: Readonly<Record<string, (work: Work) => Promise<string>>> = {
   async add({ client, name, flags }) {
     const grants = grantsOf({ ...flags, role: flags.role ?? 'viewer' });
-    const made = await client.request<User>('POST', path, { json: { name, grants } });
+    const made = await client.request<User>('POST', path, {
+      json: { name, grants, oidc: flags.oidc },
+    });
+    if (made.password === undefined) return `${name} can log in with tokens of the issuer`;
     return `${name} can log in. Password, shown once: ${made.password}`;
   },
   async grant({ client, name, flags }) {
@@ -103,6 +100,7 @@ function pathOf(name: string): string {
 
 export const setupUser: Setup = (command, terminal) => {
   withGrant(command)
+    .option('--oidc', 'with add: no password; the user sends tokens of oidc.issuer')
     .addHelpText(
       'after',
       `

@@ -98,6 +98,12 @@ export class ClusterFolder {
     name: string,
     capabilities: readonly string[] = ['admin'],
   ): string {
+    const ofOtherKind = kind === 'user' ? this.#notes.operators : this.#notes.users;
+    if (/^(ca|node\d+|cluster\.json)$/.test(name) || ofOtherKind.includes(name)) {
+      throw themisError('CONFIG_INVALID', {
+        message: `${join(this.path, name)} is kept for another purpose; give the ${kind} another name`,
+      });
+    }
     if (kind === 'operator')
       this.#note({ capabilities: { ...this.#notes.capabilities, [name]: capabilities } });
     const list = `${kind}s` as const;
@@ -133,7 +139,16 @@ export class ClusterFolder {
     const { cluster } = this.#notes;
     const { host } = this.nodes[node - 1]!;
     const local = isLoopback(host) ? [hostname().toLowerCase()] : [];
-    const hosts = [...new Set([host, 'localhost', '127.0.0.1', '::1', ...local])];
+    const hosts = [
+      ...new Set([
+        host,
+        `node-${String(node).padStart(3, '0')}.themis.local`,
+        'localhost',
+        '127.0.0.1',
+        '::1',
+        ...local,
+      ]),
+    ];
     return nodeFiles(this.#authorities, { cluster, node, hosts, nowMs: Date.now() });
   }
 

@@ -41,7 +41,8 @@ export const allNamespaces = '*';
 
 /** A role, and where it holds: in whole namespaces, or only in some collections of them. */
 export interface Grant {
-  readonly role: RoleName;
+  /** A built-in role, or one that an administrator defined. */
+  readonly role: string;
   readonly namespaces: readonly string[];
   readonly collections?: readonly string[] | undefined;
 }
@@ -81,10 +82,13 @@ export class Rights {
   /** By `namespace/collection`. */
   readonly #byCollection = new Map<string, Set<Permission>>();
 
-  constructor(grants: readonly Grant[]) {
+  constructor(
+    grants: readonly Grant[],
+    known: ReadonlyMap<string, Role> = new Map(Object.entries(roles)),
+  ) {
     for (const { role, namespaces, collections } of grants) {
       // A role of a later version is one this node does not know: it gives nothing here.
-      const permissions = roles[role]?.permissions ?? none;
+      const permissions = known.get(role)?.permissions ?? none;
       for (const namespace of namespaces) {
         if (collections === undefined) add(this.#byNamespace, namespace, permissions);
         else {

@@ -1,12 +1,14 @@
 import {
   allNamespaces,
   Rights,
+  roles as builtIn,
+  type Role,
   type Grant,
   type Need,
   type Principal,
   type RoleName,
 } from '@themisdb/database';
-import type { RevocationRecord, TokenRecord, UserRecord } from './access-records.ts';
+import type { RevocationRecord, RoleRecord, TokenRecord, UserRecord } from './access-records.ts';
 
 interface KnownUser {
   readonly record: UserRecord;
@@ -40,6 +42,8 @@ function roleOf(capabilities: readonly string[] | undefined): typeof admin {
  * when they change.
  */
 export class AccessBook {
+  /** All roles by name, the built-in ones first. */
+  readonly roles: ReadonlyMap<string, Role>;
   readonly #users = new Map<string, KnownUser>();
   readonly #tokens = new Map<string, KnownToken>();
   readonly #revocations = new Map<string, RevocationRecord>();
@@ -53,19 +57,26 @@ export class AccessBook {
       users,
       tokens,
       revocations,
+      roles = [],
     }: {
       readonly users: readonly UserRecord[];
       readonly tokens: readonly TokenRecord[];
       readonly revocations: readonly RevocationRecord[];
+      readonly roles?: readonly RoleRecord[];
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.#isSecured = isSecured;
+    this.roles = new Map<string, Role>([
+      ...Object.entries(builtIn),
+      ...roles.map((role) => [role.name, role] as const),
+    ]);
     for (const record of revocations) this.#revocations.set(record.serial, record);
     for (const record of users) {
-      this.#users.set(record.name, { record, rights: new Rights(record.grants) });
+      this.#users.set(record.name, { record, rights: new Rights(record.grants, this.roles) });
     }
     for (const record of tokens) {
-      const rights = record.grants === undefined ? undefined : new Rights(record.grants);
+      const rights =
+        record.grants === undefined ? undefined : new Rights(record.grants, this.roles);
       this.#tokens.set(record.id, { record, rights });
     }
   }

@@ -1,12 +1,12 @@
-import type { Grant } from '@themisdb/database';
+import type { Grant, Role } from '@themisdb/database';
 import type { TokenKind } from './token.ts';
 
 /** A user as stored, under the key `user:<name>`. */
 export interface UserRecord {
   readonly type: 'user';
   readonly name: string;
-  /** As `hashPassword` makes it. */
-  readonly password: string;
+  /** As `hashPassword` makes it. Absent for a user of the OIDC issuer, whose tokens count for no other. */
+  readonly password?: string;
   readonly grants: readonly Grant[];
   readonly createdMs: number;
 }
@@ -21,12 +21,16 @@ export interface TokenRecord {
   readonly certificate?: string;
   /** The capabilities in that certificate. */
   readonly capabilities?: readonly string[];
+  /** The API key or certificate by which the login was made, and with which it ends. */
+  readonly parent?: string;
   readonly hash: string;
   readonly label?: string;
   /** Present when the key may do less than its user. */
   readonly grants?: readonly Grant[];
   readonly createdMs: number;
   readonly expiresMs?: number;
+  /** For a code: the latest end of the login that it gives. */
+  readonly endsMs?: number;
 }
 
 /** A certificate that counts no more, as stored under the key `revocation:<serial>`. */
@@ -40,4 +44,10 @@ export interface RevocationRecord {
   readonly createdMs: number;
 }
 
-export type AccessRecord = UserRecord | TokenRecord | RevocationRecord;
+/** A role that an administrator defined, as stored under the key `role:<name>`. */
+export interface RoleRecord extends Role {
+  readonly type: 'role';
+  readonly name: string;
+}
+
+export type AccessRecord = RoleRecord | UserRecord | TokenRecord | RevocationRecord;

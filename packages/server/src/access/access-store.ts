@@ -10,7 +10,13 @@ import {
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { AccessBook } from './access-book.ts';
-import type { AccessRecord, RevocationRecord, TokenRecord, UserRecord } from './access-records.ts';
+import type {
+  AccessRecord,
+  RevocationRecord,
+  RoleRecord,
+  TokenRecord,
+  UserRecord,
+} from './access-records.ts';
 
 const collectionName = 'access';
 /** Written with every change, so that other nodes need to read only this to learn of one. */
@@ -21,6 +27,7 @@ export interface AccessChange {
   user(name: string): UserRecord | undefined;
   users(): readonly UserRecord[];
   tokens(): readonly TokenRecord[];
+  roles(): readonly RoleRecord[];
   put(record: AccessRecord): Promise<void>;
   remove(record: AccessRecord): Promise<void>;
 }
@@ -57,6 +64,7 @@ export class AccessStore {
     return new AccessBook(this.#isSecured, {
       users: records.filter(isUser),
       tokens: records.filter(isToken),
+      roles: records.filter(isRole),
       revocations: records.filter(isRevocation),
     });
   }
@@ -75,6 +83,7 @@ export class AccessStore {
         user: (name) => records.filter(isUser).find((user) => user.name === name),
         users: () => records.filter(isUser),
         tokens: () => records.filter(isToken),
+        roles: () => records.filter(isRole),
         async put(record) {
           after.set(keyOf(record), record);
           await entities.put(keyOf(record), { ...record });
@@ -105,6 +114,10 @@ function isUser(record: AccessRecord): record is UserRecord {
   return record.type === 'user';
 }
 
+function isRole(record: AccessRecord): record is RoleRecord {
+  return record.type === 'role';
+}
+
 function isToken(record: AccessRecord): record is TokenRecord {
   return record.type === 'token';
 }
@@ -117,6 +130,8 @@ function keyOf(record: AccessRecord): string {
   switch (record.type) {
     case 'user':
       return `user:${record.name}`;
+    case 'role':
+      return `role:${record.name}`;
     case 'token':
       return `token:${record.id}`;
     case 'revocation':

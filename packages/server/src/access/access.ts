@@ -8,10 +8,12 @@ import {
   type Principal,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import type { OidcConfig } from '../config/server-config.ts';
 import { AccessBook } from './access-book.ts';
 import type { RevocationRecord } from './access-records.ts';
 import { AccessStore } from './access-store.ts';
 import { LoginGuard } from './login-guard.ts';
+import { OidcTokens } from './oidc.ts';
 import { tokenOfSession } from './session-cookie.ts';
 import { hashPassword, isPassword } from './password.ts';
 import { hashToken, idOfToken } from './token.ts';
@@ -23,6 +25,9 @@ export interface AccessOptions {
   readonly passwordCost: number;
   /** Whether the server has certificates. Then it is closed from the start, even without users. */
   readonly isSecured: boolean;
+  readonly oidc: OidcConfig;
+  /** Whether what this node reads may be old without its knowing, as it hears from no leader. */
+  readonly isCutOff: () => boolean;
   /** Told of each password that was right or wrong. */
   readonly onLogin: (login: { user: string; address: string; isRight: boolean }) => void;
   /** Told of each certificate that is revoked while this node runs. */
@@ -43,6 +48,8 @@ export interface Asker {
 const pollMs = 250;
 /** Unknown credentials make this node catch up no more often than this. */
 const catchUpMs = 100;
+/** A node that is cut off serves users for this long by the rights it knows. */
+const staleMs = 15 * 60_000;
 
 /**
  * Finds out who sends a request, and decides what they may do. Users and tokens are kept in memory, and
@@ -53,6 +60,9 @@ export class Access {
   readonly #options: AccessOptions;
   readonly #guard: LoginGuard;
   readonly #startedMs: number;
+  readonly #oidc: OidcTokens | undefined;
+  /** When `#book` was last known to be up to date, by the monotonic clock. */
+  #confirmedMs: number;
   #book: AccessBook;
   /** The state that `#book` was made from. */
   #seen: { readonly collectionId: number | undefined; readonly version: string | undefined } = {
@@ -71,19 +81,34 @@ export class Access {
   /** Whether the last look for changes failed, which is logged once. */
   #hasFailed = false;
   /** Called after each change of users or tokens, so that what is no longer allowed ends. */
-  onChange: () => void = () => undefined;
+  onChange: (mayGoOn: Decide) => void = () => undefined;
 
   constructor(options: AccessOptions) {
     this.#options = options;
     this.#startedMs = options.env.clock.nowMs();
     this.store = new AccessStore(options.database, options.isSecured);
     this.#book = new AccessBook(options.isSecured);
+    this.#confirmedMs = options.env.clock.monotonicMs();
+    this.#oidc = options.oidc.issuer === '' ? undefined : new OidcTokens(options.oidc, options.env);
     this.#guard = new LoginGuard(options.env.clock);
     this.#poll();
   }
 
   get book(): AccessBook {
     return this.#book;
+  }
+
+  get hasIssuer(): boolean {
+    return this.#oidc !== undefined;
+  }
+
+  /** NO_LEADER if rights may have been taken away long ago without this node hearing of it. */
+  mustBeCurrent(): void {
+    if (this.#options.env.clock.monotonicMs() - this.#confirmedMs < staleMs) return;
+    if (!this.#hasFailed && !this.#options.isCutOff()) return;
+    throw themisError('NO_LEADER', {
+      message: `this node has had no leader for ${staleMs / 60_000} minutes and cannot know who may do what; ask another one`,
+    });
   }
 
   readonly isAllowed: Decide = (principal, need) => this.#book.decide(principal, need);
@@ -109,9 +134,12 @@ export class Access {
       return this.#catchUp().then(() => this.identify(asker));
     }
     if (header === undefined) return stranger;
+    if (header.length > headerLengthMax) {
+      throw unauthenticated(`the header Authorization is longer than ${headerLengthMax} bytes`);
+    }
     if (asker.headers.authorization === undefined) return this.#ofSession(tokenOfSession(asker)!);
     const [, scheme, value] = /^(\w+) +([^ ]+) *$/.exec(header) ?? [];
-    if (value !== undefined && header.length <= headerLengthMax) {
+    if (value !== undefined) {
       if (scheme!.toLowerCase() === 'bearer') return this.#ofToken(value);
       if (scheme!.toLowerCase() === 'basic') return this.#ofBasic(value, asker.address);
     }
@@ -153,6 +181,12 @@ export class Access {
   #ofToken(text: string): Principal | Promise<Principal> {
     const known = this.#tokenHolder(text);
     if (known !== undefined) return known;
+    if (this.#oidc !== undefined && text.includes('.')) {
+      const name = this.#oidc.nameIn(text);
+      return typeof name === 'string'
+        ? this.#ofIssuer(name)
+        : name.then((one) => this.#ofIssuer(one));
+    }
     if (idOfToken(text) === undefined) throw unknownToken();
     // It may have been made on another node a moment ago.
     return this.#catchUp().then(() => {
@@ -160,6 +194,16 @@ export class Access {
       if (found === undefined) throw unknownToken();
       return found;
     });
+  }
+
+  /** The issuer cannot speak for a user who has a password here, whatever names it gives out. */
+  #ofIssuer(name: string, hasCaughtUp = false): Principal | Promise<Principal> {
+    const user = this.#book.user(name);
+    if (user !== undefined && user.password === undefined) return { type: 'user', name };
+    if (!hasCaughtUp) return this.#catchUp().then(() => this.#ofIssuer(name, true));
+    throw unauthenticated(
+      `the token is valid, but ${JSON.stringify(name.slice(0, 128))} has no access by single sign-on; an administrator gives it with: themisdb user add --oidc`,
+    );
   }
 
   #tokenHolder(text: string): Principal | undefined {
@@ -241,16 +285,33 @@ export class Access {
       const isNew = one.createdMs >= this.#startedMs && !before.isRevoked(one.serial);
       if (isNew) this.#options.onRevoked(one);
     }
-    this.onChange();
+    this.onChange(
+      (principal, need) =>
+        need.permission !== 'query:run' || !this.#readsLess(before, principal, need.namespace),
+    );
+  }
+
+  /** A query under way may hold rows of any collection, so it ends when one of them is taken away. */
+  #readsLess(before: AccessBook, principal: Principal, namespace: string): boolean {
+    const collections = this.#options.database.store.catalog().collections(namespace);
+    return collections.some(({ name: collection }) =>
+      (['entity:read', 'encrypted:read'] as const).some((permission) => {
+        const need = { permission, namespace, collection };
+        return before.decide(principal, need) && !this.#book.decide(principal, need);
+      }),
+    );
   }
 
   #poll(): void {
-    const { timers, log } = this.#options.env;
+    const { timers, log, clock } = this.#options.env;
     timers.after(pollMs, () => {
       if (this.#isClosed) return;
       const reading = this.store.collectionId === undefined ? Promise.resolve() : this.refresh();
       reading
-        .then(() => (this.#hasFailed = false))
+        .then(() => {
+          this.#hasFailed = false;
+          if (!this.#options.isCutOff()) this.#confirmedMs = clock.monotonicMs();
+        })
         .catch((error: unknown) => {
           if (this.#isClosed || this.#hasFailed || hasCode(error, 'SHUTTING_DOWN')) return;
           this.#hasFailed = true;
@@ -269,7 +330,7 @@ function bearerOfSession(asker: Asker): string | undefined {
   return token === undefined ? undefined : `Bearer ${token}`;
 }
 
-const headerLengthMax = 4096;
+const headerLengthMax = 8192;
 const basicMax = 10_000;
 
 export function unauthenticated(message: string): Error {

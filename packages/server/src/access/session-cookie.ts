@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { isSameOrigin } from '../http/wire/host-guard.ts';
 
 /** Browsers accept this prefix only over TLS or on loopback, and from this very host. */
 const name = '__Host-themis';
@@ -10,8 +11,8 @@ export function sessionCookie(token: string, lifeMs: number): string {
 }
 
 /**
- * The token in the cookie of a request. What changes something must also say which page it comes from:
- * the host guard has checked that it is one of ours.
+ * The token in the cookie of a request. What changes something must also say which page it comes from.
+ * The cookie counts only for pages of this server, not for those of the setting `origins`.
  */
 export function tokenOfSession({
   method,
@@ -20,8 +21,9 @@ export function tokenOfSession({
   readonly method: string;
   readonly headers: IncomingHttpHeaders;
 }): string | undefined {
-  const { cookie, origin } = headers;
+  const { cookie, origin, host = '' } = headers;
   if (cookie === undefined || (method !== 'GET' && origin === undefined)) return undefined;
+  if (origin !== undefined && !isSameOrigin(host, origin)) return undefined;
   const pair = cookie.split('; ').find((one) => one.startsWith(`${name}=`));
   return pair?.slice(name.length + 1);
 }

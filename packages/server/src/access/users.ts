@@ -3,12 +3,15 @@ import { denial, type Grant, type Owner, type Principal } from '@themisdb/databa
 import { themisError } from '@themisdb/protocol';
 import { unauthenticated, type Access } from './access.ts';
 import type { AccessChange } from './access-store.ts';
-import type { TokenRecord, UserRecord } from './access-records.ts';
+import type { RoleRecord, TokenRecord, UserRecord } from './access-records.ts';
+import { mustKnowRoles, putRole, removeRole } from './own-roles.ts';
 import { makePassword } from './password.ts';
 import { hashToken, makeToken } from './token.ts';
 
 export interface NewUser {
   readonly name: string;
+  /** Whether the user proves who they are by tokens of the OIDC issuer, and has no password. */
+  readonly oidc?: boolean | undefined;
   /** Default: a random one. */
   readonly password?: string | undefined;
   readonly grants: readonly Grant[];
@@ -54,13 +57,17 @@ export class Users {
    * USER_EXISTS, LAST_ADMIN.
    */
   async add(
-    { name, password = makePassword(), grants }: NewUser,
+    { name, oidc = false, password = makePassword(), grants }: NewUser,
     caller: Owner,
   ): Promise<{ readonly user: UserRecord; readonly password: string }> {
+    if (oidc && !this.#access.hasIssuer) {
+      const message = `${name} could not log in: set oidc.issuer and oidc.audience first`;
+      throw themisError('INVALID_FIELD', { message, details: { path: ['oidc'] } });
+    }
     const user: UserRecord = {
       type: 'user',
       name,
-      password: await this.#access.hashPassword(password),
+      ...(oidc ? {} : { password: await this.#access.hashPassword(password) }),
       grants,
       createdMs: this.#clock.nowMs(),
     };
@@ -72,6 +79,7 @@ export class Users {
       if (change.user(name) !== undefined) {
         throw themisError('USER_EXISTS', { message: `there is a user ${name}` });
       }
+      mustKnowRoles(change, grants);
       await change.put(user);
     });
     return { user, password };
@@ -82,7 +90,12 @@ export class Users {
     const hash = password === undefined ? undefined : await this.#access.hashPassword(password);
     return this.#change(async (change) => {
       const user = mustUser(change, name);
-      const next = { ...user, password: hash ?? user.password, grants: grants ?? user.grants };
+      mustKnowRoles(change, grants);
+      const next = {
+        ...user,
+        ...(hash === undefined ? {} : { password: hash }),
+        grants: grants ?? user.grants,
+      };
       await change.put(next);
       if (hash !== undefined)
         await removeTokens(change, (token) => token.user === name && token.kind === 'login');
@@ -112,9 +125,18 @@ export class Users {
     reason?: string | undefined;
   }): Promise<void> {
     const record = { type: 'revocation', serial, who, createdMs: this.#clock.nowMs() } as const;
-    await this.#change((change) =>
-      change.put({ ...record, ...(reason === undefined ? {} : { reason }) }),
-    );
+    await this.#change(async (change) => {
+      await change.put({ ...record, ...(reason === undefined ? {} : { reason }) });
+      await removeTokens(change, ({ parent }) => parent === serial);
+    });
+  }
+
+  putRole(role: Omit<RoleRecord, 'type'>): Promise<void> {
+    return this.#change((change) => putRole(change, role));
+  }
+
+  removeRole(name: string): Promise<void> {
+    return this.#change((change) => removeRole(change, name));
   }
 
   /** USER_NOT_FOUND. */
@@ -137,6 +159,7 @@ export class Users {
         });
       }
       await change.remove(token);
+      await removeTokens(change, ({ parent }) => parent === id);
     });
   }
 
@@ -154,11 +177,15 @@ export class Users {
   addCode(principal: Principal): Promise<MadeToken> {
     if (!('name' in principal)) throw unauthenticated('a code needs somebody who has logged in');
     const { book } = this.#access;
-    const grants = principal.token === undefined ? undefined : book.token(principal.token)?.grants;
+    const token = book.token(principal.token ?? '');
+    const parent = token?.kind === 'key' ? token.id : (token?.parent ?? principal.certificate);
+    // A code made with a token must not prolong it.
+    const endsMs = token?.expiresMs;
     return this.#addToken({
       kind: 'code',
       user: principal.name,
-      ...limitsOf(principal.type === 'operator' ? principal : { grants }),
+      ...limitsOf(principal.type === 'operator' ? principal : { grants: token?.grants, parent }),
+      ...(endsMs === undefined ? {} : { endsMs }),
       expiresMs: this.#clock.nowMs() + codeLifeMs,
     });
   }
@@ -179,7 +206,7 @@ export class Users {
       kind: 'login',
       user: used.user,
       ...limitsOf(used),
-      expiresMs: now + loginLifeMs,
+      expiresMs: Math.min(now + loginLifeMs, used.endsMs ?? Infinity),
     });
   }
 
@@ -209,6 +236,7 @@ export class Users {
     const createdMs = this.#clock.nowMs();
     const record: TokenRecord = { type: 'token', id, hash: hashToken(text), createdMs, ...facts };
     await this.#change(async (change) => {
+      mustKnowRoles(change, facts.grants);
       if (facts.certificate === undefined) mustUser(change, facts.user);
       await removeTokens(change, ({ expiresMs = Infinity }) => expiresMs <= createdMs);
       await change.put(record);
@@ -223,12 +251,13 @@ export class Users {
   }
 }
 
-type Limits = Pick<TokenRecord, 'certificate' | 'capabilities' | 'grants'>;
+type Limits = Pick<TokenRecord, 'certificate' | 'capabilities' | 'grants' | 'parent'>;
 
 /** A login that is made with other credentials may do no more than they. */
 function limitsOf(from: { readonly [Name in keyof Limits]?: Limits[Name] | undefined }): Limits {
-  const { certificate, capabilities, grants } = from;
+  const { certificate, capabilities, grants, parent } = from;
   return {
+    ...(parent === undefined ? {} : { parent }),
     ...(certificate === undefined ? {} : { certificate }),
     ...(capabilities === undefined ? {} : { capabilities }),
     ...(grants === undefined ? {} : { grants }),

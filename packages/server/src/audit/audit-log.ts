@@ -2,23 +2,29 @@ import { utf8Decode, utf8Encode, type DiskFile, type Env } from '@themisdb/base'
 import { emptyHead, hashOfLine, type AuditEntry, type AuditHead } from './audit-chain.ts';
 
 /** What is written down. `docs/how-to/audit.md` says when. */
-export type AuditEvent =
-  | 'ACCESS_CHANGED'
-  | 'ACCESS_DENIED'
-  | 'BACKUP_COMPLETED'
-  | 'BACKUP_READ'
-  | 'CAPABILITY_DENIED'
-  | 'CERTIFICATE_REVOKED'
-  | 'COLLECTION_DROPPED'
-  | 'KEY_DESTROYED'
-  | 'KEY_ROTATED'
-  | 'LOGIN'
-  | 'LOGIN_FAILED'
-  | 'MEMBER_CHANGED'
-  | 'REBALANCE_INITIATED'
-  | 'REQUEST_FAILED'
-  | 'SIGNATURE_FAILED'
-  | 'SIGNATURE_VERIFIED';
+export const auditEvents = [
+  'ACCESS_CHANGED',
+  'ACCESS_DENIED',
+  'BACKUP_COMPLETED',
+  'BACKUP_READ',
+  'CAPABILITY_DENIED',
+  'CERTIFICATE_ISSUED',
+  'CERTIFICATE_REVOKED',
+  'COLLECTION_DROPPED',
+  'KEY_DESTROYED',
+  'KEY_ROTATED',
+  'LOGIN',
+  'LOGIN_FAILED',
+  'MEMBER_CHANGED',
+  'MTLS_CONNECTION_FAILED',
+  'MTLS_CONNECTION_SUCCESS',
+  'REBALANCE_INITIATED',
+  'REQUEST_FAILED',
+  'SIGNATURE_FAILED',
+  'SIGNATURE_VERIFIED',
+] as const;
+
+export type AuditEvent = (typeof auditEvents)[number];
 
 type AuditEnv = Pick<Env, 'clock' | 'timers' | 'log'>;
 
@@ -51,6 +57,7 @@ export class AuditLog {
   #last: AuditHead;
   #head: AuditHead;
   #end: number;
+  #isClosed = false;
   #waiting: string[] = [];
   /** The next write; it has not begun. */
   #nextWrite: Promise<void> | undefined;
@@ -100,6 +107,7 @@ export class AuditLog {
   /** Counts an event, which is written within a second together with others like it. */
   count(event: AuditEvent, facts: AuditFacts): void {
     this.onEvent(event);
+    if (this.#isClosed) return;
     if (this.#counted.size === 0) this.#env.timers.after(countMs, () => this.#writeCounted());
     const kind = JSON.stringify([event, facts]);
     const known = this.#counted.get(kind);
@@ -119,6 +127,7 @@ export class AuditLog {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#writeCounted();
     await this.#lastWrite;
     await this.#file.close();

@@ -1,8 +1,11 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { isObject, suggest, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { configKeys, configNames, flagOf, variableOf, type ConfigName } from './keys.ts';
 import { checkCluster } from './cluster.ts';
 import { checkAddresses } from './loopback.ts';
+import { checkOutside } from './outside.ts';
 import type { ServerConfig } from './server-config.ts';
 import { readSetting, type Setting } from './settings.ts';
 import { readStructuredFile } from './structured-file.ts';
@@ -40,6 +43,7 @@ export function loadConfig(input: ConfigInput = {}): LoadedConfig {
     sources[name] = 'default';
   }
   for (const given of layers.flat()) {
+    if (isForClients(given) && sources.certs !== 'default') continue;
     const where = given.where ?? (() => given.source);
     values.set(given.name, readSetting(configKeys[given.name], given.value, where));
     sources[given.name] = given.source;
@@ -47,6 +51,7 @@ export function loadConfig(input: ConfigInput = {}): LoadedConfig {
   const config = build(values);
   checkCluster(config.cluster, sources);
   checkAddresses(config, sources);
+  checkOutside(config);
   return { config, sources };
 }
 
@@ -61,6 +66,11 @@ interface Given {
   readonly source: string;
   /** The exact source with its line and column, for messages. */
   readonly where?: () => string;
+}
+
+/** Commands find a person's certificate by THEMIS_CERTS. A node started in the same shell keeps that of its file. */
+function isForClients({ source, value }: Given): boolean {
+  return source === 'variable THEMIS_CERTS' && !existsSync(join(value as string, 'node.crt'));
 }
 
 function fromFlags(flags: NonNullable<ConfigInput['flags']>): Given[] {

@@ -1,6 +1,7 @@
 import { defaultTiming } from '@themisdb/replication';
 import type {
   ClusterConfig,
+  OidcConfig,
   ServerConfig,
   ServerLimits,
   ServerQueryLimits,
@@ -62,6 +63,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: [],
     summary: 'Host names this server answers to besides loopback ones.',
   },
+  origins: {
+    type: 'texts',
+    default: [],
+    summary:
+      'Origins of web pages that may call this server (CORS), such as `https://app.example.com`.',
+  },
   certs: {
     type: 'text',
     default: '',
@@ -79,6 +86,23 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: '',
     summary:
       'Command that prints these keys when the server starts, for example out of a vault, instead of a file.',
+  },
+  'oidc.issuer': {
+    type: 'text',
+    default: '',
+    summary:
+      'Address of the OpenID Connect issuer whose access tokens are accepted, exactly as in their claim `iss`.',
+  },
+  'oidc.audience': {
+    type: 'text',
+    default: '',
+    summary: 'What the claim `aud` of these tokens must hold.',
+  },
+  'oidc.nameClaim': {
+    type: 'text',
+    default: 'sub',
+    summary:
+      'The claim that holds the name of the user. Take one that people cannot choose themselves.',
   },
   logLevel: {
     type: 'choice',
@@ -339,7 +363,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
 };
 
 export type ConfigName =
-  | Exclude<keyof ServerConfig, 'limits' | 'query' | 'cluster' | 'store'>
+  | Exclude<keyof ServerConfig, 'oidc' | 'limits' | 'query' | 'cluster' | 'store'>
+  | `oidc.${keyof OidcConfig}`
   | `limits.${keyof ServerLimits}`
   | `query.${keyof ServerQueryLimits}`
   | `cluster.${keyof ClusterConfig}`

@@ -27,6 +27,8 @@ export interface ServerConfig {
   readonly cacheBytes: number;
   readonly indexMemoryBytes: number;
   readonly hosts: readonly string[];
+  readonly origins: readonly string[];
+  readonly oidc: OidcConfig;
   /** The folder with the certificates; empty in the open state. */
   readonly certs: string;
   /** The file with the keys for encrypted attributes, or the command that prints them; empty without. */
@@ -37,6 +39,13 @@ export interface ServerConfig {
   readonly query: ServerQueryLimits;
   readonly cluster: ClusterConfig;
   readonly store: StoreConfig;
+}
+
+/** The issuer of tokens for single sign-on; `issuer` is empty without one. */
+export interface OidcConfig {
+  readonly issuer: string;
+  readonly audience: string;
+  readonly nameClaim: string;
 }
 
 export interface StoreConfig {

@@ -3,16 +3,28 @@ import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Env } from '@themisdb/base';
+import { uriOf } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../config/server-config.ts';
 import { Certificates } from './certificates.ts';
 
 const shownMax = 1000;
 const pollMs = 1000;
-const watched = ['node.crt', 'node.key', 'root.crt', 'nodes.crt', 'operators.crt', 'users.crt'];
+const watched = [
+  'node.crt',
+  'node.key',
+  'root.crt',
+  'nodes.crt',
+  'operators.crt',
+  'users.crt',
+  'http.crt',
+  'http.key',
+  'crl.pem',
+];
 
 /** How long a connection may last that a certificate was shown for. */
 interface Watched {
+  readonly certificate: X509Certificate;
   readonly serial: string;
   readonly expiresMs: number;
 }
@@ -31,7 +43,11 @@ export class CertificateFolder {
   readonly #connections = new Map<Socket, Watched>();
   readonly #shown = new Map<string, X509Certificate>();
   /** Tells whether a certificate was revoked, by its serial number. */
-  isRevoked: (serial: string) => boolean = () => false;
+  readonly isRevoked = (serial: string): boolean =>
+    this.#current.revoked.has(serial) || this.isRevokedByOrder(serial);
+  isRevokedByOrder: (serial: string) => boolean = () => false;
+  /** Told of each certificate that the other end of a connection shows; `who` is undefined if it is refused. */
+  onHandshake: (socket: Socket, who: string | undefined) => void = () => undefined;
 
   /** CONFIG_INVALID if the files cannot be used. */
   constructor(folder: string, env: Pick<Env, 'clock' | 'timers' | 'log'>) {
@@ -54,7 +70,7 @@ export class CertificateFolder {
   /** Ends the connection when the certificate that the other end has shown expires or is revoked. */
   watch(socket: Socket, certificate: X509Certificate): void {
     const { serialNumber: serial, validTo } = certificate;
-    this.#connections.set(socket, { serial, expiresMs: Date.parse(validTo) });
+    this.#connections.set(socket, { certificate, serial, expiresMs: Date.parse(validTo) });
     this.#shown.set(/URI:[^,]+/.exec(certificate.subjectAltName ?? '')?.[0] ?? serial, certificate);
     if (this.#shown.size > shownMax) this.#shown.delete(this.#shown.keys().next().value!);
     socket.once('close', () => this.#connections.delete(socket));
@@ -109,7 +125,10 @@ export class CertificateFolder {
     this.#seen = stamp;
     const { log } = this.#env;
     try {
-      this.#current = Certificates.read(this.#folder);
+      const next = Certificates.read(this.#folder);
+      const [old, named] = [uriOf(this.#current.identity), uriOf(next.identity)];
+      if (named !== old) throw new Error(`node.crt is for ${named}, and this is ${old}`);
+      this.#current = next;
     } catch (error) {
       log.write('warn', 'the new certificates cannot be used; the old ones stay in force', {
         error: (error as Error).message,
@@ -119,13 +138,17 @@ export class CertificateFolder {
     const expires = new Date(this.#current.expiresMs).toISOString();
     log.write('info', 'new certificates are in force', { expires });
     for (const listener of this.#listeners) listener(this.#current);
+    // An authority may have been taken out.
+    for (const [socket, { certificate }] of this.#connections) {
+      if (this.#current.identify(certificate) === undefined) socket.destroy();
+    }
   }
 
   /** Differs whenever a file was written. */
   #stamp(): string {
     const times = watched.map((name) => {
       const stats = statSync(join(this.#folder, name), { throwIfNoEntry: false });
-      return `${stats?.mtimeMs} ${stats?.size}`;
+      return `${stats?.mtimeMs} ${stats?.size} ${stats?.mode}`;
     });
     return times.join();
   }

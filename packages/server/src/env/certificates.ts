@@ -1,8 +1,15 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { createPrivateKey, type X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SecureContextOptions } from 'node:tls';
-import { identityOf, isIssuedBy, type Identity } from '@themisdb/pki';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import {
+  identityOf,
+  isIssuedBy,
+  limitOfNode,
+  readCertificates,
+  readRevokedSerials,
+  type Identity,
+} from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 
 /** Which authority has to have issued the certificates of each kind. */
@@ -14,7 +21,7 @@ const authorityFiles: Readonly<Record<Identity['kind'], string>> = {
 
 /**
  * The folder of the setting `certs`: the certificate and key of this node, the root, and the three
- * authorities below it.
+ * authorities below it. The file of an authority may hold several, as while one is replaced.
  */
 export class Certificates {
   readonly identity: Identity;
@@ -24,75 +31,126 @@ export class Certificates {
   readonly serial: string;
   /** Everything TLS needs for both ends of a connection. */
   readonly context: SecureContextOptions;
+  /** The serial numbers in `crl.pem`, and the size of that file. */
+  readonly revoked: ReadonlySet<string>;
+  readonly crlBytes: number;
   readonly own: X509Certificate;
-  readonly authorities: Readonly<Record<Identity['kind'], X509Certificate>>;
+  readonly roots: readonly X509Certificate[];
+  readonly authorities: Readonly<Record<Identity['kind'], readonly X509Certificate[]>>;
+  readonly #ownHosts: readonly string[];
+  readonly #public: { certificate: X509Certificate; context: SecureContext } | undefined;
 
-  private constructor(
-    certificate: X509Certificate,
-    identity: Identity,
-    parts: {
-      readonly context: SecureContextOptions;
-      readonly authorities: Readonly<Record<Identity['kind'], X509Certificate>>;
-    },
-  ) {
-    this.identity = identity;
-    this.hosts = (certificate.subjectAltName ?? '')
-      .split(', ')
-      .flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
+  private constructor(folder: string) {
+    const has = (name: string): boolean => existsSync(join(folder, name));
+    const all = (name: string): X509Certificate[] => parse(folder, name, readText(folder, name));
+    const { node, operator, user } = authorityFiles;
+    this.authorities = { node: all(node), operator: all(operator), user: all(user) };
+    const { certificate, ...own } = readPair(folder, 'node');
+    const identity = identityOf(certificate);
+    const fault = faultOf(certificate, identity, this.authorities.node);
+    if (fault !== undefined) throw invalid(folder, 'node.crt', fault);
+    this.identity = identity!;
     this.expiresMs = Date.parse(certificate.validTo);
     this.serial = certificate.serialNumber;
-    this.context = parts.context;
     this.own = certificate;
-    this.authorities = parts.authorities;
-  }
-
-  get root(): X509Certificate {
-    return new X509Certificate(this.context.ca as string);
+    this.roots = all('root.crt');
+    // With the authorities known, the other end need not send its chain.
+    const ca = [this.roots, ...Object.values(this.authorities)].flat().map(String);
+    this.context = { ...own, ca: [...new Set(ca)], minVersion: 'TLSv1.3' };
+    contextOf(folder, 'node.crt', this.context);
+    const http = has('http.crt') ? readPair(folder, 'http') : undefined;
+    this.#public = http && {
+      certificate: http.certificate,
+      context: contextOf(folder, 'http.crt', { ...this.context, ...http }),
+    };
+    this.#ownHosts = hostsOf(certificate);
+    this.hosts = [...this.#ownHosts, ...(http === undefined ? [] : hostsOf(http.certificate))];
+    const crl = has('crl.pem') ? readText(folder, 'crl.pem') : undefined;
+    const serials = crl === undefined ? [] : readRevokedSerials(crl);
+    if (serials === undefined)
+      throw invalid(folder, 'crl.pem', 'it is no revocation list in PEM form');
+    this.revoked = new Set(serials);
+    this.crlBytes = crl?.length ?? 0;
   }
 
   /** CONFIG_INVALID if a file is missing, damaged or does not fit the others. */
   static read(folder: string): Certificates {
-    const text = (name: string): string => readText(folder, name);
-    const authority = (kind: Identity['kind']): X509Certificate =>
-      parse(folder, authorityFiles[kind], text(authorityFiles[kind]));
-    const authorities = {
-      node: authority('node'),
-      operator: authority('operator'),
-      user: authority('user'),
-    };
-    const [cert, key, ca] = [text('node.crt'), text('node.key'), text('root.crt')];
-    mustBePrivate(folder, 'node.key');
-    const certificate = parse(folder, 'node.crt', cert);
-    const identity = identityOf(certificate);
-    const fault = faultOf(certificate, identity, { key, authority: authorities.node });
-    if (fault !== undefined) throw invalid(folder, 'node.crt', fault);
-    const context = { cert, key, ca, minVersion: 'TLSv1.3' } as const;
-    return new Certificates(certificate, identity!, { context, authorities });
+    return new Certificates(folder);
   }
 
-  /**
-   * Finds out whose certificate the other end of a connection has shown, which TLS has verified. Undefined
-   * if the authority for its kind did not issue it.
-   */
+  /** `http.crt` of a public authority, for clients that ask for a name which only that certificate has. */
+  publicContext(name: string): SecureContext | undefined {
+    if (this.#ownHosts.includes(name) || !/^[\w.-]+$/.test(name)) return undefined;
+    return this.#public?.certificate.checkHost(name) === undefined
+      ? undefined
+      : this.#public.context;
+  }
+
+  /** Finds out whose a certificate is. Undefined if no authority for its kind issued it. Dates are not looked at. */
   identify(certificate: X509Certificate): Identity | undefined {
     const identity = identityOf(certificate);
     if (identity === undefined || identity.cluster !== this.identity.cluster) return undefined;
-    return isIssuedBy(certificate, this.authorities[identity.kind]) ? identity : undefined;
+    return this.authorities[identity.kind].some((one) => isIssuedBy(certificate, one))
+      ? identity
+      : undefined;
   }
 }
+
+function hostsOf({ subjectAltName = '' }: X509Certificate): readonly string[] {
+  return subjectAltName
+    .split(', ')
+    .flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
+}
+
+/** serverAuth and clientAuth: a node is at both ends of connections. */
+const nodeUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
+const clockLeewayMs = 60_000;
 
 function faultOf(
   certificate: X509Certificate,
   identity: Identity | undefined,
-  { key, authority }: { readonly key: string; readonly authority: X509Certificate },
+  authorities: readonly X509Certificate[],
 ): string | undefined {
-  if (identity?.kind !== 'node') return 'it is not the certificate of a node';
-  if (!isIssuedBy(certificate, authority)) return `${authorityFiles.node} did not issue it`;
-  if (!certificate.checkPrivateKey(createPrivateKey(key))) return 'node.key belongs to another one';
-  if (Date.parse(certificate.validTo) <= Date.now()) {
-    return `it expired on ${certificate.validTo}; make a new one with: themisdb secure --renew`;
+  const { validFrom, validTo } = certificate;
+  const usages = (certificate.keyUsage as string[] | undefined) ?? nodeUsages;
+  if (identity?.kind !== 'node') {
+    return 'it is not the certificate of a node, which is no authority and has exactly one URI, urn:themis:node:<cluster>:<number>';
   }
-  return undefined;
+  if (!authorities.some((one) => isIssuedBy(certificate, one)))
+    return `${authorityFiles.node} did not issue it`;
+  if (!nodeUsages.every((one) => usages.includes(one)))
+    return 'it needs both usages, serverAuth and clientAuth';
+  if (Date.parse(validTo) <= Date.now()) {
+    return `it expired on ${validTo}; make a new one with: themisdb secure --renew`;
+  }
+  if (Date.parse(validFrom) > Date.now() + clockLeewayMs) {
+    return `it is not valid before ${validFrom}; compare the clocks of this machine and of the authority`;
+  }
+  return limitOfNode(identity);
+}
+
+function readPair(
+  folder: string,
+  name: string,
+): { certificate: X509Certificate; cert: string; key: string } {
+  const [cert, key] = [readText(folder, `${name}.crt`), readText(folder, `${name}.key`)];
+  mustBePrivate(folder, `${name}.key`);
+  const certificate = parse(folder, `${name}.crt`, cert)[0]!;
+  try {
+    if (certificate.checkPrivateKey(createPrivateKey(key))) return { certificate, cert, key };
+  } catch {
+    throw invalid(folder, `${name}.key`, 'it is not a key in PEM form without a passphrase');
+  }
+  throw invalid(folder, `${name}.crt`, `${name}.key belongs to another one`);
+}
+
+/** OpenSSL has more demands, such as the length of keys. A renewal must not find that out in a listening server. */
+function contextOf(folder: string, name: string, options: SecureContextOptions): SecureContext {
+  try {
+    return createSecureContext(options);
+  } catch (error) {
+    throw invalid(folder, name, `TLS cannot use it: ${(error as Error).message}`);
+  }
 }
 
 function readText(folder: string, name: string): string {
@@ -103,19 +161,19 @@ function readText(folder: string, name: string): string {
   }
 }
 
-function parse(folder: string, name: string, text: string): X509Certificate {
-  try {
-    return new X509Certificate(text);
-  } catch {
-    throw invalid(folder, name, 'it is not a certificate in PEM form');
-  }
+function parse(folder: string, name: string, text: string): X509Certificate[] {
+  const certificates = readCertificates(text);
+  if (certificates !== undefined) return certificates;
+  throw invalid(folder, name, 'it is not a certificate in PEM form, or it is cut short');
 }
 
 /** Windows has no such modes. */
 function mustBePrivate(folder: string, name: string): void {
   if (process.platform === 'win32') return;
   const path = join(folder, name);
-  if ((statSync(path).mode & 0o077) === 0) return;
+  const { mode, uid } = statSync(path);
+  // Kubernetes mounts secrets as files of root that the group of the process can read.
+  if ((mode & (uid === 0 ? 0o037 : 0o077)) === 0) return;
   throw invalid(folder, name, `others can read it; run: chmod 600 ${path}`);
 }
 

@@ -125,7 +125,7 @@ test('a revoked certificate ends what was open, and opens nothing new', async ()
     connection.start({ data: () => undefined, close: () => resolve() }),
   );
   while (accepted.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
-  folder.isRevoked = (serial) => serial === serialNumber;
+  folder.isRevokedByOrder = (serial) => serial === serialNumber;
   folder.endInvalid();
   await ended;
   const again = await networkOf(peer).connect(listener.address);

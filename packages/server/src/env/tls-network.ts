@@ -1,5 +1,6 @@
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { Network, ProvenNode } from '@themisdb/base';
+import { limitOfNode } from '@themisdb/pki';
 import type { CertificateFolder } from './certificate-folder.ts';
 import { networkOver, socketOptions } from './node-network.ts';
 
@@ -21,8 +22,10 @@ export function makeTlsNetwork(certificates: CertificateFolder): Network {
       });
       certificates.onChange(({ context }) => server.setSecureContext(context));
       server.on('secureConnection', onSocket);
-      // A failed handshake concerns nobody but the one who tried.
-      server.on('tlsClientError', (_, socket) => socket.destroy());
+      server.on('tlsClientError', (_, socket) => {
+        certificates.onHandshake(socket, undefined);
+        socket.destroy();
+      });
       return server;
     },
     connect: (host, port) =>
@@ -35,7 +38,11 @@ export function makeTlsNetwork(certificates: CertificateFolder): Network {
         checkServerIdentity: () => undefined,
       }),
     connectEvent: 'secureConnect',
-    prove: (socket) => nodeOf(socket as TLSSocket, certificates),
+    prove(socket) {
+      const node = nodeOf(socket as TLSSocket, certificates);
+      certificates.onHandshake(socket, node && `node ${node.nodeId}`);
+      return node;
+    },
   });
 }
 
@@ -46,7 +53,7 @@ function nodeOf(socket: TLSSocket, certificates: CertificateFolder): ProvenNode 
     return undefined;
   }
   const identity = certificates.current.identify(certificate);
-  if (identity?.kind !== 'node') return undefined;
+  if (identity?.kind !== 'node' || limitOfNode(identity) !== undefined) return undefined;
   certificates.watch(socket, certificate);
   return { clusterId: identity.cluster, nodeId: Number(identity.name) };
 }

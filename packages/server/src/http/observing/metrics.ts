@@ -3,7 +3,7 @@ import type { Cluster } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
 import type { ReplicaStatus } from '@themisdb/replication';
 import type { Access } from '../../access/access.ts';
-import type { AuditLog } from '../../audit/audit-log.ts';
+import { auditEvents, type AuditLog } from '../../audit/audit-log.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { NodeData } from '../../node-data/open.ts';
 import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-history.ts';
@@ -96,6 +96,8 @@ export class ServerMetrics {
       'Events that the audit log tells of.',
       ['event'],
     );
+    // An alert on `increase` misses the first event of a series that did not exist before.
+    for (const event of auditEvents) events.series(event);
     audit.onEvent = (event) => events.series(event).value++;
   }
 
@@ -116,6 +118,14 @@ export class ServerMetrics {
         const { identity, expiresMs } = certificates.current;
         return [['node', identity.name, (expiresMs - clock.nowMs()) / dayMs]];
       },
+    );
+    this.registry.gauge(
+      'themis_crl_size_bytes',
+      'Size of crl.pem and of the revocations in the database.',
+      () =>
+        access.book
+          .revocations()
+          .reduce((sum, one) => sum + JSON.stringify(one).length, certificates.current.crlBytes),
     );
     this.registry.gauge(
       'themis_certificates_revoked',

@@ -1,8 +1,6 @@
-import { allNamespaces, roles, type Grant, type RoleName } from '@themisdb/database';
+import { allNamespaces, roles, type Grant } from '@themisdb/database';
 import { isName } from '@themisdb/protocol';
 import { z } from 'zod';
-
-const roleNames = Object.keys(roles) as [RoleName, ...RoleName[]];
 
 const namespace = z
   .string()
@@ -10,11 +8,15 @@ const namespace = z
 
 export const grant: z.ZodType<Grant> = z
   .strictObject({
-    role: z.enum(roleNames).meta({
-      description: Object.entries(roles)
-        .map(([name, { summary }]) => `\`${name}\`: ${summary}`)
-        .join(' '),
-    }),
+    role: z
+      .string()
+      .max(64)
+      .meta({
+        description: Object.entries(roles)
+          .map(([name, { summary }]) => `\`${name}\`: ${summary}`)
+          .concat('Or a role of your own.')
+          .join(' '),
+      }),
     namespaces: z.array(namespace).min(1).meta({
       description: 'Where the role holds; `["*"]` for all namespaces, also those to come.',
     }),

@@ -9,7 +9,12 @@ import { grant, password, userName } from './access-schemas.ts';
 const place = { tag: 'access', permission: 'access:manage', runs: leader } as const;
 
 const user = z
-  .object({ name: z.string(), grants: z.array(grant), created: z.string() })
+  .object({
+    name: z.string(),
+    oidc: z.boolean().optional(),
+    grants: z.array(grant),
+    created: z.string(),
+  })
   .meta({ id: 'User' });
 
 const apiKey = z
@@ -51,9 +56,14 @@ export const accessRoutes: readonly Route[] = [
       schema: z
         .strictObject({
           name: userName,
+          oidc: z
+            .boolean()
+            .optional()
+            .meta({ description: 'The user has no password, and sends tokens of `oidc.issuer`.' }),
           password: password.optional().meta({ description: 'Default: a random one.' }),
           grants: z.array(grant).min(1),
         })
+        .refine((one) => !one.oidc || one.password === undefined, 'give oidc or password, not both')
         .meta({ id: 'NewUser' }),
     },
     answers: {
@@ -65,7 +75,7 @@ export const accessRoutes: readonly Route[] = [
     errors: ['USER_EXISTS', 'LAST_ADMIN'],
     async handle(exchange, { body }) {
       const made = await exchange.services.users.add(body, exchange);
-      const shown = body.password === undefined ? { password: made.password } : {};
+      const shown = body.password === undefined && !body.oidc ? { password: made.password } : {};
       return { ...json(201, { ...userBody(made.user), ...shown }), isProven };
     },
   }),
@@ -166,11 +176,12 @@ export const accessRoutes: readonly Route[] = [
 interface UserBody {
   readonly name: string;
   readonly grants: readonly Grant[];
+  readonly oidc?: true;
   readonly created: string;
 }
 
-function userBody({ name, grants, createdMs }: UserRecord): UserBody {
-  return { name, grants, created: timeOf(createdMs) };
+function userBody({ name, password: hash, grants, createdMs }: UserRecord): UserBody {
+  return { name, ...(hash === undefined && { oidc: true }), grants, created: timeOf(createdMs) };
 }
 
 function byName(a: UserBody, b: UserBody): number {

@@ -67,9 +67,9 @@ function listOf({ current, shown, isRevoked }: CertificateFolder): Listed[] {
     })
     .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
   return [
-    describe(current.root, { kind: 'root', name: 'root' }),
-    ...Object.entries(current.authorities).flatMap(([kind, authority]) => [
-      describe(authority, { kind: 'authority', name: `${kind}s` }),
+    ...current.roots.map((root) => describe(root, { kind: 'root', name: 'root' })),
+    ...Object.entries(current.authorities).flatMap(([kind, authorities]) => [
+      ...authorities.map((one) => describe(one, { kind: 'authority', name: `${kind}s` })),
       ...issued.filter((certificate) => certificate.kind === kind),
     ]),
   ];

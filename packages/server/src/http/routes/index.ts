@@ -24,6 +24,7 @@ import { metricsHistoryRoutes } from './metrics-history.ts';
 import { permissionRoutes } from './permissions.ts';
 import { queryRoutes } from './query.ts';
 import { revocationRoutes } from './revocations.ts';
+import { roleRoutes } from './roles.ts';
 import { seriesRoutes } from './series.ts';
 import { shardKeyRoutes } from './shard-key.ts';
 import { transactionRoutes } from './transaction.ts';
@@ -54,6 +55,7 @@ export const routes: readonly Route[] = [
   ...permissionRoutes,
   ...accessRoutes,
   ...certificateListRoutes,
+  ...roleRoutes,
   ...revocationRoutes,
   ...adminRoutes,
   ...rebalanceRoutes,

@@ -1,4 +1,5 @@
 import { nameOf } from '@themisdb/database';
+import { normalSerial } from '@themisdb/pki';
 import { z } from 'zod';
 import type { RevocationRecord } from '../../access/access-records.ts';
 import { leader } from '../routing/placement.ts';
@@ -59,7 +60,7 @@ export const revocationRoutes: readonly Route[] = [
     },
     errors: [],
     async handle({ services, principal }, { body }) {
-      const serial = body.serial_number.replaceAll(':', '').toUpperCase();
+      const serial = normalSerial(body.serial_number);
       await services.users.revoke({ serial, who: nameOf(principal), reason: body.reason });
       return { ...json(200, { serial_number: serial }), isProven: true };
     },

@@ -244,9 +244,9 @@ export class Exchange implements Caller {
 
   /** Ends the request if its principal may no longer make it. An answer that has begun is broken off. */
   endIfDenied(decide: Decide): void {
-    const { principal, permission, namespace } = this;
+    const { principal, permission } = this;
     if (permission === undefined || this.denied !== undefined) return;
-    const need = { permission, namespace };
+    const need = { permission, namespace: this.namespace };
     if (decide(principal, need)) return;
     this.denied = denial(principal, need);
     if (this.carrier.hasBegun) return this.carrier.abort();

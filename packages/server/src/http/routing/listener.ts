@@ -1,5 +1,6 @@
 import { hasCode, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
+import type { Decide } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { sendStream, sendWhole, type Answer } from '../wire/answer.ts';
 import type { Carrier } from '../wire/carrier.ts';
@@ -101,8 +102,8 @@ export class Listener {
   }
 
   /** Ends the requests that their principals may no longer make. */
-  endDenied(): void {
-    for (const exchange of this.#underWay) exchange.endIfDenied(this.#services.isAllowed);
+  endDenied(decide: Decide): void {
+    for (const exchange of this.#underWay) exchange.endIfDenied(decide);
   }
 
   #cutWithServer(carrier: Carrier): () => void {

@@ -29,6 +29,9 @@ export async function runRoute(
   const { permission } = route;
   mustBeAllowed(exchange, permission, isAllowed);
   exchange.permission = permission;
+  if (exchange.principal.type === 'user' && route.isAlwaysServed !== true) {
+    exchange.services.access.mustBeCurrent();
+  }
   let input: Input | undefined;
   const carryOut = async (): Promise<Answer> => {
     if (input === undefined) {

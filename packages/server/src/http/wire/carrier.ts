@@ -63,14 +63,21 @@ export class HttpCarrier implements Carrier {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #socket: Socket | undefined;
+  readonly #policy: readonly string[];
   readonly #closers = new Set<() => void>();
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
   readonly principal: Principal | undefined;
 
-  /** `principal` is who the certificate of the client belongs to, if it has shown one. */
-  constructor(request: IncomingMessage, response: ServerResponse, principal?: Principal) {
+  /** `principal` is who the certificate of the client belongs to, if it has shown one. `policy` are more headers. */
+  constructor(
+    request: IncomingMessage,
+    response: ServerResponse,
+    principal?: Principal,
+    policy: readonly string[] = [],
+  ) {
+    this.#policy = policy;
     this.principal = principal;
     this.#request = request;
     this.#response = response;
@@ -153,12 +160,12 @@ export class HttpCarrier implements Carrier {
   }
 
   send(status: number, head: string[], body: string | Uint8Array | undefined): void {
-    this.#response.writeHead(status, head);
+    this.begin(status, head);
     this.#response.end(body);
   }
 
   begin(status: number, head: string[]): void {
-    this.#response.writeHead(status, head);
+    this.#response.writeHead(status, this.#policy.length === 0 ? head : head.concat(this.#policy));
   }
 
   write(piece: string | Uint8Array, patience: Patience): Promise<void> | undefined {

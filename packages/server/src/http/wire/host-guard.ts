@@ -3,14 +3,16 @@ import { isLoopbackHost } from '../../config/loopback.ts';
 
 /**
  * Protects against DNS rebinding and requests from foreign web pages. A browser sends the host name it
- * was given in Host and the origin of the page in Origin; both must belong to this server.
+ * was given in Host and the origin of the page in Origin; both must be known to this server.
  */
 export class HostGuard {
   readonly #names: ReadonlySet<string>;
+  readonly #origins: readonly string[];
   /** A bounded cache of accepted Host headers. */
   readonly #known = new Set<string>();
 
-  constructor(names: readonly string[]) {
+  constructor(names: readonly string[], origins: readonly string[] = []) {
+    this.#origins = origins;
     this.#names = new Set(names.map((name) => hostHeaderOf(name.toLowerCase())));
   }
 
@@ -22,9 +24,9 @@ export class HostGuard {
         details: { header: 'Host' },
       });
     }
-    if (origin !== undefined && authorityOf(origin) !== host.toLowerCase()) {
+    if (origin !== undefined && !isSameOrigin(host, origin) && !this.#origins.includes(origin)) {
       throw themisError('HOST_NOT_ALLOWED', {
-        message: `requests from pages of ${JSON.stringify(origin.slice(0, 100))} are not allowed; this server accepts none from other origins`,
+        message: `requests from pages of ${JSON.stringify(origin.slice(0, 100))} are not allowed; this server accepts its own and those in the setting origins`,
         details: { header: 'Origin' },
       });
     }
@@ -50,6 +52,7 @@ function nameOf(host: string): string | undefined {
   return match?.[1]!.toLowerCase();
 }
 
-function authorityOf(origin: string): string | undefined {
-  return /^https?:\/\/([^/]+)$/i.exec(origin)?.[1]!.toLowerCase();
+/** Whether a page comes from the server that it calls. */
+export function isSameOrigin(host: string, origin: string): boolean {
+  return /^https?:\/\/([^/]+)$/i.exec(origin)?.[1]!.toLowerCase() === host.toLowerCase();
 }

@@ -9,11 +9,12 @@ import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Env, Timers } from '@themisdb/base';
-import type { Principal } from '@themisdb/database';
+import { nameOf, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import { isReceiving } from './body.ts';
+import { BrowserPolicy } from './browser-policy.ts';
 import { ConsoleFiles } from '../console/console-files.ts';
 import { ClientFrames } from '../frames/client-frames.ts';
 import { HttpCarrier, type Carrier } from './carrier.ts';
@@ -63,11 +64,17 @@ export class HttpFront {
       connectionsCheckingInterval: 5000,
     });
     const files = new ConsoleFiles();
+    const policy = new BrowserPolicy(config);
     const pipelines = new Pipelines();
     const take = (request: IncomingMessage, response: ServerResponse): void => {
-      if (files.take(request, response)) return;
+      if (policy.takePreflight(request, response) || files.take(request, response)) return;
       const principal = principals.get(request.socket);
-      const carrier = new HttpCarrier(request, response, principal);
+      const carrier = new HttpCarrier(
+        request,
+        response,
+        principal,
+        policy.headFor(request.headers),
+      );
       pipelines.enter(request, response, () => void handle(carrier));
     };
     // A client that waits for "100 Continue" gets it when a route begins to read the body.
@@ -118,6 +125,7 @@ function makeServer(
   const server = createTlsServer({
     ...options,
     ...certificates.current.context,
+    SNICallback: (name, use) => use(null, certificates.current.publicContext(name)),
     requestCert: true,
     // Most clients have no certificate; wrong ones are refused below.
     rejectUnauthorized: false,
@@ -127,6 +135,7 @@ function makeServer(
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return;
     const principal = socket.authorized ? principalOf(certificate, certificates) : undefined;
+    certificates.onHandshake(socket, principal && nameOf(principal));
     if (principal === undefined) return void socket.destroy();
     certificates.watch(socket, certificate);
     principals.set(socket, principal);

@@ -1,0 +1,201 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { exportJWK, exportSPKI, generateKeyPair, SignJWT } from 'jose';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { makeConfig } from '../config/config.ts';
+import { startTestServer, type TestAnswer, type TestServer } from '../testing/test-server.ts';
+
+const pair = await generateKeyPair('ES256');
+const keys = [await exportJWK(pair.publicKey)];
+const provider = createServer(({ url }, response) =>
+  response.end(JSON.stringify(url === '/keys' ? { keys } : { issuer, jwks_uri: `${issuer}/keys` })),
+);
+const origin = 'https://app.example';
+const root = { authorization: `Basic ${btoa('root:correct horse')}` };
+let issuer: string;
+let server: TestServer;
+
+const asRoot = (method: string, path: string, json?: object): Promise<TestAnswer> =>
+  server.send(method, path, { json, headers: root });
+const withToken = (
+  token: string,
+  method: string,
+  path: string,
+  json?: object,
+): Promise<TestAnswer> =>
+  server.send(method, path, { json, headers: { authorization: `Bearer ${token}` } });
+const everywhere = (role: string): object[] => [{ role, namespaces: ['*'] }];
+const now = (): number => Math.floor(Date.now() / 1000);
+
+function tokenWith(
+  claims = {},
+  header = {},
+  key: Parameters<SignJWT['sign']>[0] = pair.privateKey,
+): Promise<string> {
+  return new SignJWT({ iss: issuer, aud: 'themis', sub: 'anna', exp: now() + 900, ...claims })
+    .setProtectedHeader({ alg: 'ES256', typ: 'at+jwt', ...header })
+    .sign(key);
+}
+
+async function cookieBy(headers: Record<string, string>): Promise<string> {
+  const { code } = (await server.send('POST', '/auth/codes', { headers })).json as { code: string };
+  const session = await server.send('POST', '/auth/session', { json: { code } });
+  return session.headers['set-cookie']![0]!.split(';')[0]!;
+}
+
+beforeAll(async () => {
+  await once(provider.listen(0, '127.0.0.1'), 'listening');
+  issuer = `http://127.0.0.1:${(provider.address() as AddressInfo).port}`;
+  server = await startTestServer({
+    'limits-password-cost': 10,
+    'oidc-issuer': issuer,
+    'oidc-audience': 'themis',
+    'encryption-keys-command': `echo ${Buffer.alloc(32, 1).toString('base64')}`,
+    origins: origin,
+  });
+  await asRoot('POST', '/collections', {
+    name: 'cards',
+    encryption: { fields: { pin: ['equality'] } },
+  });
+  await asRoot('POST', '/collections/cards/indexes', { fields: ['pin'] });
+  await server.aql(
+    'FOR n IN 1..50 INSERT { _key: TO_STRING(n), pin: CONCAT("secret-", n) } INTO cards',
+  );
+  await asRoot('POST', '/api/admin/users', {
+    name: 'root',
+    password: 'correct horse',
+    grants: everywhere('admin'),
+  });
+  await asRoot('POST', '/api/admin/users', {
+    name: 'anna',
+    oidc: true,
+    grants: everywhere('viewer'),
+  });
+});
+afterAll(async () => {
+  await server.stop();
+  provider.close();
+});
+
+describe('tokens of an issuer', () => {
+  test('say who is asking and not what they may do, also from a clock a minute ahead', async () => {
+    const token = await tokenWith({ roles: ['admin'], nbf: now() + 60 });
+    expect((await withToken(token, 'GET', '/entity/cards/1')).text).toContain('secret-1');
+    expect((await withToken(token, 'GET', '/api/admin/users')).code).toBe('PERMISSION_DENIED');
+    expect(
+      (await server.send('POST', '/auth/login', { json: { user: 'anna', password: 'x' } })).status,
+    ).toBe(401);
+  });
+
+  test('are refused if anything is wrong with them', async () => {
+    const [head, claims, signature] = (await tokenWith()).split('.');
+    const encoded = (part: unknown): string =>
+      Buffer.from(JSON.stringify(part)).toString('base64url');
+    const other = await generateKeyPair('ES256');
+    const refused = {
+      none: `${encoded({ alg: 'none' })}.${claims}.`,
+      noAlgorithm: `${encoded({})}.${claims}.${signature}`,
+      noHeader: `${encoded(null)}.${claims}.${signature}`,
+      zeros: `${head}.${claims}.${Buffer.alloc(64).toString('base64url')}`,
+      cut: `${head}.${claims}`,
+      hmac: await tokenWith({}, { alg: 'HS256' }, Buffer.from(await exportSPKI(pair.publicKey))),
+      ownKey: await tokenWith({}, { jwk: await exportJWK(other.publicKey) }, other.privateKey),
+      issuer: await tokenWith({ iss: 'https://evil.example' }),
+      audience: await tokenWith({ aud: 'other' }),
+      type: await tokenWith({}, { typ: 'logout+jwt' }),
+      expired: await tokenWith({ exp: now() - 61 }),
+      endless: await tokenWith({ exp: undefined }),
+      early: await tokenWith({ nbf: now() + 3600 }),
+      large: await tokenWith({ more: 'x'.repeat(7500) }),
+      nameless: await tokenWith({ sub: undefined }),
+      unknownUser: await tokenWith({ sub: 'eve' }),
+      userWithPassword: await tokenWith({ sub: 'root' }),
+    };
+    for (const [name, token] of Object.entries(refused)) {
+      expect([name, (await withToken(token, 'GET', '/collections')).code]).toEqual([
+        name,
+        'UNAUTHENTICATED',
+      ]);
+    }
+  });
+});
+
+describe('pages of other origins', () => {
+  test('read answers and errors if they are listed, and never by the cookie', async () => {
+    const asked = await server.send('OPTIONS', '/query/aql', { headers: { origin } });
+    const read = await server.send('GET', '/collections', { headers: { ...root, origin } });
+    const byCookie = await server.send('GET', '/collections', {
+      headers: { origin, cookie: await cookieBy(root) },
+    });
+    expect([asked.status, read.status, byCookie.status]).toEqual([204, 200, 401]);
+    expect(asked.headers['access-control-allow-headers']).toContain('authorization');
+    for (const { headers } of [asked, read, byCookie]) {
+      expect(headers).toMatchObject({ 'access-control-allow-origin': origin, vary: 'origin' });
+      expect(headers).not.toHaveProperty('access-control-allow-credentials');
+    }
+  });
+
+  test.each(['null', `${origin}.evil`, 'http://app.example', `${origin}:8443`])(
+    '%s is refused',
+    async (other) => {
+      for (const method of ['OPTIONS', 'GET']) {
+        const { code, headers } = await server.send(method, '/collections', {
+          headers: { ...root, origin: other },
+        });
+        expect([code, headers['access-control-allow-origin']]).toEqual([
+          'HOST_NOT_ALLOWED',
+          undefined,
+        ]);
+      }
+    },
+  );
+
+  test('settings that would let in too many are refused', () => {
+    for (const origins of ['*', 'null', 'https://*.example', `${origin}/`]) {
+      expect(() => makeConfig({ origins })).toThrow(/is no origin/);
+    }
+    expect(() => makeConfig({ 'oidc-issuer': origin })).toThrow(/oidc.audience/);
+    expect(() => makeConfig({ 'oidc-issuer': 'http://id.example', 'oidc-audience': 'a' })).toThrow(
+      /https/,
+    );
+  });
+});
+
+test('a role of your own acts at once when it changes, and stays while it is used', async () => {
+  const path = '/api/admin/roles/support';
+  const permissions = ['entity:read', 'query:run', 'changes:read'];
+  await asRoot('PUT', path, { permissions: [...permissions, 'encrypted:read'] });
+  const { id, key } = (
+    await asRoot('POST', '/api/admin/api-keys', { user: 'root', grants: everywhere('support') })
+  ).json;
+  const ask = (query: string): Promise<TestAnswer> =>
+    withToken(key, 'POST', '/query/aql', { query, options: { batchSize: 1 } });
+  const first = await ask('FOR c IN cards SORT c.pin RETURN c');
+  const next = (): Promise<TestAnswer> => withToken(key, 'POST', `/cursor/${first.json.cursor}`);
+  expect((await next()).text).toContain('secret-');
+
+  await asRoot('PUT', path, { permissions });
+  expect((await next()).code).toBe('CURSOR_NOT_FOUND');
+  for (const { text } of [
+    await ask('FOR c IN cards RETURN c'),
+    await withToken(key, 'GET', '/entity/cards/1'),
+  ]) {
+    expect([text.includes('$encrypted'), text.includes('secret-')]).toEqual([true, false]);
+  }
+  expect((await ask('FOR c IN cards FILTER c.pin == "secret-1" RETURN 1')).code).toBe(
+    'PERMISSION_DENIED',
+  );
+
+  // A browser that logs in by the key may do no more than the key, and no longer.
+  const headers = { cookie: await cookieBy({ authorization: `Bearer ${key}` }) };
+  expect((await server.send('GET', '/api/admin/users', { headers })).status).toBe(403);
+  expect((await asRoot('DELETE', path)).code).toBe('ROLE_IN_USE');
+  await asRoot('DELETE', `/api/admin/api-keys/${id}`);
+  expect((await server.send('GET', '/entity/cards/1', { headers })).status).toBe(401);
+  expect((await asRoot('DELETE', path)).status).toBe(204);
+  expect((await asRoot('DELETE', path)).code).toBe('ROLE_NOT_FOUND');
+  expect((await asRoot('PUT', '/api/admin/roles/admin', { permissions })).code).toBe(
+    'INVALID_FIELD',
+  );
+});

@@ -59,6 +59,10 @@ pub enum ErrorCode {
     UserNotFound,
     /// A user of this name exists.
     UserExists,
+    /// No role of this name.
+    RoleNotFound,
+    /// A role cannot be removed while a user or an API key has it.
+    RoleInUse,
     /// Without this user nobody could manage users any more; make another administrator first.
     LastAdmin,
     /// Not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}.
@@ -254,6 +258,8 @@ pub enum ErrorCode {
     /// Attributes are encrypted, and this server has no key for them: see the setting
     /// `encryptionKeys`.
     EncryptionKeyMissing,
+    /// The keys of the namespace were destroyed, so its encrypted attributes are lost.
+    EncryptionKeyDestroyed,
     /// The data folder was written by a newer version.
     FormatUnknown,
     /// Another process has the data folder open.
@@ -309,6 +315,8 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::OrderRepeated, "ORDER_REPEATED", ErrorKind::Conflict, false),
     (ErrorCode::UserNotFound, "USER_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::UserExists, "USER_EXISTS", ErrorKind::Conflict, false),
+    (ErrorCode::RoleNotFound, "ROLE_NOT_FOUND", ErrorKind::NotFound, false),
+    (ErrorCode::RoleInUse, "ROLE_IN_USE", ErrorKind::Conflict, false),
     (ErrorCode::LastAdmin, "LAST_ADMIN", ErrorKind::Conflict, false),
     (ErrorCode::InvalidUrn, "INVALID_URN", ErrorKind::Invalid, false),
     (ErrorCode::InvalidName, "INVALID_NAME", ErrorKind::Invalid, false),
@@ -400,6 +408,7 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::LogCorrupt, "LOG_CORRUPT", ErrorKind::Corruption, false),
     (ErrorCode::DataCorrupt, "DATA_CORRUPT", ErrorKind::Corruption, false),
     (ErrorCode::EncryptionKeyMissing, "ENCRYPTION_KEY_MISSING", ErrorKind::Unavailable, false),
+    (ErrorCode::EncryptionKeyDestroyed, "ENCRYPTION_KEY_DESTROYED", ErrorKind::NotFound, false),
     (ErrorCode::FormatUnknown, "FORMAT_UNKNOWN", ErrorKind::Unsupported, false),
     (ErrorCode::DataLocked, "DATA_LOCKED", ErrorKind::Unavailable, false),
     (ErrorCode::StoreFailed, "STORE_FAILED", ErrorKind::Unavailable, false),

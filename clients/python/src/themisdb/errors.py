@@ -172,6 +172,18 @@ class UserExists(ConflictError):
     code = "USER_EXISTS"
 
 
+class RoleNotFound(NotFoundError):
+    """No role of this name."""
+
+    code = "ROLE_NOT_FOUND"
+
+
+class RoleInUse(ConflictError):
+    """A role cannot be removed while a user or an API key has it."""
+
+    code = "ROLE_IN_USE"
+
+
 class LastAdmin(ConflictError):
     """Without this user nobody could manage users any more; make another administrator first."""
 
@@ -740,6 +752,12 @@ class EncryptionKeyMissing(UnavailableError):
     code = "ENCRYPTION_KEY_MISSING"
 
 
+class EncryptionKeyDestroyed(NotFoundError):
+    """The keys of the namespace were destroyed, so its encrypted attributes are lost."""
+
+    code = "ENCRYPTION_KEY_DESTROYED"
+
+
 class FormatUnknown(UnsupportedError):
     """The data folder was written by a newer version."""
 
@@ -835,6 +853,8 @@ _classes: tuple[type[ThemisError], ...] = (
     OrderRepeated,
     UserNotFound,
     UserExists,
+    RoleNotFound,
+    RoleInUse,
     LastAdmin,
     InvalidUrn,
     InvalidName,
@@ -926,6 +946,7 @@ _classes: tuple[type[ThemisError], ...] = (
     LogCorrupt,
     DataCorrupt,
     EncryptionKeyMissing,
+    EncryptionKeyDestroyed,
     FormatUnknown,
     DataLocked,
     StoreFailed,
@@ -991,6 +1012,7 @@ __all__ = [
     "DiskFull",
     "DiskIo",
     "DuplicateAttribute",
+    "EncryptionKeyDestroyed",
     "EncryptionKeyMissing",
     "EntityNotFound",
     "ExhaustedError",
@@ -1051,6 +1073,8 @@ __all__ = [
     "ReplicaForgotten",
     "RequestCancelled",
     "RequestTimeout",
+    "RoleInUse",
+    "RoleNotFound",
     "RouteNotFound",
     "SchemaViolation",
     "ShuttingDown",

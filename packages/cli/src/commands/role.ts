@@ -51,7 +51,10 @@ Examples:
       if (action !== 'list' && name === undefined) command.error('error: which role?');
       if (action === 'set' && permissions.length === 0) command.error('error: give --permissions');
       const client = connect(flags, terminal);
-      const text = actions[action]!(client, { name: name ?? '', permissions });
-      terminal.stdout.write(await text.finally(() => client.close()));
+      try {
+        terminal.stdout.write(await actions[action]!(client, { name: name ?? '', permissions }));
+      } finally {
+        await client.close();
+      }
     });
 };

@@ -92,6 +92,12 @@ public enum ErrorCode {
   /** A user of this name exists. */
   USER_EXISTS(ErrorKind.CONFLICT, false),
 
+  /** No role of this name. */
+  ROLE_NOT_FOUND(ErrorKind.NOT_FOUND, false),
+
+  /** A role cannot be removed while a user or an API key has it. */
+  ROLE_IN_USE(ErrorKind.CONFLICT, false),
+
   /** Without this user nobody could manage users any more; make another administrator first. */
   LAST_ADMIN(ErrorKind.CONFLICT, false),
 
@@ -403,6 +409,9 @@ public enum ErrorCode {
    * `encryptionKeys`.
    */
   ENCRYPTION_KEY_MISSING(ErrorKind.UNAVAILABLE, false),
+
+  /** The keys of the namespace were destroyed, so its encrypted attributes are lost. */
+  ENCRYPTION_KEY_DESTROYED(ErrorKind.NOT_FOUND, false),
 
   /** The data folder was written by a newer version. */
   FORMAT_UNKNOWN(ErrorKind.UNSUPPORTED, false),

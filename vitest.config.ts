@@ -21,6 +21,8 @@ export default defineConfig({
     maxWorkers: 2,
     // The files of a worker share its modules: loading them anew for each file took half of the time.
     isolate: false,
+    // Transformed sources are kept between runs, in node_modules.
+    experimental: { fsModuleCache: true },
     // The shipped start command forbids it too: a database evaluates strangers' text.
     execArgv: ['--disallow-code-generation-from-strings'],
     // Ends what hangs. A slow machine never comes near it, so single tests name no time of their own.

@@ -162,9 +162,14 @@ pub enum ErrorCode {
     /// The change of members would leave too few replicas, names an unknown one, or another is
     /// under way.
     MemberChangeRefused,
-    /// Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or
-    /// not all nodes have the same number of shards.
+    /// Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a
+    /// node is full or does not answer.
     MoveRefused,
+    /// There is no job with this number; the last twenty are kept.
+    JobNotFound,
+    /// The metadata store was emptied or set back, or belongs to another cluster. Data is served,
+    /// but the cluster cannot be changed.
+    MetadataMismatch,
     /// The node lost its disk or was started on another one; remove it from the cluster and add
     /// it again.
     ReplicaForgotten,
@@ -363,6 +368,8 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::MetadataUnavailable, "METADATA_UNAVAILABLE", ErrorKind::Unavailable, true),
     (ErrorCode::MemberChangeRefused, "MEMBER_CHANGE_REFUSED", ErrorKind::Conflict, false),
     (ErrorCode::MoveRefused, "MOVE_REFUSED", ErrorKind::Conflict, false),
+    (ErrorCode::JobNotFound, "JOB_NOT_FOUND", ErrorKind::NotFound, false),
+    (ErrorCode::MetadataMismatch, "METADATA_MISMATCH", ErrorKind::Conflict, false),
     (ErrorCode::ReplicaForgotten, "REPLICA_FORGOTTEN", ErrorKind::Corruption, false),
     (ErrorCode::SnapshotGone, "SNAPSHOT_GONE", ErrorKind::Unavailable, true),
     (ErrorCode::UnknownOutcome, "UNKNOWN_OUTCOME", ErrorKind::Unavailable, false),

@@ -13,3 +13,5 @@ export type * from './network.ts';
 export * from './prng.ts';
 export * from './suggest.ts';
 export * from './value.ts';
+export * from './serial.ts';
+export * from './text-file.ts';

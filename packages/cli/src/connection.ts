@@ -33,6 +33,20 @@ export function connect(flags: ConnectionFlags, terminal: Terminal): ThemisClien
   return new ThemisClient({ url: urls, namespace, consistency, auth, tls, operator });
 }
 
+/** Runs `work` with a client, which is closed afterwards. */
+export async function withClient(
+  flags: ConnectionFlags,
+  terminal: Terminal,
+  work: (client: ThemisClient) => Promise<void>,
+): Promise<void> {
+  const client = connect(flags, terminal);
+  try {
+    await work(client);
+  } finally {
+    await client.close();
+  }
+}
+
 /** `THEMIS_TOKEN`, or what `themisdb login` kept for one of the servers. */
 export function tokenFor(urls: readonly string[], { variables }: Terminal): string | undefined {
   const given = variables['THEMIS_TOKEN'];

@@ -3,12 +3,12 @@ import type { CallContext } from '@themisdb/channel';
 import type { MemberChange, Replica } from '@themisdb/replication';
 import { LeaderSpread } from './leadership/leader-spread.ts';
 import type { Leadership } from './leadership/leadership.ts';
+import type { WaitOptions } from './manager/context.ts';
+import { Manager, type ManagerOptions } from './manager/manager.ts';
 import { takeMemberChange } from './members/change-members.ts';
 import type { ClusterNodes } from './nodes/cluster-nodes.ts';
 import { statusOfNode, type Readiness } from './nodes/topology.ts';
 import { Gossip } from './placement/gossip.ts';
-import { Placer, type WaitOptions } from './placement/placer.ts';
-import type { Resharding } from './placement/resharding.ts';
 import { OwnedIds } from './requests/owned-ids.ts';
 import { RequestRouter } from './requests/request-router.ts';
 
@@ -20,10 +20,6 @@ export interface ClusterOptions {
   /** Four characters that identify this run of the node; new with every start. */
   readonly run: string;
   readonly leaderWaitMs: number;
-  /** A node that leads more shards than others offers them one about this often. */
-  readonly leaderSpreadMs: number;
-  /** Replicas that each of several shards should have; a single shard has one on every node. */
-  readonly replicas: number;
 }
 
 const gossipMs = 200;
@@ -41,16 +37,16 @@ export class Cluster {
   readonly ids: OwnedIds;
   readonly requests: RequestRouter;
   readonly leaderWaitMs: number;
-  /** Only with several shards. */
-  readonly placer: Placer | undefined;
-  /** Moves ranges between several shards; set once the data is open. */
-  resharding: Resharding | undefined;
-  readonly #spread: LeaderSpread | undefined;
-  readonly #gossip: Gossip | undefined;
+  readonly #env: ClusterOptions['env'];
+  #manager: Manager | undefined;
+  #ranges: ManagerOptions['ranges'] | undefined;
+  #spread: LeaderSpread | undefined;
+  #gossip: Gossip | undefined;
   #isDraining = false;
 
   constructor(options: ClusterOptions) {
-    const { env, nodes, shards, run, leaderWaitMs, leaderSpreadMs } = options;
+    const { env, nodes, shards, run, leaderWaitMs } = options;
+    this.#env = env;
     this.nodes = nodes;
     this.shards = shards;
     this.leadership = this.shards.get(1)!;
@@ -62,15 +58,25 @@ export class Cluster {
       ids: this.ids,
       leaderWaitMs,
     });
-    if (shards.size === 1) return;
-    const { replicas } = options;
-    this.placer = new Placer({ env, nodes, shards, replicas, everyMs: leaderSpreadMs });
+  }
+
+  /** Undefined for data that is not sharded. */
+  get manager(): Manager | undefined {
+    return this.#manager;
+  }
+
+  /** Begins what sharded data needs: the manager, the spreading of leaders, and hearing of them. */
+  manageShards(options: Omit<ManagerOptions, 'env' | 'nodes' | 'shards'>): void {
+    const { nodes, shards } = this;
+    const env = this.#env;
+    this.#ranges = options.ranges;
+    this.#manager = new Manager({ ...options, env, nodes, shards });
     this.#gossip = new Gossip({ env, nodes, shards, everyMs: gossipMs });
     this.#spread = new LeaderSpread({
       env,
       nodeId: nodes.nodeId,
       shards,
-      everyMs: leaderSpreadMs,
+      everyMs: options.everyMs,
       isReady: async (node) => (await statusOfNode(nodes, node))?.readiness === 'ok',
     });
   }
@@ -88,7 +94,8 @@ export class Cluster {
   /** Whether this node serves requests, and why not. All shards must have a leader. */
   get readiness(): Readiness {
     if (this.#isDraining) return 'stopping';
-    const shards = [...this.shards.values()];
+    // A shard that is just being added is not read yet.
+    const shards = [...this.shards.values()].slice(0, this.#ranges?.shardCount);
     if (shards.some(({ leader }) => leader === undefined)) return 'no-leader';
     // The catalogue is in shard 1.
     const isReady = this.leadership.isMember && shards.every(({ hasCaughtUp }) => hasCaughtUp);
@@ -102,8 +109,7 @@ export class Cluster {
   async drain(): Promise<void> {
     this.#isDraining = true;
     this.#spread?.stop();
-    this.placer?.close();
-    this.resharding?.close();
+    this.#manager?.close();
     for (const { replica } of this.shards.values()) if (!replica.isAlone) await handOver(replica);
   }
 
@@ -112,9 +118,9 @@ export class Cluster {
    * where it should be then.
    */
   changeMembers(change: MemberChange, wait: WaitOptions): Promise<void> {
-    return this.placer === undefined
+    return this.#manager === undefined
       ? this.replica.changeMembers(change, wait)
-      : this.placer.changeNodes(change, wait);
+      : this.#manager.placer.changeNodes(change, wait);
   }
 
   /** Does for another node what `changeMembers` does there for the shards it leads. */
@@ -124,8 +130,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.#spread?.stop();
-    this.placer?.close();
-    this.resharding?.close();
+    this.#manager?.close();
     this.#gossip?.close();
     for (const leadership of this.shards.values()) leadership.close();
     await this.nodes.close();

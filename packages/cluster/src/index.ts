@@ -10,7 +10,10 @@ export type { ShardCalls, ShardService } from './nodes/shard-calls.ts';
 export {
   allNodes,
   nodeStatus,
+  roles,
   statusOfNode,
+  type NodeReport,
+  type Role,
   type MemberBody,
   type NodeBody,
   type NodeStatus,
@@ -19,29 +22,24 @@ export {
 export { ShardAccess, type ShardAccessOptions } from './shards/shard-access.ts';
 export { firstMembers } from './placement/first-members.ts';
 export type { Move } from './placement/next-move.ts';
+export { localityFields, type Locality } from './placement/locality.ts';
+export { movesOfRange, type Resharding } from './placement/range-moves.ts';
 export {
-  nothingWished,
-  wishesInMemory,
-  type Placer,
-  type PlacerStatus,
-  type Wishes,
-} from './placement/placer.ts';
-export {
-  checkMove,
-  movesOfRange,
-  movesToEven,
-  movesToMerge,
-  movesToSplit,
-} from './placement/range-moves.ts';
-export {
-  nothingToMove,
-  Resharding,
-  type Keeper,
-  type ReshardingPlan,
-  type ReshardingStatus,
-} from './placement/resharding.ts';
+  moveOf,
+  runningJob,
+  storedMove,
+  type ClusterState,
+  type Job,
+  type StoredMove,
+} from './manager/cluster-state.ts';
+export type { ManagerSettings, WaitOptions } from './manager/context.ts';
+export { shardsMax } from './manager/growth.ts';
+export type { Manager } from './manager/manager.ts';
+export { StateCopy } from './manager/state-copy.ts';
+export type { Metadata } from './manager/state-keeper.ts';
 export { OwnedIds, type Owner } from './requests/owned-ids.ts';
 export {
+  mayHaveTakenEffect,
   refusedOnArrival,
   revealsState,
   unknownOutcome,

@@ -35,7 +35,12 @@ export {
   removeEntity,
   writeEntity,
 } from './entities/entities.ts';
-export { resolveReference, type EntityReference, type Target } from './entities/reference.ts';
+export {
+  idOfReference,
+  resolveReference,
+  type EntityReference,
+  type Target,
+} from './entities/reference.ts';
 export type { WriteMode } from './entities/write-entity.ts';
 export { Analyzers } from './texts/analyzers.ts';
 export { fulltextSearchQuery } from './texts/fulltext-query.ts';

@@ -429,7 +429,18 @@ export const errorCatalogue = {
     kind: 'conflict',
     status: 409,
     meaning:
-      'Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or not all nodes have the same number of shards.',
+      'Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a node is full or does not answer.',
+  },
+  JOB_NOT_FOUND: {
+    kind: 'not-found',
+    status: 404,
+    meaning: 'There is no job with this number; the last twenty are kept.',
+  },
+  METADATA_MISMATCH: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'The metadata store was emptied or set back, or belongs to another cluster. Data is served, but the cluster cannot be changed.',
   },
   REPLICA_FORGOTTEN: {
     kind: 'corruption',

@@ -127,5 +127,5 @@ test('a node that lacks a shard of its peers says so, once', () => {
   const replicas = new NodeReplicas({ env, engine: makeMemoryEngine(), wal: {} as Wal, transport });
   for (let n = 0; n < 3; n++) transport.receive(2, { shard: 5 } as RaftBatch);
   expect(replicas.replicas.size).toBe(0);
-  expect(env.log.lines).toMatchObject([{ level: 'error', fields: { peer: 2, shard: 5 } }]);
+  expect(env.log.lines).toMatchObject([{ level: 'warn', fields: { peer: 2, shard: 5 } }]);
 });

@@ -105,8 +105,9 @@ export class NodeReplicas {
   #noteUnknown(node: number, shard: number): void {
     if (this.#known.has(shard)) return;
     this.#known.add(shard);
-    const message = 'a peer has a shard that this node lacks: were both given the same number?';
-    this.#options.env.log.write('error', message, { peer: node, shard });
+    const message =
+      'a peer has a shard that this node lacks: it is just being added, or they were given different numbers';
+    this.#options.env.log.write('warn', message, { peer: node, shard });
   }
 
   #closed(shard: number): void {

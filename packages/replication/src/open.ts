@@ -45,6 +45,8 @@ export interface ReplicaOptions extends Omit<OpenMachineOptions, keyof SharedOpt
    * from a peer before anything else.
    */
   readonly rebuild?: boolean | undefined;
+  /** Nodes to ask for the state, beside those with which this one is known to have shared the group. */
+  readonly peers?: readonly number[] | undefined;
   /** Gives up waiting for a peer's state. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -102,8 +104,9 @@ export async function makeReplica(
   const { installing } = log.state;
   // Once an installation was begun, the state it replaces is of no use any more.
   const isLost = installing !== undefined && !(await isSnapshotWhole(env.disk, installing.file));
-  if (isLost || (rebuild && installing === undefined)) {
-    const sources = sourcesOf(log, membership());
+  // A replica that was never added to a group has had no state.
+  if (isLost || (rebuild && installing === undefined && log.state.replicaId > 0)) {
+    const sources = [...new Set([...sourcesOf(log, membership()), ...(options.peers ?? [])])];
     await fetchState({ env, log, shard, transport, sources, signal });
   }
   await finishInstall({ env, log, machine, shard, signal });

@@ -30,7 +30,8 @@ export async function fetchState(parts: {
     try {
       const incoming = new IncomingSnapshot(env, { shard, id: undefined });
       const { index, term, confState } = await incoming.fetch(transport, from, signal);
-      if (index >= log.cache.before.index) {
+      // A node that is no member of the group has a state, too, in which nothing is applied.
+      if (index > 0 && index >= log.cache.before.index) {
         await log.saveState({ installing: { index, term, confState, file: incoming.file } });
         return;
       }

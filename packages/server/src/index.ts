@@ -30,3 +30,4 @@ export { routes } from './http/routes/index.ts';
 export type { Route } from './http/routing/route.ts';
 export { startServer, type RunningServer, type StartOptions, type StopOptions } from './server.ts';
 export { formatTimestamp, timestampOfMs } from '@themisdb/storage';
+export { isRouter } from './config/cluster.ts';

@@ -5,10 +5,8 @@ import {
   allNodes,
   Cluster,
   ClusterNodes,
-  nothingToMove,
-  nothingWished,
-  Resharding,
   ShardAccess,
+  StateCopy,
   type ShardService,
 } from '@themisdb/cluster';
 import {
@@ -21,12 +19,12 @@ import {
 import { themisError, version } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { Access } from './access/access.ts';
-import { keptIn, keptPlan } from './cluster/kept.ts';
 import { watchCertificates } from './access/certificate-watch.ts';
 import { Users } from './access/users.ts';
 import { AuditHeads } from './audit/audit-heads.ts';
 import { AuditLog } from './audit/audit-log.ts';
 import { MemoryFile } from './audit/memory-file.ts';
+import { externalMetadata, ShardedNode, type ShardedNodeParts } from './cluster/sharded-node.ts';
 import { checkCluster } from './config/cluster.ts';
 import { readEncryptionKeys } from './config/encryption-keys.ts';
 import type { ServerConfig } from './config/server-config.ts';
@@ -54,6 +52,7 @@ import type { Services } from './http/routing/services.ts';
 import type { Carrier } from './http/wire/carrier.ts';
 import { HostGuard } from './http/wire/host-guard.ts';
 import { Orders } from './orders/orders.ts';
+import { routingTableOf } from './router/routing-table.ts';
 import { Watchdog } from './watchdog/watchdog.ts';
 
 export interface StartOptions extends Pick<OpenOptions, 'env' | 'log' | 'rules'> {
@@ -79,7 +78,7 @@ export interface StartOptions extends Pick<OpenOptions, 'env' | 'log' | 'rules'>
 }
 
 /** The components of a node. Each depends on those before it. */
-interface NodeParts {
+interface NodeParts extends Pick<ShardedNodeParts, 'copy' | 'external' | 'onReplica'> {
   readonly config: ServerConfig;
   readonly data: NodeData;
   readonly nodes: ClusterNodes;
@@ -107,24 +106,15 @@ export class DatabaseNode {
 
   private constructor(parts: NodeParts) {
     const { config, data, nodes } = parts;
-    const { env, shards: replicas } = data;
+    const { env } = data;
     const run = shortId();
-    const { leaderWaitMs, electionMs, replicas: copies } = config.cluster;
-    const leaderSpreadMs = spreadElections * electionMs;
+    const { leaderWaitMs } = config.cluster;
     this.#data = data;
     this.#watchdog = parts.watchdog;
     this.certificates = parts.certificates;
     const shards = parts.shards.leaderships;
     this.#shardServer = parts.shards.server;
-    this.#cluster = new Cluster({
-      env,
-      nodes,
-      shards,
-      run,
-      leaderWaitMs,
-      leaderSpreadMs,
-      replicas: copies,
-    });
+    this.#cluster = new Cluster({ env, nodes, shards, run, leaderWaitMs });
     // Every request in progress may add a listener.
     setMaxListeners(0, this.#stopping.signal, this.#stopNow.signal);
     this.#services = makeServices(parts, this.#cluster, {
@@ -142,7 +132,6 @@ export class DatabaseNode {
     });
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
-    this.#placeData(leaderSpreadMs);
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
     access.onChange = (mayGoOn) => {
       const decide: Decide = (who, need) => database.isAllowed(who, need) && mayGoOn(who, need);
@@ -154,19 +143,8 @@ export class DatabaseNode {
     };
     // Open write transactions cannot be committed once this node is no longer the leader.
     // With several shards, any node may commit.
-    if (replicas.size === 1)
+    if (data.ranges === undefined)
       whenLeadershipEnds(data.replica, () => this.#services.database.transactions.loseWriting());
-  }
-
-  /** With several shards: which nodes hold them, and which tokens they own. */
-  #placeData(everyMs: number): void {
-    const { env, ranges } = this.#data;
-    const { placer, leadership } = this.#cluster;
-    if (ranges === undefined || placer === undefined) return;
-    const { database } = this.#services;
-    placer.wishes = keptIn(database, 'placement', nothingWished);
-    const plan = keptPlan(database, nothingToMove);
-    this.#cluster.resharding = new Resharding({ env, leadership, ranges, plan, everyMs });
   }
 
   /**
@@ -189,11 +167,14 @@ export class DatabaseNode {
       const broken = brokenInvariant(error);
       if (broken !== undefined) onBrokenInvariant(broken);
     };
+    const external = externalMetadata(config);
+    const copy = config.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
     const certificates = CertificateFolder.of(config, env);
     const network =
       givenNetwork ?? (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates));
     const watchdog = isWatched ? new Watchdog(config, log) : undefined;
     const nodes = await openNodes(config, { env, network, onDefect });
+    nodes.setRegistered(copy.state?.nodes ?? []);
     const { leaderWaitMs } = config.cluster;
     let shards: ShardAccess | undefined;
     const reach: OpenDataOptions['reach'] = (replicas) => {
@@ -231,6 +212,9 @@ export class DatabaseNode {
         watchdog,
         certificates,
         audit,
+        copy,
+        external,
+        onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
       });
     } catch (error) {
       certificates?.close();
@@ -256,12 +240,14 @@ export class DatabaseNode {
       take: takeForwarded((carrier) => this.handle(carrier)),
       status: () => ownStatus(this.#services),
       shard: this.#shardServer,
+      routes: () => routingTableOf(this.#services),
+      copy: this.#services.sharded?.copy,
       changeMembers: (body, context) => this.#cluster.takeMemberChange(body, context),
     };
   }
 
-  reload({ cluster }: ServerConfig): void {
-    checkCluster(cluster);
+  reload({ cluster, roles }: ServerConfig): void {
+    checkCluster({ cluster, roles });
     this.#cluster.nodes.setNodes(cluster.peers);
   }
 
@@ -299,6 +285,7 @@ export class DatabaseNode {
    */
   async close(): Promise<void> {
     await this.#listener.idle();
+    await this.#services.sharded?.close();
     this.#services.access.close();
     this.#services.keyChanges.close();
     this.#services.auditHeads.close();
@@ -351,8 +338,6 @@ const writeOutMsMax = 60_000;
 const storeCloseMsMax = 10_000;
 /** A replica waits this many election timeouts for another node to take over leadership. */
 const transferElections = 2;
-/** Election timeouts between two offers of a node that leads more shards than others. */
-const spreadElections = 3;
 
 function whenLeadershipEnds(replica: Replica, run: () => void): void {
   let isLeading = replica.status().role === 'leader';
@@ -388,11 +373,13 @@ function memberOf(nodes: ClusterNodes, { cluster }: ServerConfig): OpenDataOptio
   if (cluster.node === 0) return undefined;
   const { nodeId, ids, transport } = nodes;
   const { tickMs, heartbeatMs, electionMs, leaseMs, snapshotBytesPerSecond, replicas } = cluster;
+  const listed = [...new Set([nodeId, ...cluster.peers.map(({ id }) => id)])];
   return {
     nodeId,
+    grows: listed.length === 1 || cluster.metadata !== 'embedded',
     replicas,
     // A node that is waiting to be added does not know the members yet.
-    members: cluster.join ? [] : ids,
+    members: cluster.join ? [] : listed,
     peers: ids.filter((id) => id !== nodeId),
     transport,
     snapshotBytesPerSecond,
@@ -426,11 +413,12 @@ function makeServices(
     onRevoked: ({ who, serial, reason }) =>
       audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
     catchUp: () =>
-      data.shards.size > 1
+      data.ranges !== undefined
         ? Promise.resolve(data.store.refresh())
         : data.replica.awaitReadable({ type: 'strong' }, { timeoutMs: cluster.leaderWaitMs }),
   });
   const { isAllowed = access.isAllowed } = given;
+  const sharded = data.ranges && new ShardedNode({ ...given, config, data, database, cluster });
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock });
@@ -442,7 +430,10 @@ function makeServices(
     database,
     ask: async () => {
       if (data.replica.status().role !== 'leader') return [];
-      const nodes = await allNodes(cluster.nodes, ownStatus({ cluster, data, database, audit }));
+      const nodes = await allNodes(
+        cluster.nodes,
+        ownStatus({ cluster, data, database, audit, sharded }),
+      );
       return nodes.flatMap(({ id, audit: head }) =>
         head === undefined ? [] : [{ node: id, ...head }],
       );
@@ -456,6 +447,7 @@ function makeServices(
     database,
     data,
     cluster,
+    sharded,
     access,
     users: new Users(access, env.clock),
     keyChanges: new KeyChanges(database, () => data.replica.status().role === 'leader'),

@@ -1,8 +1,9 @@
-import { checkCluster } from './config/cluster.ts';
+import { checkCluster, isRouter } from './config/cluster.ts';
 import { checkAddresses } from './config/loopback.ts';
 import type { ServerConfig } from './config/server-config.ts';
 import { HttpFront } from './http/wire/http-front.ts';
 import { DatabaseNode, type StartOptions } from './node.ts';
+import { startRouter } from './router/start-router.ts';
 import { once, type RunningServer, type StopOptions } from './running-server.ts';
 import { startInWorker } from './store-thread/start.ts';
 
@@ -18,8 +19,9 @@ export async function startServer(
   options: StartOptions = {},
 ): Promise<RunningServer> {
   // Checked again, because a configuration built by hand has not passed through `loadConfig`.
-  checkCluster(config.cluster);
+  checkCluster(config);
   checkAddresses(config);
+  if (isRouter(config)) return startRouter(config, options);
   if (config.store.thread === 'worker') return startInWorker(config, options);
   const node = await DatabaseNode.open(config, options);
   let front: HttpFront;

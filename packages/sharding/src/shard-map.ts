@@ -60,6 +60,11 @@ export class ShardMap {
   }
 }
 
+/** The number of tokens in these ranges. */
+export function sizeOf(ranges: readonly TokenRange[]): bigint {
+  return ranges.reduce((sum, { start, end }) => sum + end - start, 0n);
+}
+
 /** What people read: `shard-001`. */
 export function shardName(shard: number): string {
   return `shard-${String(shard).padStart(3, '0')}`;

@@ -39,7 +39,7 @@ export { positionOf } from './series/points.ts';
 export { addPoints, addTotals, emptyTotals, riseOver } from './series/totals.ts';
 export { PointRecord, type SeriesOfPoints } from './series/point-record.ts';
 export { decodeOwned, encodeOwned, type OwnedRanges } from './transfer/owned.ts';
-export type { MovedPart, RangeMove } from './transfer/range-mover.ts';
+export { stepBytesMax, type MovedPart, type RangeMove } from './transfer/range-mover.ts';
 export {
   verify,
   verifyReplica,

@@ -469,10 +469,23 @@ class MemberChangeRefused(ConflictError):
 
 
 class MoveRefused(ConflictError):
-    """Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or
-    not all nodes have the same number of shards."""
+    """Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a
+    node is full or does not answer."""
 
     code = "MOVE_REFUSED"
+
+
+class JobNotFound(NotFoundError):
+    """There is no job with this number; the last twenty are kept."""
+
+    code = "JOB_NOT_FOUND"
+
+
+class MetadataMismatch(ConflictError):
+    """The metadata store was emptied or set back, or belongs to another cluster. Data is served,
+    but the cluster cannot be changed."""
+
+    code = "METADATA_MISMATCH"
 
 
 class ReplicaForgotten(CorruptionError):
@@ -901,6 +914,8 @@ _classes: tuple[type[ThemisError], ...] = (
     MetadataUnavailable,
     MemberChangeRefused,
     MoveRefused,
+    JobNotFound,
+    MetadataMismatch,
     ReplicaForgotten,
     SnapshotGone,
     UnknownOutcome,
@@ -1043,11 +1058,13 @@ __all__ = [
     "InvalidSchema",
     "InvalidUrn",
     "InvalidVector",
+    "JobNotFound",
     "KeyExists",
     "LastAdmin",
     "LimitExceeded",
     "LogCorrupt",
     "MemberChangeRefused",
+    "MetadataMismatch",
     "MetadataUnavailable",
     "MethodNotAllowed",
     "ModelMismatch",

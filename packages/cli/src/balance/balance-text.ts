@@ -14,6 +14,8 @@ export interface Balance {
     readonly bytes: number;
     readonly done: number;
     readonly left_ms?: number;
+    readonly bytes_per_second?: number;
+    readonly is_held_back?: boolean;
   };
   readonly replicas: readonly {
     readonly shard_id: string;
@@ -23,6 +25,12 @@ export interface Balance {
   }[];
   readonly leaving: readonly number[];
   readonly problem?: string;
+  readonly suggestions: readonly {
+    readonly type: string;
+    readonly from: string;
+    readonly to?: string;
+    readonly reason: string;
+  }[];
 }
 
 const rowsMax = 20;
@@ -35,26 +43,36 @@ const states: Readonly<Record<Balance['state'], string>> = {
 };
 
 export function balanceText(
-  { state, ranges, replicas, progress, problem }: Balance,
+  { state, ranges, replicas, progress, problem, suggestions }: Balance,
   { dryRun = false }: { readonly dryRun?: boolean } = {},
 ): string {
   if (dryRun)
     return ranges.length === 0 ? 'Nothing would move.\n' : `Would move:\n${table(ranges)}`;
   const parts = [`${states[state]}\n`];
-  if (problem !== undefined) parts.push(`Reason: ${problem}\n`);
+  if (problem !== undefined)
+    parts.push(`${state === 'balanced' ? 'But it cannot be changed' : 'Reason'}: ${problem}\n`);
   const [first] = ranges;
   if (first !== undefined && progress !== undefined)
     parts.push(`${first.from} → ${first.to}: ${describe(progress)}\n`);
   if (ranges.length > 0) parts.push(`Ranges still to move:\n${table(ranges)}`);
   if (replicas.length > 0) parts.push(`Replicas still to place:\n${replicaTable(replicas)}`);
+  for (const { type, from, to, reason } of suggestions)
+    parts.push(
+      `${reason}. Suggested: themisdb rebalance ${type} --from ${from}${to === undefined ? '' : ` --to ${to}`}\n`,
+    );
   return parts.join('');
 }
 
-function describe({ done, bytes, entities, left_ms }: NonNullable<Balance['progress']>): string {
+function describe(progress: NonNullable<Balance['progress']>): string {
+  const { done, bytes, entities, left_ms, bytes_per_second: rate, is_held_back } = progress;
   const parts = [
     `${Math.floor(done * 100)} % complete`,
     `${entities.toLocaleString('en')} entities, ${(bytes / 1e6).toFixed(1)} MB moved`,
   ];
+  if (rate !== undefined)
+    parts.push(
+      `${(rate / 1e6).toFixed(1)} MB/s${is_held_back === true ? ' (held back, as requests have become slow)' : ''}`,
+    );
   if (left_ms !== undefined) parts.push(`about ${Math.ceil(left_ms / 1000)} s left`);
   return parts.join(', ');
 }

@@ -91,6 +91,22 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Add, remove or replace a node of the cluster, and move its replicas.',
     load: async () => (await import('./node.ts')).setupNode,
   },
+  'init-shard': {
+    usage: 'init-shard',
+    description: 'Make a node with its data the first one of a cluster that grows.',
+    load: async () => (await import('./shard.ts')).setupInitShard,
+  },
+  'add-shard': {
+    usage: 'add-shard',
+    description: 'Add a shard, and a node for it, while everything is served.',
+    load: async () => (await import('./shard.ts')).setupAddShard,
+  },
+  'restore-metadata': {
+    usage: 'restore-metadata',
+    description:
+      'Fill an etcd or PostgreSQL that has lost the state of the cluster with the copy of the nodes.',
+    load: async () => (await import('./restore-metadata.ts')).setupRestoreMetadata,
+  },
   rebalance: {
     signs: true,
     usage: 'rebalance [action]',

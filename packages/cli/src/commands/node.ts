@@ -1,10 +1,16 @@
-import { hasCode } from '@themisdb/base';
+import {
+  changeMembers,
+  findNode,
+  topologyOf,
+  withPlace,
+  type PlaceFlags,
+} from '../balance/add-node.ts';
 import { untilBalanced } from '../balance/until-balanced.ts';
 import { connect } from '../connection.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
-interface Flags {
+interface Flags extends PlaceFlags {
   readonly url?: string;
   readonly by?: string;
 }
@@ -12,21 +18,22 @@ interface Flags {
 const actions = ['add', 'remove', 'replace'];
 
 export const setupNode: Setup = (command, terminal) => {
-  withUrl(command)
+  withPlace(withUrl(command))
     .option('--by <id>', 'for replace: the number of the new node')
     .addHelpText(
       'after',
       `
 A new node must be running, with cluster.join. It gets its share of the replicas; a node that is removed gives its
 replicas to the others first. Everything is served meanwhile. The command ends when all is in place; Ctrl-C ends
-only the waiting.
+only the waiting. A node in cluster.peers of all others needs no --endpoint.
 
 Examples:
-  $ npx themisdb node add 4
-  $ npx themisdb node replace 3 --by 4
+  $ npx themisdb node add 4 --endpoint node4:8080 --datacenter dc2
+  $ npx themisdb node replace 3 --by 4 --endpoint node4:8080
   $ npx themisdb node remove 2`,
     )
-    .action(async (type: string, id: string, { url, by }: Flags) => {
+    .action(async (type: string, id: string, flags: Flags) => {
+      const { url, by } = flags;
       if (!actions.includes(type))
         command.error(`error: no such action: ${type}; allowed: ${actions.join(', ')}`);
       const [node, other] = [id, by].map((text) => text && Number(text));
@@ -35,12 +42,13 @@ Examples:
           command.error(`error: ${name} must be the number of a node, as in themisdb topology`);
       const client = connect(url === undefined ? {} : { url }, terminal);
       try {
-        terminal.stderr.write('placing replicas …\n');
-        const json = { type, id: node, by: other };
-        await client.request('POST', '/api/admin/members', { json }).catch((error: unknown) => {
-          // It goes on by itself.
-          if (!hasCode(error, 'REQUEST_TIMEOUT')) throw error;
-        });
+        if (flags.endpoint !== undefined) {
+          const json = await findNode(await topologyOf(client), flags, terminal);
+          if (json.id !== (other ?? node))
+            command.error(`error: the node at ${json.url} has number ${json.id}, not ${by ?? id}`);
+          await client.request('POST', '/api/admin/nodes', { json });
+        }
+        await changeMembers(client, { type, id: node, by: other }, terminal);
         await untilBalanced(client, terminal);
       } finally {
         await client.close();

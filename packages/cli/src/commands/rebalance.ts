@@ -17,7 +17,7 @@ interface Flags {
 }
 
 const verbs = ['pause', 'resume', 'cancel', 'undo'];
-const actions = ['start', 'split', 'merge', ...verbs];
+const actions = ['start', 'split', 'merge', 'throttle', ...verbs];
 
 export const setupRebalance: Setup = (command, terminal) => {
   withUrl(command)
@@ -36,8 +36,8 @@ export const setupRebalance: Setup = (command, terminal) => {
       'after',
       `
 Without an action, ranges of tokens move until all shards own about as many. "split" moves half of what
---from has to --to, and "merge" all of it. "pause", "resume" and "cancel" act on what is under way; "undo" moves
-the ranges back that were moved last.
+--from has to --to, or to a new shard, and "merge" all of it. "pause", "resume", "throttle" and "cancel" act on what
+is under way; "undo" moves the ranges back that were moved last. Ctrl-C ends only the waiting.
 
 Examples:
   $ npx themisdb rebalance --dry-run
@@ -49,10 +49,18 @@ Examples:
       const verb = action ?? 'start';
       if (!actions.includes(verb))
         command.error(`error: no such action: ${verb}; allowed: ${actions.join(', ')}`);
+      if (flags.dryRun && !['start', 'split', 'merge'].includes(verb))
+        command.error(`error: ${verb} has no --dry-run`);
+      if (verb === 'throttle' && flags.maxTransferRate === undefined)
+        command.error('error: throttle needs --max-transfer-rate');
+      if (verb !== 'start' && flags.tokenRange !== undefined)
+        command.error(
+          `error: ${verb} takes no --token-range; leave ${verb} out to move these tokens`,
+        );
       const client = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {
         const balance = await act(client, verb, flags);
-        if (flags.wait) await untilBalanced(client, terminal);
+        if (flags.wait && !flags.dryRun) await untilBalanced(client, terminal);
         else terminal.stdout.write(balanceText(balance, flags));
       } finally {
         await client.close();
@@ -77,6 +85,10 @@ export const setupRebalanceStatus: Setup = (command, terminal) => {
 function act(client: ThemisClient, verb: string, flags: Flags): Promise<Balance> {
   if (verbs.includes(verb)) return client.request('POST', `${path}/${verb}`);
   const { from, to, tokenRange: range, maxTransferRate, dryRun } = flags;
+  if (verb === 'throttle')
+    return client.request('POST', `${path}/throttle`, {
+      json: { bytes_per_second: maxTransferRate },
+    });
   const shared = { from, to, bytes_per_second: maxTransferRate, dry_run: dryRun };
   if (verb !== 'start') return client.request('POST', `/api/v1/reshard/${verb}`, { json: shared });
   return client.request('POST', path, { json: { ...shared, first: range?.[0], last: range?.[1] } });

@@ -4,6 +4,7 @@ import {
   configKeys,
   configNames,
   flagOf,
+  isRouter,
   loadConfig,
   startServer,
   type ConfigName,
@@ -55,7 +56,7 @@ function welcome(terminal: Terminal, url: string, config: ServerConfig): void {
       ? 'ThemisDB is ready.'
       : `Node ${cluster.node} of ThemisDB is up; ${url}/readyz tells when it has its place in the cluster.`;
   const isUsual = port === configKeys.port.default;
-  const place = engine === 'memory' ? 'memory' : data;
+  const place = isRouter(config) ? 'none, as a router' : engine === 'memory' ? 'memory' : data;
   if (config.certs !== '') {
     terminal.stdout.write(`
   ${state}   ${url}   data: ${place}

@@ -1,6 +1,6 @@
 import { connect as connectTls } from 'node:tls';
 import { connect, tlsOf, urlOf } from '../connection.ts';
-import { leadsOf, rowsTable, type Topology } from '../dev-cluster/topology-table.ts';
+import { leadsOf, rowsTable, shardsTable, type Topology } from '../dev-cluster/topology-table.ts';
 import { alignColumns } from '../render/columns.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
@@ -9,6 +9,7 @@ import { withUrl } from './login.ts';
 interface Flags {
   readonly url?: string;
   readonly lag: boolean;
+  readonly shards: boolean;
 }
 
 const dayMs = 86_400_000;
@@ -17,9 +18,11 @@ const timeoutMs = 2000;
 export const setupTopology: Setup = (command, terminal) => {
   withUrl(command)
     .option('--lag', 'show how far each node has got instead of its certificate', false)
+    .option('--shards', 'show the shards: their share of the tokens, and their replicas', false)
     .action(async (flags: Flags) => {
       const urls = urlOf(flags, terminal).split(',');
       const topology = await topologyFrom(urls, terminal);
+      if (flags.shards) return void terminal.stdout.write(shardsTable(topology));
       terminal.stdout.write(
         flags.lag ? rowsTable(topology) : await placesTable(topology, urls[0]!, terminal),
       );

@@ -2,11 +2,21 @@ import { alignColumns } from '../render/columns.ts';
 
 /** The answer of GET /api/admin/topology, as far as it is shown. */
 export interface Topology {
+  /** The node that answers. */
+  readonly node?: number;
   readonly shards?:
-    readonly { readonly shard_id: string; readonly leader: number | null }[] | undefined;
+    | readonly {
+        readonly shard_id: string;
+        readonly leader: number | null;
+        readonly ranges: readonly { readonly first: string; readonly last: string }[];
+      }[]
+    | undefined;
   readonly nodes: readonly {
     readonly id: number;
     readonly url?: string;
+    readonly address?: string;
+    readonly datacenter?: string;
+    readonly rack?: string;
     readonly is_reachable: boolean;
     readonly role?: string;
     readonly term?: number;
@@ -14,6 +24,7 @@ export interface Topology {
     readonly applied_index?: number;
     readonly lag_entries?: number;
     readonly shards?: readonly {
+      readonly shard_id: string;
       readonly lag_entries: number;
       readonly members: readonly { readonly id: number }[];
     }[];
@@ -41,6 +52,29 @@ function nodeRows({ nodes }: Topology): string[][] {
     ]);
   }
   return rows;
+}
+
+/** What each shard owns, and where its replicas are. */
+export function shardsTable({ nodes, shards = [] }: Topology): string {
+  const rows = shards.map(({ shard_id, leader, ranges }) => {
+    const tokens = ranges.reduce(
+      (sum, { first, last }) => sum + parseInt(last, 16) - parseInt(first, 16),
+      0,
+    );
+    const holders = nodes
+      .filter((node) => node.shards?.some((shard) => shard.shard_id === shard_id))
+      .map(({ id, datacenter, rack }) => {
+        const place = [datacenter, rack].filter(Boolean).join('/');
+        return place === '' ? id : `${id} (${place})`;
+      });
+    return [
+      shard_id,
+      `${((100 * tokens) / 2 ** 64).toFixed(1)} %`,
+      String(leader ?? 'none'),
+      holders.join(', '),
+    ];
+  });
+  return alignColumns([['shard', 'tokens', 'leader', 'replicas that answer'], ...rows]);
 }
 
 /** The shards that a node leads. */

@@ -28,6 +28,7 @@ export class FrameLine {
   connection = 0;
   #opening: Promise<void> | undefined;
   #asking: ClientRequest | undefined;
+  #socket: Socket | undefined;
   #waitUntilMs = 0;
   #isClosed = false;
 
@@ -64,6 +65,8 @@ export class FrameLine {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#asking?.destroy();
+    // Without this, a program that awaits nothing else would end here, with the rest of it not run.
+    this.#socket?.ref();
     await this.#channel?.close();
   }
 
@@ -81,6 +84,7 @@ export class FrameLine {
       if (this.#isClosed) void channel.close();
       else {
         this.#channel = channel;
+        this.#socket = socket;
         this.connection = ++connections;
       }
     } catch {

@@ -102,5 +102,6 @@ function leaderOf([shard, { leader, replica }]: readonly [number, Leadership]): 
     .filter((member) => member.nodeId !== nodeId && member.isVoter)
     .filter(({ isActive, state }) => isActive === true && state === 'replicate')
     .map((member) => member.nodeId);
-  return { shard, leader, successors };
+  // The leader of shard 1 is the manager, whose work a change would interrupt.
+  return { shard, leader, successors: shard === 1 ? [] : successors };
 }

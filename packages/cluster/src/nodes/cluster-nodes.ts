@@ -1,4 +1,4 @@
-import { utf8Encode, type Env, type Network } from '@themisdb/base';
+import { utf8Decode, utf8Encode, type Env, type Network } from '@themisdb/base';
 import {
   Peers,
   serveChannels,
@@ -10,6 +10,9 @@ import {
   type Peer,
 } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
+import { tryClusterState, type ClusterState } from '../manager/cluster-state.ts';
+import type { StateCopy } from '../manager/state-copy.ts';
+import type { Locality } from '../placement/locality.ts';
 import { ChannelTransport } from './raft-transport.ts';
 import {
   shardCall,
@@ -19,8 +22,8 @@ import {
   type ShardService,
 } from './shard-calls.ts';
 
-/** The addresses of a node. */
-export interface NodeAddress {
+/** The addresses of a node, and where it stands. */
+export interface NodeAddress extends Locality {
   readonly id: number;
   /** `host:port`, used by other nodes. */
   readonly address: string;
@@ -33,6 +36,8 @@ export interface ClusterNodesOptions {
   readonly network: Network;
   readonly clusterId: string;
   readonly nodeId: number;
+  /** A router passes requests on as its clients sent them. Default `node`. */
+  readonly role?: 'node' | 'router' | undefined;
   /** `host:port` on which this node listens for other nodes; undefined for a single node. */
   readonly listen: string | undefined;
   /** All nodes; the list may include this one. */
@@ -53,9 +58,15 @@ export interface NodeService {
   status(): unknown;
   /** Changes the members of one shard that this node leads; see `members/change-members.ts`. */
   changeMembers(body: Uint8Array, context: CallContext): Promise<Uint8Array>;
+  /** What a router has to know, as a JSON value. */
+  routes?(): Promise<unknown>;
+  /** This node's copy of the state of a cluster with shards. */
+  readonly copy?: StateCopy | undefined;
   /** Answers `callShard` and `streamShard`; without it they are refused with NOT_IMPLEMENTED. */
   readonly shard?: ShardService | undefined;
 }
+
+const exchangeMsMax = 10_000;
 
 /**
  * The channels between this node and the others, and the addresses of all nodes. Raft messages are
@@ -69,7 +80,11 @@ export class ClusterNodes {
   readonly #options: ClusterNodesOptions;
   readonly #peers: Peers;
   readonly #byId = new Map<number, Peer>();
-  readonly #urls = new Map<number, string>();
+  #addresses = new Map<number, NodeAddress>();
+  #configured: readonly NodeAddress[] = [];
+  #registered: readonly NodeAddress[] = [];
+  readonly #onTrial = new Set<NodeAddress>();
+  #ownUrl: string | undefined;
   #server: ChannelServer | undefined;
 
   private constructor(options: ClusterNodesOptions) {
@@ -102,12 +117,41 @@ export class ClusterNodes {
     return nodes;
   }
 
-  /** Replaces the list of nodes: connects to new ones and disconnects from those no longer listed. */
+  /** Replaces the nodes of the configuration: connects to new ones and disconnects from those no longer listed. */
   setNodes(nodes: readonly NodeAddress[]): void {
-    const ownUrl = this.#urls.get(this.nodeId);
-    this.#urls.clear();
-    if (ownUrl !== undefined) this.#urls.set(this.nodeId, ownUrl);
-    for (const { id, url } of nodes) this.#urls.set(id, url);
+    this.#configured = nodes;
+    this.#reconnect();
+  }
+
+  /** Replaces the nodes that the manager has made known. What the configuration says of a node has priority. */
+  setRegistered(nodes: readonly NodeAddress[]): void {
+    this.#registered = nodes;
+    this.#reconnect();
+  }
+
+  /** Knows one more node for as long as `work` runs. */
+  async tryOut(node: NodeAddress, work: () => Promise<void>): Promise<void> {
+    const other = [...this.#addresses.values()].find(({ address }) => address === node.address);
+    if (other !== undefined && other.id !== node.id)
+      throw themisError('MEMBER_CHANGE_REFUSED', {
+        message: `${node.address} is the address of node ${other.id}: give node ${node.id} another cluster.listen`,
+      });
+    this.#onTrial.add(node);
+    this.#reconnect();
+    try {
+      await work();
+    } finally {
+      this.#onTrial.delete(node);
+      this.#reconnect();
+    }
+  }
+
+  #reconnect(): void {
+    const all = new Map<number, NodeAddress>();
+    for (const node of [...this.#registered, ...this.#onTrial, ...this.#configured])
+      all.set(node.id, { ...all.get(node.id), ...node });
+    this.#addresses = all;
+    const nodes = [...all.values()];
     for (const [id, { address }] of this.#byId) {
       if (nodes.some((node) => node.id === id && node.address === address)) continue;
       this.#byId.delete(id);
@@ -120,11 +164,18 @@ export class ClusterNodes {
 
   /** Sets the URL at which clients reach this node, unless the list of nodes already has one. */
   setOwnUrl(url: string): void {
-    if (!this.#urls.has(this.nodeId)) this.#urls.set(this.nodeId, url);
+    this.#ownUrl = url;
   }
 
   urlOf(id: number): string | undefined {
-    return this.#urls.get(id);
+    return this.#addresses.get(id)?.url ?? (id === this.nodeId ? this.#ownUrl : undefined);
+  }
+
+  /** Undefined for an unknown node, and for this one if it does not listen for others. */
+  addressOf(id: number): NodeAddress | undefined {
+    const { listen: address } = this.#options;
+    const url = this.urlOf(id);
+    return this.#addresses.get(id) ?? (address && url ? { id, address, url } : undefined);
   }
 
   peerOf(id: number): Peer | undefined {
@@ -157,6 +208,24 @@ export class ClusterNodes {
   /** Has the members of a shard changed that another node leads. */
   async changeMembers(node: number, body: Uint8Array, deadlineMs: number): Promise<void> {
     await this.#mustPeer(node).call('members', body, { deadlineMs });
+  }
+
+  /** Offers a state of the cluster to another node, and resolves with the one that it has afterwards. */
+  async exchangeState(
+    node: number,
+    state: ClusterState | undefined,
+  ): Promise<ClusterState | undefined> {
+    const options = { deadlineMs: exchangeMsMax };
+    return tryClusterState(
+      utf8Decode(await this.#mustPeer(node).call('state', jsonOf(state), options)),
+    );
+  }
+
+  async #takeState(body: Uint8Array): Promise<Uint8Array> {
+    const { copy } = this.#mustServe();
+    const offered = tryClusterState(utf8Decode(body));
+    if (offered !== undefined) await copy?.adopt(offered);
+    return jsonOf(copy?.state);
   }
 
   /** The number of other nodes this one is connected to. */
@@ -192,13 +261,15 @@ export class ClusterNodes {
     identity: { nodeId: number; clusterId: string; role: string };
     handlers: ChannelHandlers;
   } {
-    const { env, clusterId, nodeId } = this.#options;
+    const { env, clusterId, nodeId, role = 'node' } = this.#options;
     const { handlers: raft } = this.transport;
     const shards = shardHandlers(() => this.#shardService());
     const handlers: ChannelHandlers = {
       ...raft,
       call: {
-        status: () => utf8Encode(JSON.stringify(this.service?.status() ?? null)),
+        status: () => jsonOf(this.service?.status()),
+        routes: async () => jsonOf(await this.#mustServe().routes?.()),
+        state: (body) => this.#takeState(body),
         members: (body, context) => this.#mustServe().changeMembers(body, context),
         ...shards.call,
       },
@@ -207,7 +278,7 @@ export class ClusterNodes {
         request: (head, chunks, context) => this.#mustServe().take(head, chunks, context),
       },
     };
-    return { env, identity: { nodeId, clusterId, role: 'node' }, handlers };
+    return { env, identity: { nodeId, clusterId, role }, handlers };
   }
 
   #mustPeer(node: number): Peer {
@@ -234,4 +305,8 @@ export class ClusterNodes {
       details: { leader: null },
     });
   }
+}
+
+function jsonOf(value: unknown): Uint8Array {
+  return utf8Encode(JSON.stringify(value ?? null));
 }

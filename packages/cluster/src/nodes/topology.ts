@@ -2,10 +2,29 @@ import { emptyBytes, isThemisError, utf8Decode } from '@themisdb/base';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { formatTimestamp, tryTimestamp, type Store } from '@themisdb/storage';
+import type { Locality } from '../placement/locality.ts';
 import type { ClusterNodes } from './cluster-nodes.ts';
 
 /** Whether a node serves requests, or why it does not. */
 export type Readiness = 'ok' | 'stopping' | 'no-leader' | 'catching-up';
+
+export const roles = ['router', 'shard', 'manager'] as const;
+
+/** What a node is there for. */
+export type Role = (typeof roles)[number];
+
+/** What the manager wants to know of a node in a cluster with shards. */
+export interface NodeReport {
+  readonly roles: readonly Role[];
+  /** Identifies its copy of the state of the cluster; empty as long as it has none. */
+  readonly state: { readonly uuid?: string | undefined; readonly version?: number | undefined };
+  /** Whether its disk has less room than it is to keep free. */
+  readonly is_full: boolean;
+  /** The latency of its users' requests in the last seconds, at the 99th percentile. */
+  readonly p99_ms: number;
+  /** The requests that it has served as the leader of each shard since it started, from shard 1. */
+  readonly shard_requests: readonly number[];
+}
 
 /** How a replica stands. */
 export interface ReplicaBody {
@@ -39,7 +58,7 @@ export interface ShardMemberBody {
  * The status a node reports about itself. The fields of `ReplicaBody` and the members are those of shard 1.
  * Nodes of different versions exchange it, so fields may be added but never renamed or removed.
  */
-export interface NodeStatus extends ReplicaBody {
+export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly id: number;
   readonly version: string;
   readonly readiness: Readiness;
@@ -63,8 +82,9 @@ export interface MemberBody {
   readonly is_active?: boolean;
 }
 
-export interface NodeBody extends Partial<NodeStatus> {
+export interface NodeBody extends Partial<NodeStatus>, Locality {
   readonly id: number;
+  readonly address?: string;
   readonly url?: string;
   readonly is_reachable: boolean;
   /** Committed entries that the node has not applied yet. */
@@ -152,7 +172,7 @@ export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<re
   const newestMs = Math.max(...known.map(({ token }) => millisOf(token)));
   return nodes.ids.map((id, i) => {
     const url = nodes.urlOf(id);
-    const place = { id, ...(url === undefined ? {} : { url }) };
+    const place = { ...nodes.addressOf(id), id, ...(url === undefined ? {} : { url }) };
     const answer = answers[i];
     if (answer === undefined) return { ...place, is_reachable: false };
     const lag_entries = Math.max(0, commit - answer.applied_index);
@@ -173,13 +193,17 @@ export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<re
   });
 }
 
-/** What another node tells of itself; undefined when it does not answer in time. */
+/** What a node tells of itself; undefined when it does not answer in time. */
 export async function statusOfNode(
   nodes: ClusterNodes,
   id: number,
+  deadlineMs: number = patienceMs,
 ): Promise<NodeStatus | undefined> {
+  if (id === nodes.nodeId) return nodes.service?.status() as NodeStatus | undefined;
+  const peer = nodes.peerOf(id);
+  if (peer === undefined) return undefined;
   try {
-    const body = await nodes.peerOf(id)!.call('status', emptyBytes, { deadlineMs: patienceMs });
+    const body = await peer.call('status', emptyBytes, { deadlineMs: peer.state === 'up' ? deadlineMs : patienceMs });
     return (JSON.parse(utf8Decode(body)) as NodeStatus | null) ?? undefined;
   } catch (error) {
     // The node is down, too slow, or runs a version without this call.

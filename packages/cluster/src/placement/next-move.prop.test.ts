@@ -73,3 +73,38 @@ test('a node that does not answer is given nothing, and keeps what it has', () =
   });
   expect(nextMove({ nodes, shards, replicas: 3 })).toBeUndefined();
 });
+
+test.each(['datacenter', 'rack', 'machine'] as const)(
+  'every shard survives the loss of any %s, where there are three',
+  (level) => {
+    const random = new Prng(5);
+    for (let round = 0; round < 30; round++) {
+      const size = random.between(1, 3);
+      const placeOf = (id: number): string => String(Math.ceil(id / size));
+      const ids = Array.from({ length: size * random.between(3, 4) }, (_, n) => n + 1);
+      const nodes = ids.map((id) => ({
+        id,
+        isReachable: true,
+        isLeaving: false,
+        [level]: placeOf(id),
+      }));
+      const shards = Array.from({ length: random.between(2, 12) }, (_, n) => {
+        return { shard: n + 1, voters: [1, 2, 3], learners: n === 0 ? ids.slice(3) : [] };
+      });
+      for (const { voters } of settled({ nodes, shards, replicas: 3 }).shards)
+        for (const place of voters.map(placeOf))
+          expect(voters.filter((id) => placeOf(id) === place).length).toBeLessThan(
+            voters.length / 2,
+          );
+    }
+  },
+);
+
+test('a node that leaves keeps its replicas while the only one that could take them is down', () => {
+  const nodes = [1, 2, 3, 4].map((id) => ({ id, isReachable: id !== 4, isLeaving: id === 1 }));
+  const shards = [
+    { shard: 1, voters: [1, 2, 3, 4], learners: [] },
+    { shard: 2, voters: [1, 2, 3], learners: [] },
+  ];
+  expect(nextMove({ nodes, shards, replicas: 3 })).toBeUndefined();
+});

@@ -1,4 +1,5 @@
 import type { MemberChange } from '@themisdb/replication';
+import { closeness, domainsOf, type Locality } from './locality.ts';
 
 /** Which nodes hold which shards. */
 export interface Placement {
@@ -8,11 +9,16 @@ export interface Placement {
   readonly replicas: number;
 }
 
-export interface PlacedNode {
+export interface PlacedNode extends Locality {
   readonly id: number;
   readonly isReachable: boolean;
   /** It is to hold nothing. */
   readonly isLeaving: boolean;
+  /** It keeps what it has, and takes no more. */
+  readonly isFull?: boolean;
+  /** False if it is to hold shard 1 only. */
+  readonly holdsShards?: boolean;
+  readonly mayManage?: boolean;
 }
 
 export interface PlacedShard {
@@ -28,22 +34,41 @@ export interface Move {
 }
 
 /**
- * The next step towards a placement in which each shard has as many voters as it should, nodes that leave hold
- * nothing, and the others hold about as many replicas each. Undefined when that is reached, or nothing can be done
- * while nodes are down.
+ * The next step towards a placement in which each shard has as many voters as it should, as far apart as possible, nodes
+ * that leave hold nothing, and the others hold about as many replicas each. Undefined when that is reached, or
+ * nothing can be done while nodes are down.
  *
  * Shard 1 has a replica on every node, because it has the catalogue: what is no voter there is a learner.
  */
 export function nextMove(placement: Placement): Move | undefined {
-  const loads = loadsOf(placement);
+  const nodes = new Candidates(placement);
   const others = placement.shards.filter(({ shard }) => shard !== 1);
-  for (const repair of [addMissing, leave, dropSurplus]) {
+  for (const repair of [addMissing, leave, dropSurplus, spreadOut, evenOut]) {
     for (const shard of others) {
-      const change = repair(placement, shard, loads);
+      const change = repair(nodes, shard);
       if (change !== undefined) return { shard: shard.shard, change };
     }
   }
-  return evenOut(placement, others, loads) ?? placeCatalogue(placement);
+  const first = placement.shards.find(({ shard }) => shard === 1);
+  const change = first && placeCatalogue(nodes, first);
+  return change && { shard: 1, change };
+}
+
+/** The best nodes for a new shard. */
+export function foundersOf(placement: Placement): readonly number[] {
+  const nodes = new Candidates(placement);
+  const voters: number[] = [];
+  for (;;) {
+    const change = addMissing(nodes, { shard: 0, voters, learners: [] });
+    if (change === undefined) return voters;
+    voters.push(change.nodeId);
+  }
+}
+
+/** Whether the others can take all that a leaving node holds. */
+export function canSpare(placement: Placement, id: number): boolean {
+  const { shards } = movesFrom(placement, Infinity).reduce(afterMove, placement);
+  return shards.every(({ voters, learners }) => ![...voters, ...learners].includes(id));
 }
 
 /** All steps from there on, at most `max`. */
@@ -67,8 +92,6 @@ export function afterMove(placement: Placement, { shard, change }: Move): Placem
 }
 
 function changed({ shard, voters, learners }: PlacedShard, change: MemberChange): PlacedShard {
-  const without = (ids: readonly number[], gone: number): number[] =>
-    ids.filter((id) => id !== gone);
   const { type, nodeId } = change;
   switch (type) {
     case 'add':
@@ -86,101 +109,134 @@ function changed({ shard, voters, learners }: PlacedShard, change: MemberChange)
   }
 }
 
-type Loads = ReadonlyMap<number, number>;
+/** The nodes as places for replicas. */
+class Candidates {
+  readonly all: readonly PlacedNode[];
+  readonly replicas: number;
+  /** The voters that each shard can have: no two on one machine. */
+  readonly wanted: number;
+  /** Nodes that can take a replica now. */
+  readonly usable: readonly number[];
+  /** Replicas that each node holds, without those of shard 1. */
+  readonly #loads = new Map<number, number>();
+  readonly #domains: ReadonlyMap<number, readonly string[]>;
 
-/** Replicas that each node holds, without those of shard 1. */
-function loadsOf({ nodes, shards }: Placement): Loads {
-  const loads = new Map(nodes.map(({ id }) => [id, 0]));
-  for (const { shard, voters, learners } of shards)
-    if (shard !== 1)
-      for (const id of [...voters, ...learners]) loads.set(id, (loads.get(id) ?? 0) + 1);
-  return loads;
+  constructor({ nodes, shards, replicas }: Placement) {
+    this.all = nodes;
+    this.replicas = replicas;
+    this.#domains = new Map(nodes.map((node) => [node.id, domainsOf(node)]));
+    const holders = nodes.filter(({ id }) => !this.mustGiveUp(id));
+    const machines = new Set(holders.map((node) => domainsOf(node)[2]));
+    this.wanted = Math.max(1, Math.min(replicas, machines.size));
+    this.usable = holders.filter((node) => node.isReachable && !node.isFull).map(({ id }) => id);
+    for (const { shard, voters, learners } of shards)
+      if (shard !== 1) for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
+  }
+
+  mustGiveUp(id: number): boolean {
+    const node = this.all.find((each) => each.id === id);
+    return node === undefined || node.isLeaving || node.holdsShards === false;
+  }
+
+  load(id: number): number {
+    return this.#loads.get(id) ?? 0;
+  }
+
+  /** How close a node is to the others among these. */
+  crowding(id: number, voters: readonly number[]): number {
+    const own = this.#domains.get(id) ?? [];
+    return without(voters, id).reduce((sum, other) => sum + closeness(own, this.#domains.get(other) ?? []), 0);
+  }
+
+  /** These nodes, beginning with the one that is furthest from the voters and holds least. */
+  ranked(ids: readonly number[], voters: readonly number[]): number[] {
+    return [...ids].sort(
+      (a, b) => this.crowding(a, voters) - this.crowding(b, voters) || this.load(a) - this.load(b) || a - b,
+    );
+  }
+
+  /** The best node to take the place of a voter, and by how much it is further from the others. */
+  successor(id: number, voters: readonly number[]): { readonly by: number; readonly gain: number } | undefined {
+    const rest = without(voters, id);
+    const [by] = this.ranked(this.usable.filter((each) => !voters.includes(each)), rest);
+    return by === undefined ? undefined : { by, gain: this.crowding(id, rest) - this.crowding(by, rest) };
+  }
 }
 
-function addMissing(
-  placement: Placement,
-  { voters, learners }: PlacedShard,
-  loads: Loads,
-): MemberChange | undefined {
-  if (voters.length >= wantedVoters(placement)) return undefined;
+function addMissing(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
+  if (voters.length >= nodes.wanted) return undefined;
+  const usable = nodes.usable.filter((id) => !voters.includes(id));
   // A learner is left over from a step that was interrupted.
-  const usable = usableNodes(placement).filter((id) => !voters.includes(id));
-  const nodeId = usable.find((id) => learners.includes(id)) ?? leastLoaded(usable, loads);
+  const nodeId = usable.find((id) => learners.includes(id)) ?? nodes.ranked(usable, voters)[0];
   return nodeId === undefined ? undefined : { type: 'add', nodeId };
 }
 
-function leave(
-  placement: Placement,
-  { voters }: PlacedShard,
-  loads: Loads,
-): MemberChange | undefined {
-  const nodeId = voters.find((id) => isLeaving(placement, id));
+function leave(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
+  const nodeId = voters.find((id) => nodes.mustGiveUp(id));
   if (nodeId === undefined) return undefined;
-  const by = leastLoaded(
-    usableNodes(placement).filter((id) => !voters.includes(id)),
-    loads,
-  );
-  if (by !== undefined) return { type: 'replace', nodeId, by };
-  return voters.length > 1 ? { type: 'remove', nodeId } : undefined;
+  if (voters.length > nodes.wanted) return { type: 'remove', nodeId };
+  const by = nodes.successor(nodeId, voters)?.by;
+  return by === undefined ? undefined : { type: 'replace', nodeId, by };
 }
 
-function dropSurplus(
-  placement: Placement,
-  { voters, learners }: PlacedShard,
-  loads: Loads,
-): MemberChange | undefined {
+function dropSurplus(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
   const [learner] = learners;
   if (learner !== undefined) return { type: 'remove', nodeId: learner };
-  if (voters.length <= wantedVoters(placement)) return undefined;
-  const most = Math.max(...voters.map((id) => loads.get(id)!));
-  return { type: 'remove', nodeId: voters.find((id) => loads.get(id) === most)! };
+  if (voters.length <= nodes.wanted) return undefined;
+  return { type: 'remove', nodeId: nodes.ranked(voters, voters).at(-1)! };
 }
 
-/** One replica from the node that holds most to the one that holds least. */
-function evenOut(
-  placement: Placement,
-  shards: readonly PlacedShard[],
-  loads: Loads,
-): Move | undefined {
-  const by = leastLoaded(usableNodes(placement), loads);
-  if (by === undefined) return undefined;
-  const heavier = [...loads.keys()]
-    .filter((id) => loads.get(id)! >= loads.get(by)! + 2)
-    .sort((a, b) => loads.get(b)! - loads.get(a)! || a - b);
-  for (const nodeId of heavier) {
-    const found = shards.find(({ voters }) => voters.includes(nodeId) && !voters.includes(by));
-    if (found !== undefined) return { shard: found.shard, change: { type: 'replace', nodeId, by } };
+/** Moves a replica away from the others. */
+function spreadOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
+  for (const nodeId of nodes.ranked(voters, voters).reverse()) {
+    const next = nodes.successor(nodeId, voters);
+    if (next !== undefined && next.gain > 0) return { type: 'replace', nodeId, by: next.by };
   }
   return undefined;
 }
 
-function placeCatalogue(placement: Placement): Move | undefined {
-  const first = placement.shards.find(({ shard }) => shard === 1);
-  if (first === undefined) return undefined;
-  const { voters, learners } = first;
-  const staying = voters.filter((id) => !isLeaving(placement, id));
-  const usable = usableNodes(placement);
-  const promoted = learners.find((id) => usable.includes(id));
-  if (staying.length < wantedVoters(placement) && promoted !== undefined)
-    return { shard: 1, change: { type: 'add', nodeId: promoted } };
-  const leaving = [...learners, ...voters].find((id) => isLeaving(placement, id));
-  if (leaving === undefined || staying.length === 0) return undefined;
-  return { shard: 1, change: { type: 'remove', nodeId: leaving } };
+/** Moves a replica to a node that holds fewer, if it comes no closer to the others there. */
+function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
+  for (const nodeId of [...voters].sort((a, b) => nodes.load(b) - nodes.load(a))) {
+    const next = nodes.successor(nodeId, voters);
+    if (next?.gain === 0 && nodes.load(nodeId) >= nodes.load(next.by) + 2)
+      return { type: 'replace', nodeId, by: next.by };
+  }
+  return undefined;
 }
 
-/** A cluster with fewer nodes has a replica on each. */
-function wantedVoters({ nodes, replicas }: Placement): number {
-  return Math.min(replicas, nodes.filter((node) => !node.isLeaving).length);
+const catalogueVotersMax = 9;
+
+/** A voter of shard 1 stays one as long as its node is a member, so this shard is spread by adding voters. */
+function placeCatalogue(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
+  const staying = nodes.all.filter(({ isLeaving }) => !isLeaving);
+  const voting = staying.filter(({ id }) => voters.includes(id));
+  const managers = voting.filter(({ mayManage }) => mayManage !== false).length;
+  const isNeeded = (node: PlacedNode): boolean =>
+    voting.length < nodes.replicas ||
+    (node.mayManage !== false && managers < nodes.replicas) ||
+    (nodes.replicas >= 3 && voting.length < catalogueVotersMax && weakensMajority(node, voting, staying));
+  const needed = staying.filter((node) => learners.includes(node.id) && node.isReachable && isNeeded(node));
+  const [promoted] = nodes.ranked(needed.map(({ id }) => id), voters);
+  if (promoted !== undefined) return { type: 'add', nodeId: promoted };
+  const emptied = nodes.all.find(
+    ({ id, isLeaving }) => isLeaving && nodes.load(id) === 0 && [...learners, ...voters].includes(id),
+  );
+  return emptied === undefined || voting.length === 0 ? undefined : { type: 'remove', nodeId: emptied.id };
 }
 
-function usableNodes({ nodes }: Placement): number[] {
-  return nodes.filter((node) => node.isReachable && !node.isLeaving).map(({ id }) => id);
+/** Whether a node stands outside a datacenter, rack or machine whose loss would leave the voters without a majority. */
+function weakensMajority(node: PlacedNode, voting: readonly PlacedNode[], all: readonly PlacedNode[]): boolean {
+  return domainsOf(node).some((own, level) => {
+    // With two of a kind, one of them always has half of the voters.
+    if (new Set(all.map((each) => domainsOf(each)[level])).size < 3) return false;
+    const domains = voting.map((each) => domainsOf(each)[level]);
+    return domains.some(
+      (domain) => domain !== own && 2 * domains.filter((each) => each === domain).length >= domains.length,
+    );
+  });
 }
 
-function isLeaving({ nodes }: Placement, id: number): boolean {
-  return nodes.find((node) => node.id === id)?.isLeaving === true;
-}
-
-function leastLoaded(ids: readonly number[], loads: Loads): number | undefined {
-  return [...ids].sort((a, b) => loads.get(a)! - loads.get(b)! || a - b)[0];
+function without(ids: readonly number[], gone: number): number[] {
+  return ids.filter((id) => id !== gone);
 }

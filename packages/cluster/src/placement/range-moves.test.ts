@@ -1,6 +1,6 @@
-import { equalArcs, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { equalArcs, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
-import { checkMove, movesToEven, movesToMerge, movesToSplit, sizeOf } from './range-moves.ts';
+import { movesFor, movesToEven, movesToMerge, movesToSplit } from './range-moves.ts';
 
 /** The share of tokens that each shard owns after the moves. */
 function sharesAfter(
@@ -40,8 +40,26 @@ test('a shard is halved, or gives all away', () => {
   expect(sharesAfter(map, movesToMerge(map, 1, 2), [1, 2])).toEqual([0, 1]);
 });
 
-test('a move to nowhere, or to itself, is refused', () => {
-  const refused = { code: 'MOVE_REFUSED' };
-  expect(() => checkMove({ from: 1, to: 9 }, [1, 2])).toThrow(expect.objectContaining(refused));
-  expect(() => checkMove({ from: 2, to: 2 }, [1, 2])).toThrow(expect.objectContaining(refused));
+const twoOfThree = { map: equalArcs(2), shards: 3, sparesFirst: false };
+
+test('a split goes to an empty shard, or else to a new one', () => {
+  const split = { type: 'split', from: 2, to: undefined } as const;
+  expect(movesFor(split, twoOfThree)).toMatchObject([{ to: 3 }]);
+  expect(movesFor(split, { ...twoOfThree, map: equalArcs(3) })).toMatchObject([{ to: 4 }]);
+});
+
+test('a first shard that is spared keeps no single token', () => {
+  const map = equalArcs(4);
+  const moves = movesFor({ type: 'rebalance' }, { map, shards: 4, sparesFirst: true });
+  expect(sizeOf(moves.map(({ range }) => range))).toBe(sizeOf(map.rangesOf(1)));
+  expect(new Set(moves.map(({ from }) => from))).toEqual(new Set([1]));
+});
+
+test.each([
+  [{ type: 'merge', from: 1, to: 9 }, 'there is no shard 9'],
+  [{ type: 'merge', from: 2, to: 2 }, 'to itself'],
+  [{ type: 'split', from: 3, to: 1 }, 'shard-003 owns no tokens'],
+  [{ type: 'move', from: 2, to: 1, range: { start: 0n, end: 9n } }, 'belongs to shard-001 already'],
+] as const)('a senseless move is refused: %#', (wanted, why) => {
+  expect(() => movesFor(wanted, twoOfThree)).toThrow(why);
 });

@@ -7,6 +7,8 @@ import type { Leadership } from '../leadership/leadership.ts';
  * it by itself; what a deposed leader says about the past may be outdated.
  */
 export class LedShard implements Shard {
+  /** Reads and commits that concerned this shard in particular. Moments of all shards are not counted. */
+  requests = 0;
   readonly #shard: Shard;
   readonly #leadership: Leadership;
   readonly #options: ReadOptions;
@@ -36,6 +38,7 @@ export class LedShard implements Shard {
 
   async openNow(moment?: Timestamp): Promise<OpenState | undefined> {
     const term = await this.#begin();
+    if (moment === undefined) this.requests++;
     const state = await this.#shard.openNow(moment);
     try {
       await this.#confirm(term);
@@ -53,6 +56,7 @@ export class LedShard implements Shard {
 
   async commit(part: Uint8Array): Promise<Timestamp> {
     await this.#begin();
+    this.requests++;
     return this.#shard.commit(part);
   }
 
@@ -63,10 +67,12 @@ export class LedShard implements Shard {
 
   async prepare(id: string, decider: number, part: Uint8Array): Promise<Timestamp> {
     await this.#begin();
+    this.requests++;
     return this.#shard.prepare(id, decider, part);
   }
 
   decide(id: string, part: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
+    this.requests++;
     return this.#shard.decide(id, part, decision);
   }
 

@@ -8,7 +8,7 @@ import { ShardClient } from './shard-client.ts';
 import { ShardServer } from './shard-server.ts';
 
 export interface ShardAccessOptions {
-  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly nodes: ShardCalls;
   /** This node's replica of each shard. */
   readonly replicas: ReadonlyMap<number, Replica>;
@@ -17,25 +17,31 @@ export interface ShardAccessOptions {
 
 /** All shards as one node knows them: who leads each, how to reach its leader, and what it does for others. */
 export class ShardAccess {
-  readonly leaderships: ReadonlyMap<number, Leadership>;
-  readonly shards: ReadonlyMap<number, Shard>;
+  readonly #options: ShardAccessOptions;
+  readonly #leaderships = new Map<number, Leadership>();
+  readonly #led = new Map<number, LedShard>();
+  readonly #shards = new Map<number, Shard>();
+  readonly leaderships: ReadonlyMap<number, Leadership> = this.#leaderships;
+  readonly shards: ReadonlyMap<number, Shard> = this.#shards;
   readonly server: ShardServer;
 
-  constructor({ env, nodes, replicas, leaderWaitMs }: ShardAccessOptions) {
-    const leaderships = new Map<number, Leadership>();
-    const led = new Map<number, Shard>();
-    const shards = new Map<number, Shard>();
-    const { clock } = env;
-    for (const [shard, replica] of replicas) {
-      const leadership = new Leadership(replica, env);
-      const options = { timeoutMs: leaderWaitMs };
-      const local = new LedShard(participantOf(replica.store), leadership, options);
-      leaderships.set(shard, leadership);
-      led.set(shard, local);
-      shards.set(shard, new ShardClient({ clock, nodes, leadership, local, leaderWaitMs }));
-    }
-    this.leaderships = leaderships;
-    this.shards = shards;
-    this.server = new ShardServer(led, env);
+  constructor(options: ShardAccessOptions) {
+    this.#options = options;
+    for (const [shard, replica] of options.replicas) this.add(shard, replica);
+    this.server = new ShardServer(this.#led, options.env);
+  }
+
+  /** The requests that this node has served as the leader of each shard, from shard 1. */
+  get requests(): readonly number[] {
+    return [...this.#led.values()].map(({ requests }) => requests);
+  }
+
+  add(shard: number, replica: Replica): void {
+    const { env, nodes, leaderWaitMs } = this.#options;
+    const leadership = new Leadership(replica, env);
+    const local = new LedShard(participantOf(replica.store), leadership, { timeoutMs: leaderWaitMs });
+    this.#leaderships.set(shard, leadership);
+    this.#led.set(shard, local);
+    this.#shards.set(shard, new ShardClient({ clock: env.clock, nodes, leadership, local, leaderWaitMs }));
   }
 }

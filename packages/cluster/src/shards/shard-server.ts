@@ -33,11 +33,13 @@ export class ShardServer implements ShardService {
   readonly #clock: Env['clock'];
   /** States that other nodes hold; the one used longest ago first. */
   readonly #held = new Map<number, Held>();
-  #lastState = 0;
+  #lastState: number;
 
-  constructor(shards: ReadonlyMap<number, Shard>, { clock }: Pick<Env, 'clock'>) {
+  constructor(shards: ReadonlyMap<number, Shard>, { clock, random }: Pick<Env, 'clock' | 'random'>) {
     this.#shards = shards;
     this.#clock = clock;
+    // Other nodes may still hold numbers from before a restart, which must not name another state now.
+    this.#lastState = Math.floor(random.float() * 2 ** 24) * 2 ** 28 + Math.floor(random.float() * 2 ** 24);
   }
 
   async call(shard: number, body: Uint8Array): Promise<Uint8Array> {

@@ -1,4 +1,4 @@
-import { wishesInMemory, type NodeAddress } from '@themisdb/cluster';
+import type { NodeAddress } from '@themisdb/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   addressesFor,
@@ -11,7 +11,6 @@ import {
 import { sleep } from '../testing/test-cluster.ts';
 
 const shards = 8;
-const wishes = wishesInMemory();
 const wait = { timeoutMs: 60_000, signal: new AbortController().signal };
 
 // Four nodes, of which two hold each shard; a fifth comes.
@@ -21,7 +20,7 @@ beforeAll(async () => {
   addresses = await addressesFor(5);
   const known = addresses.slice(0, 4);
   nodes = await Promise.all(
-    [1, 2, 3, 4].map((id) => startNode({ id, shards, known, replicas: 2, wishes })),
+    [1, 2, 3, 4].map((id) => startNode({ id, shards, known, replicas: 2 })),
   );
 });
 afterAll(() => Promise.all(nodes.map(stop)));
@@ -48,9 +47,7 @@ test('each node holds a part, and reads and writes everything', async () => {
 });
 
 test('a node that comes gets its share while others write', async () => {
-  nodes.push(
-    await startNode({ id: 5, shards, known: addresses, members: [], replicas: 2, wishes }),
-  );
+  nodes.push(await startNode({ id: 5, shards, known: addresses, members: [], replicas: 2 }));
   for (const { cluster } of nodes) cluster.nodes.setNodes(addresses);
   let isOver = false;
   const writing = (async () => {

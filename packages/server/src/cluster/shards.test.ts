@@ -160,8 +160,6 @@ test('when a node dies, the others go on with every shard', async () => {
 
 test('a new node takes the place of a dead one in every shard', async () => {
   const [first, dead, third] = nodes as [TestNode, TestNode, TestNode];
-  // As the leader of shard 1 does in a cluster: a new node does not know the first map.
-  await first.data.ranges!.rememberOwners();
   const fresh = await startNode({ id: 4, shards, known: addresses, members: [] });
   nodes.push(fresh);
   for (const { cluster } of [first, third]) cluster.nodes.setNodes(addresses);
@@ -181,7 +179,7 @@ test('who followed the changes through all of this was told each once', async ()
   const [first, , third, fresh] = nodes as [TestNode, TestNode, TestNode, TestNode];
   await writeToAll([first, third, fresh], 'end');
   await follow(fresh);
-  const { points, ...rest } = Object.fromEntries(told);
+  const { points, cluster: _metadata, ...rest } = Object.fromEntries(told);
   expect(rest).toEqual({ before: 40, during: 40, after: 40, end: 40 });
   expect(points, 'the inserts and the drop').toBe(61);
 });

@@ -1,19 +1,36 @@
 import { themisError } from '@themisdb/protocol';
 import { isAddress } from './peers.ts';
-import type { ClusterConfig } from './server-config.ts';
+import type { ServerConfig } from './server-config.ts';
+
+/** Whether the node only passes requests on. */
+export function isRouter({ roles }: Pick<ServerConfig, 'roles'>): boolean {
+  return roles.every((role) => role === 'router');
+}
 
 /** Checks the cluster settings against each other. Throws CONFIG_INVALID or UNSAFE_BIND. */
 export function checkCluster(
-  cluster: ClusterConfig,
+  config: Pick<ServerConfig, 'cluster' | 'roles'>,
   sources: Readonly<Record<string, string>> = {},
 ): void {
+  const { cluster, roles } = config;
+  if (cluster.node === 0 && !roles.includes('shard'))
+    throw refused(
+      'roles',
+      sources,
+      'a node without the role shard needs a cluster, and a cluster.node that no other has',
+    );
+  if (isRouter(config)) {
+    if (cluster.peers.some(({ id }) => id !== cluster.node)) return;
+    throw refused(
+      'cluster.peers',
+      sources,
+      'a router needs one node or more to ask for the others',
+    );
+  }
   if (cluster.node === 0) return mustBeUnused(sources);
   const { listen, electionMs, heartbeatMs, tickMs, leaseMs } = cluster;
   if (!isAddress(listen)) {
     throw refused('cluster.listen', sources, 'a node of a cluster needs an address host:port here');
-  }
-  if (cluster.peers.every(({ id }) => id === cluster.node) && !cluster.join) {
-    throw refused('cluster.peers', sources, 'it names no other node');
   }
   if (heartbeatMs < tickMs) {
     throw refused('cluster.heartbeatMs', sources, 'it must not be below cluster.tickMs');
@@ -26,11 +43,14 @@ export function checkCluster(
   }
 }
 
+/** Settings that a node with several shards uses even if it runs alone. */
+const usedAlone = ['node', 'shards', 'manageMs', 'moveLatencyMs', 'diskReserveBytes'];
+
 /** Refuses cluster settings without `cluster.node`, with which the node would silently run alone. */
 function mustBeUnused(sources: Readonly<Record<string, string>>): void {
   for (const [name, source] of Object.entries(sources)) {
     if (!name.startsWith('cluster.') || source === 'default') continue;
-    if (name === 'cluster.node' || name === 'cluster.shards') continue;
+    if (usedAlone.includes(name.slice('cluster.'.length))) continue;
     throw refused(name, sources, 'cluster.node is needed with it: which node is this, from 1?');
   }
 }

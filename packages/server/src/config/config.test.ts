@@ -157,7 +157,7 @@ describe('a cluster', () => {
   test.each([
     [{ peers }, 'cluster.node is needed with it'],
     [{ ...good, listen: 'here' }, 'needs an address host:port'],
-    [{ ...good, peers: [peers[0]] }, 'it names no other node'],
+    [{ ...good, peers: [{ ...peers[1], rack: [] }] }, 'rack must be a name'],
     [{ ...good, peers: 5 }, 'it must be a list of objects with id, address and url'],
     [{ ...good, peers: [{ ...peers[1], adress: 'x' }] }, 'item 1: adress is unknown; did you mean'],
     [{ ...good, peers: [peers[0], { ...peers[1], id: 0 }] }, 'item 2: id must be a whole number'],

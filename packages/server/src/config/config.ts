@@ -49,7 +49,7 @@ export function loadConfig(input: ConfigInput = {}): LoadedConfig {
     sources[given.name] = given.source;
   }
   const config = build(values);
-  checkCluster(config.cluster, sources);
+  checkCluster(config, sources);
   checkAddresses(config, sources);
   checkOutside(config);
   return { config, sources };

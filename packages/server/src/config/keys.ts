@@ -1,3 +1,4 @@
+import { roles, shardsMax } from '@themisdb/cluster';
 import { defaultTiming } from '@themisdb/replication';
 import type {
   ClusterConfig,
@@ -57,6 +58,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 1024 * GiB,
     summary: 'Memory for text and vector indexes; 0 takes a quarter of the machine.',
+  },
+  roles: {
+    type: 'texts',
+    default: roles,
+    choices: roles,
+    summary:
+      'What this node does in a cluster with shards. `shard`: it holds data. `manager`: it may place replicas and run jobs. `router` alone: it keeps nothing, and passes each request on to the best node. Every node answers every request.',
   },
   hosts: {
     type: 'texts',
@@ -291,7 +299,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     type: 'peers',
     default: [],
     summary:
-      'The nodes of the cluster, with or without this one: a list of `id`, `address` (their `cluster.listen`) and `url` (their HTTP address). In a flag or variable `2=127.0.0.1:7002=http://127.0.0.1:8002`, separated by commas.',
+      'The nodes of the cluster, with or without this one: a list of `id`, `address` (their `cluster.listen`) and `url` (their HTTP address), and optionally `datacenter`, `rack` and `machine`. Without it, nodes are added by `themisdb add-shard` or `themisdb node add`. In a flag or variable `2=127.0.0.1:7002=http://127.0.0.1:8002`, separated by commas.',
   },
   'cluster.join': {
     type: 'switch',
@@ -303,9 +311,9 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     type: 'integer',
     default: 0,
     min: 0,
-    max: 1024,
+    max: shardsMax,
     summary:
-      'Number of shards into which the data is split, the same on every node. It can grow: new shards get their part by `themisdb rebalance`. 0: as many as the data has, and one for new data.',
+      'Number of shards into which the data is split, the same on every node. A higher one adds shards, as `themisdb add-shard` does; they get their part by `themisdb rebalance`. 0: as many as the data has, and one for new data.',
   },
   'cluster.replicas': {
     type: 'integer',
@@ -314,6 +322,58 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 7,
     summary:
       'Number of nodes that hold each of several shards, the same on every node. With one shard, all nodes hold it.',
+  },
+  'cluster.metadata': {
+    type: 'text',
+    default: 'embedded',
+    summary:
+      'Where the manager keeps nodes, jobs and the shard map, the same on every node: `embedded`, `etcd://host:2379,host:2379` or `postgres://user:password@host/database`.',
+  },
+  'cluster.manageMs': {
+    type: 'duration',
+    default: 3000,
+    min: 50,
+    max: hourMs,
+    summary:
+      'Time between two looks of the manager at replicas, leaders and load. Load is judged over ten of them.',
+  },
+  'cluster.replaceAfterMs': {
+    type: 'duration',
+    default: hourMs / 2,
+    min: 0,
+    max: 365 * 24 * hourMs,
+    summary:
+      'The replicas of a node that has not answered for so long are made anew on the others, if those are enough. It gets its share again when it returns. 0: never.',
+  },
+  'cluster.diskReserveBytes': {
+    type: 'bytes',
+    default: 128 * MiB,
+    min: 0,
+    max: 1024 * 1024 * GiB,
+    summary:
+      'A node with less free disk space counts as full: neither ranges nor replicas move to it.',
+  },
+  'cluster.moveLatencyMs': {
+    type: 'duration',
+    default: 50,
+    min: 0,
+    max: hourMs,
+    summary:
+      'Ranges move more gently while the latency of requests at the 99th percentile is above this, and twice what it was before. 0: only the rate limit counts.',
+  },
+  'cluster.hotRequestsPerSecond': {
+    type: 'integer',
+    default: 1000,
+    min: 1,
+    max: 1_000_000_000,
+    summary:
+      'A split is suggested for a shard that gets more requests than this, and twice as many as the others.',
+  },
+  'cluster.autoReshard': {
+    type: 'switch',
+    default: false,
+    summary:
+      'Whether the manager carries out the splits and merges that `themisdb rebalance-status` suggests.',
   },
   'cluster.tickMs': {
     type: 'duration',

@@ -29,7 +29,7 @@ export function checkAddresses(
 ): void {
   if (certs === '') {
     mustBeLoopback('host', host, sources['host']);
-    if (cluster.node === 0) return;
+    if (cluster.node === 0 || cluster.listen === '') return;
     return mustBeLoopback('cluster.listen', hostOf(cluster.listen), sources['cluster.listen']);
   }
   const open = cluster.peers.find(({ url }) => !url.startsWith('https:'));

@@ -1,8 +1,9 @@
 import { isObject, suggest, type Value } from '@themisdb/base';
-import type { NodeAddress } from '@themisdb/cluster';
+import { localityFields, type NodeAddress } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 
-const fields = ['id', 'address', 'url'] as const;
+const uniqueFields = ['id', 'address', 'url'] as const;
+const fields = [...uniqueFields, ...localityFields] as const;
 
 /**
  * Reads the peers from a list of objects (files) or from the short form (flags and variables). Throws
@@ -14,7 +15,7 @@ export function readPeers(given: unknown, where: () => string): readonly NodeAdd
     throw refused(where, 'it must be a list of objects with id, address and url');
   }
   const peers = list.map((item, n) => readPeer(item as Value, () => `${where()}, item ${n + 1}`));
-  for (const field of fields) mustDiffer(peers, field, where);
+  for (const field of uniqueFields) mustDiffer(peers, field, where);
   return peers;
 }
 
@@ -45,7 +46,13 @@ function readPeer(item: Value, where: () => string): NodeAddress {
   if (typeof url !== 'string' || !isUrl(url)) {
     throw refused(where, 'url must be http://host:port');
   }
-  return { id: id as number, address, url: new URL(url).origin };
+  const locality: Record<string, string> = {};
+  for (const field of localityFields) {
+    const name = item[field];
+    if (typeof name === 'string' || typeof name === 'number') locality[field] = String(name);
+    else if (name !== undefined) throw refused(where, `${field} must be a name`);
+  }
+  return { id: id as number, address, url: new URL(url).origin, ...locality };
 }
 
 /** `host:port`, or `[address]:port` of IPv6. */
@@ -59,7 +66,7 @@ export function hostOf(address: string): string {
   return address.slice(0, address.lastIndexOf(':'));
 }
 
-function isUrl(text: string): boolean {
+export function isUrl(text: string): boolean {
   return /^https?:$/.test(URL.canParse(text) ? new URL(text).protocol : '');
 }
 

@@ -1,4 +1,4 @@
-import type { NodeAddress } from '@themisdb/cluster';
+import type { ManagerSettings, NodeAddress, Role } from '@themisdb/cluster';
 
 export interface ServerLimits {
   readonly bodyBytesMax: number;
@@ -26,6 +26,7 @@ export interface ServerConfig {
   readonly engine: 'rocksdb' | 'memory';
   readonly cacheBytes: number;
   readonly indexMemoryBytes: number;
+  readonly roles: readonly Role[];
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly oidc: OidcConfig;
@@ -55,7 +56,7 @@ export interface StoreConfig {
 }
 
 /** The settings of a node in a cluster. */
-export interface ClusterConfig {
+export interface ClusterConfig extends ManagerSettings {
   readonly id: string;
   /**
    * The number of this node, from 1. With 0 there is no cluster, and the other settings have no effect, but
@@ -69,6 +70,10 @@ export interface ClusterConfig {
   readonly shards: number;
   /** How many nodes hold each of several shards. */
   readonly replicas: number;
+  /** `embedded`, or the URL of etcd or PostgreSQL. */
+  readonly metadata: string;
+  readonly manageMs: number;
+  readonly diskReserveBytes: number;
   readonly tickMs: number;
   readonly heartbeatMs: number;
   readonly electionMs: number;

@@ -63,7 +63,10 @@ function isWithin(key: ConfigKey, value: Setting): boolean {
   if (typeof value === 'number') {
     return value >= (key.min ?? -Infinity) && value <= (key.max ?? Infinity);
   }
-  if (key.choices !== undefined) return key.choices.includes(value as string);
+  if (key.choices !== undefined) {
+    const chosen = [value].flat() as string[];
+    return chosen.length > 0 && chosen.every((each) => key.choices!.includes(each));
+  }
   return !Array.isArray(value) || value.every((part) => part !== '');
 }
 

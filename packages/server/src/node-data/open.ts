@@ -1,8 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { tmpdir, totalmem } from 'node:os';
 import { resolve } from 'node:path';
-import { Cancellation, MemoryBudget, type Env, type Log } from '@themisdb/base';
-import { firstMembers } from '@themisdb/cluster';
+import { MemoryBudget, type Env, type Log } from '@themisdb/base';
 import {
   DocumentCipher,
   makeDatabase,
@@ -16,12 +15,7 @@ import { makeMemoryEngine, type KvEngine, type KvStats } from '@themisdb/kv';
 import { openRocksDB } from '@themisdb/kv-rocksdb';
 import { checkCollectionSpec, collectionRules, indexKinds } from '@themisdb/models';
 import { makeQueryEngine, type QueryEngineOptions, type QueryLimits } from '@themisdb/query';
-import {
-  NodeReplicas,
-  type NodeReplicasOptions,
-  type Replica,
-  type ReplicaOptions,
-} from '@themisdb/replication';
+import { NodeReplicas, type NodeReplicasOptions, type Replica } from '@themisdb/replication';
 import type { RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import {
@@ -35,7 +29,7 @@ import { openWal, type Wal, type WalStats } from '@themisdb/wal';
 import { makeNodeEnv } from '../env/index.ts';
 import { openNew, openOrRebuild, openWhole } from './damaged-state.ts';
 import { makeMemoryWal } from './memory-wal.ts';
-import { rememberShardCount, shardCountOf } from './shard-count.ts';
+import { NodeShards, type ShardMember } from './node-shards.ts';
 
 export interface OpenOptions {
   /** The namespace in which names are looked up. Default `default`. */
@@ -72,16 +66,8 @@ export interface OpenDataOptions extends OpenOptions {
   readonly onTurn?: QueryEngineOptions['onTurn'];
 }
 
-export interface MemberOptions
-  extends
-    Pick<ReplicaOptions, 'members'>,
-    Pick<NodeReplicasOptions, 'transport' | 'timing' | 'snapshotBytesPerSecond'> {
-  readonly nodeId: number;
-  /** How many of the first members hold each of several shards. Default: all. */
-  readonly replicas?: number | undefined;
-  /** All other nodes, whether members or not. A damaged state is fetched from one of them. */
-  readonly peers: readonly number[];
-}
+export type MemberOptions = ShardMember &
+  Pick<NodeReplicasOptions, 'transport' | 'timing' | 'snapshotBytesPerSecond'>;
 
 /**
  * Opens the database in the folder `path`, or creates it. Rejects with DATA_LOCKED when another process
@@ -120,7 +106,9 @@ export interface NodeData extends DatabaseParts {
   readonly replica: Replica;
   /** Which shard owns which tokens, as far as this node has heard. */
   readonly shardMap: ShardMap;
-  /** Moves ranges of tokens; undefined with one shard. */
+  /** Opens the replica of one more shard, whose group begins on these nodes. */
+  addShard(founders: readonly number[]): Promise<Replica>;
+  /** The store over all shards; undefined for data that is not sharded. */
   readonly ranges: SpanningStore | undefined;
   readonly stats: { engine(): KvStats; wal(): WalStats };
 }
@@ -142,12 +130,17 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const hasPeers = (options.member?.peers.length ?? 0) > 0;
   const openAll = isMemory ? openNew : hasPeers ? openOrRebuild : openWhole;
   const { engine, parts } = await openAll(env, openEngine, openOn);
-  const { wal, shards, firstMap, isMapKnown } = parts;
+  const { wal, held } = parts;
+  const shards = held.replicas;
+  const firstMap = equalArcs(held.first ?? shards.size);
   const replica = shards.get(1)!;
-  const ranges =
-    shards.size === 1
-      ? undefined
-      : await openSpanning(env, shards, { ...options, firstMap, isMapKnown });
+  const ranges = held.isSharded
+    ? await openSpanning(env, shards, {
+        ...options,
+        firstMap,
+        isMapKnown: held.first !== undefined,
+      })
+    : undefined;
   const store = ranges ?? replica.store;
   cipher.keyrings.catalog = () => store.catalog();
   const memoryBytesTotalMax = Math.floor(getHeapStatistics().heap_size_limit * queryHeapShare);
@@ -159,6 +152,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     shards,
     replica,
     ranges,
+    addShard: (founders) => held.add(founders),
     get shardMap() {
       return ranges?.shardMap ?? firstMap;
     },
@@ -185,7 +179,7 @@ function openSpanning(
     reach = localShards,
     firstMap,
     isMapKnown,
-  }: WithRules & Pick<OnEngine, 'firstMap' | 'isMapKnown'>,
+  }: WithRules & { readonly firstMap: ShardMap; readonly isMapKnown: boolean },
 ): Promise<SpanningStore> {
   const first = replicas.get(1)!;
   return SpanningStore.open({
@@ -214,12 +208,8 @@ function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number
 const queryHeapShare = 0.4;
 
 interface OnEngine {
-  /** Which shard had which tokens when the data was created. */
-  readonly firstMap: ShardMap;
-  /** False on a node that came later: `firstMap` is a guess then. */
-  readonly isMapKnown: boolean;
   readonly wal: Wal;
-  readonly shards: ReadonlyMap<number, Replica>;
+  readonly held: NodeShards;
 }
 
 async function openReplicasOn(
@@ -228,97 +218,19 @@ async function openReplicasOn(
   options: WithRules & { readonly rebuild: boolean },
 ): Promise<OnEngine> {
   const isMemory = options.engine === 'memory';
-  const isJoining = options.member?.members?.length === 0;
-  const inMemory = options.shards ?? 1;
-  const { count, first, before } = isMemory
-    ? { count: inMemory, first: isJoining && inMemory > 1 ? 0 : inMemory, before: inMemory }
-    : await shardCountOf(env.disk, options.shards, { isJoining });
+  const { rules, rebuild, retention, member, shards: wanted } = options;
+  const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
   const wal = isMemory ? makeMemoryWal() : await openWal(env, { directory: 'log' });
-  const { rules, rebuild, retention } = options;
-  const {
-    members,
-    replicas: copies = Infinity,
-    ...node
-  } = (rebuild ? withSources(options.member) : options.member) ?? {};
   try {
-    const replicas = new NodeReplicas({ env, engine, wal, ...node });
+    const replicas = new NodeReplicas({ env, engine, wal, ...member });
     const { indexMemoryBytes: given = 0 } = options;
     const indexMemoryBytes = new MemoryBudget(given > 0 ? given : Math.floor(totalmem() / 4));
-    const spans = count > 1;
-    const shared = {
-      rules,
-      indexKinds,
-      rebuild,
-      membersOf: (shard: number): ReplicaOptions['members'] => {
-        if (members === undefined || count === 1) return members;
-        const first = firstMembers(members, shard, copies);
-        return first.includes(options.member!.nodeId) ? first : [];
-      },
-      retention,
-      indexMemoryBytes,
-      spans,
-    };
-    const shards = await openShards(replicas, shardIds(1, before), shared);
-    if (count > before) {
-      // A cluster may have other members by now than its configuration says.
-      const { nodeId, members: now } = shards.get(1)!.status();
-      const ids = now.filter(({ isVoter }) => isVoter).map((member) => member.nodeId);
-      const group = members && (ids.includes(nodeId) ? ids : []);
-      const membersOf = (): ReplicaOptions['members'] => group;
-      const added = await openShards(replicas, shardIds(before + 1, count), {
-        ...shared,
-        membersOf,
-      });
-      for (const [shard, replica] of added) shards.set(shard, replica);
-      await rememberShardCount(env.disk, { count, first });
-    }
-    const isMapKnown = first > 0;
-    return { wal, shards, firstMap: equalArcs(isMapKnown ? first : count), isMapKnown };
+    await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes });
+    return { wal, held };
   } catch (error) {
     await wal.close();
     throw error;
   }
-}
-
-function shardIds(from: number, to: number): readonly number[] {
-  return Array.from({ length: to - from + 1 }, (_, n) => from + n);
-}
-
-/** Opens these shards at the same time, so that they share one pass over the log; all or none. */
-async function openShards(
-  replicas: NodeReplicas,
-  ids: readonly number[],
-  {
-    membersOf,
-    ...shared
-  }: ReplicaOptions & { readonly membersOf: (shard: number) => ReplicaOptions['members'] },
-): Promise<Map<number, Replica>> {
-  const failing = new Cancellation();
-  const opened = await Promise.allSettled(
-    ids.map((shard) =>
-      replicas
-        .open({ ...shared, shard, members: membersOf(shard), signal: failing.signal })
-        .catch((error: unknown) => {
-          // Another one may wait for a peer.
-          failing.abort(error);
-          throw error;
-        }),
-    ),
-  );
-  const shards = new Map<number, Replica>();
-  for (const [n, result] of opened.entries())
-    if (result.status === 'fulfilled') shards.set(ids[n]!, result.value);
-  if (shards.size === ids.length) return shards;
-  for (const replica of shards.values()) await replica.close();
-  throw failing.signal.reason;
-}
-
-/**
- * Makes all peers initial members, so that the replica can fetch its state from them. That state contains
- * the real members.
- */
-function withSources(member: MemberOptions | undefined): MemberOptions | undefined {
-  return member && { ...member, members: [member.nodeId, ...member.peers] };
 }
 
 /** The environment of a database in that folder. */

@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { silentLog } from '@themisdb/base';
 import { Restore, type RestoreOptions } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import { EmbeddedMetadata } from '../cluster/embedded-metadata.ts';
 import { embedded, openData } from './open.ts';
 
 export interface RestoreIntoOptions extends RestoreOptions {
@@ -29,6 +30,7 @@ export async function restoreInto(
     const restore = new Restore(database, options);
     for (const part of parts) await restore.read(part);
     const count = await restore.finish(onIndex);
+    await new EmbeddedMetadata(database).clear();
     await data.store.checkpoint();
     return count;
   } finally {

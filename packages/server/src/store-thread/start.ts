@@ -10,11 +10,11 @@ import { makeJsonLog } from '../env/index.ts';
 import { nodeClock } from '../env/node-clock.ts';
 import { channelPort } from '../env/node-port.ts';
 import { nodeTimers } from '../env/node-timers.ts';
+import { pass } from '../http/forwarding/pass.ts';
 import { HttpFront } from '../http/wire/http-front.ts';
 import type { StartOptions } from '../node.ts';
 import { once, type RunningServer, type StopOptions } from '../running-server.ts';
 import { limitsFor } from './limits.ts';
-import { pass } from './pass.ts';
 import type { StoreThreadData } from './worker.ts';
 
 /**
@@ -64,7 +64,7 @@ export async function startInWorker(
         });
       },
       reload: (next) => {
-        checkCluster(next.cluster);
+        checkCluster(next);
         tellLater('reload', JSON.stringify(next));
       },
       stop: once(async ({ graceMs = 30_000 }: StopOptions = {}) => {

@@ -5,16 +5,17 @@ import {
   ClusterNodes,
   nodeStatus,
   ShardAccess,
-  type Keeper,
+  StateCopy,
   type NodeAddress,
-  type Wishes,
 } from '@themisdb/cluster';
 import type { Replica } from '@themisdb/replication';
 import { runTransaction } from '@themisdb/storage';
 import { freePorts } from '@themisdb/testing/server-process';
 import { expect } from 'vitest';
+import { ShardedNode } from '../cluster/sharded-node.ts';
+import { makeConfig } from '../config/config.ts';
 import { makeNodeEnv, nodeNetwork } from '../env/index.ts';
-import { openData, type NodeData } from '../node-data/open.ts';
+import { embedded, openData, type NodeData } from '../node-data/open.ts';
 import { sleep } from './test-cluster.ts';
 
 const timing = { tickMs: 20, heartbeatMs: 60, electionMs: 1000 };
@@ -42,8 +43,6 @@ export interface StartNodeOptions {
   /** The first members. Default: all that are known. */
   readonly members?: readonly number[];
   readonly replicas?: number;
-  /** What operators want, as all nodes see it. Default: each node has its own. */
-  readonly wishes?: Keeper<Wishes>;
 }
 
 export async function startNode({
@@ -52,7 +51,6 @@ export async function startNode({
   known,
   members = known.map((node) => node.id),
   replicas = 3,
-  wishes,
 }: StartNodeOptions): Promise<TestNode> {
   const env: Env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
   const links = await ClusterNodes.open({
@@ -83,26 +81,39 @@ export async function startNode({
     shards: access!.leaderships,
     run: `run${id}`,
     leaderWaitMs: 5000,
-    leaderSpreadMs: 200,
-    replicas,
   });
-  if (wishes !== undefined) cluster.placer!.wishes = wishes;
+  const config = makeConfig({ 'cluster.manageMs': 200 });
+  const copy = new StateCopy();
+  const sharded = new ShardedNode({
+    config: { ...config, cluster: { ...config.cluster, replicas } },
+    data,
+    database: embedded(data),
+    cluster,
+    shards: access!,
+    copy,
+    external: undefined,
+    onReplica: () => undefined,
+  });
   links.service = {
     take: () => Promise.reject(new Error('no requests here')),
     shard: access!.server,
-    status: () =>
-      nodeStatus({
+    copy,
+    status: () => ({
+      ...nodeStatus({
         replicas: data.shards,
         readiness: cluster.readiness,
         store: data.store,
         version: 'test',
       }),
+      ...sharded.report(),
+    }),
     changeMembers: (body, context) => cluster.takeMemberChange(body, context),
   };
   return { id, data, cluster };
 }
 
 export async function stop({ data, cluster }: TestNode): Promise<void> {
+  cluster.manager!.close();
   await data.close();
   await cluster.close();
 }

@@ -46,6 +46,7 @@ export class TestCluster {
   readonly #flags: ConfigInput['flags'];
   readonly #options: TestClusterOptions;
   readonly #peerPorts = new Map<TestNode, number>();
+  readonly #ownFlags = new Map<TestNode, ConfigInput['flags']>();
 
   private constructor(flags: ConfigInput['flags'], options: TestClusterOptions) {
     this.#flags = flags;
@@ -83,6 +84,19 @@ export class TestCluster {
     return node;
   }
 
+  /** One more, without a list of peers. It keeps these flags at later starts. */
+  async startUnlisted(flags: ConfigInput['flags'] = {}): Promise<TestNode> {
+    const node = await this.#addNode();
+    this.#ownFlags.set(node, { 'cluster-peers': undefined, 'cluster-join': node.id > 1, ...flags });
+    await this.startNode(node);
+    return node;
+  }
+
+  /** Where other nodes reach it. */
+  addressOf(node: TestNode): string {
+    return `127.0.0.1:${this.#peerPorts.get(node)}`;
+  }
+
   /** As if their configuration files were changed and read anew. */
   async reloadPeers(nodes: readonly TestNode[]): Promise<void> {
     for (const node of nodes) node.running?.reload(this.#config(node, nodes));
@@ -116,18 +130,17 @@ export class TestCluster {
     peers: readonly TestNode[],
     flags: ConfigInput['flags'] = {},
   ): ServerConfig {
-    const list = peers.map(
-      (peer) => `${peer.id}=127.0.0.1:${this.#peerPorts.get(peer)}=${peer.url}`,
-    );
+    const list = peers.map((peer) => `${peer.id}=${this.addressOf(peer)}=${peer.url}`);
     return makeConfig({
       port: Number(new URL(node.url).port),
       engine: 'memory',
       data: this.folderOf(node),
       'cluster-node': node.id,
-      'cluster-listen': `127.0.0.1:${this.#peerPorts.get(node)}`,
+      'cluster-listen': this.addressOf(node),
       'cluster-peers': list.join(','),
       ...timing,
       ...this.#flags,
+      ...this.#ownFlags.get(node),
       ...flags,
     });
   }

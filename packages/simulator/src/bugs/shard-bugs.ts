@@ -131,12 +131,12 @@ export const shardBugs: readonly PlantedBug[] = [
   ]),
   spans(moves, 'a range is given away by who has given it away already', [
     proposals,
-    'mustOwnStill(decodeTransfer(part.transfer), context.pipeline.catalog.owned);',
+    'mustOwnStill(transfer, context.pipeline.catalog.owned);',
     ';',
   ]),
   spans(moves, 'who used a range before it moved may still commit', [
     transfer,
-    'ranges: textRangesOf(keys, pipeline.catalog, range),',
+    'ranges: writtenBy(keys, pipeline.catalog, transfer),',
     'ranges: [],',
   ]),
   spans({ ...moves, keyed: 3, kill: 10 }, 'answers stay behind when their range moves', [

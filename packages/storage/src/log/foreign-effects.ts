@@ -11,7 +11,7 @@ import { decodeHorizon } from '../participant/horizon.ts';
 import { decodeDecision, decodePrepared } from '../participant/proposals.ts';
 import { isFresh } from '../series/keys.ts';
 import { decodeOwnership } from '../transfer/owned.ts';
-import { textRangesOf } from '../transfer/transfer.ts';
+import { writtenBy } from '../transfer/transfer.ts';
 import type { TextRange, Written } from '../transaction/recent-writes.ts';
 import { decodeCount } from './counters.ts';
 import { decodeRetained } from './retained.ts';
@@ -130,8 +130,8 @@ export class ForeignEffects {
       case metaName.analyzers:
         return catalog.withNamed({ analyzers: decodeAnalyzers(value) });
       case metaName.ownedRanges: {
-        const { owned, moved } = decodeOwnership(value);
-        ranges.push(...textRangesOf(keys, catalog, moved));
+        const { owned, moved, addsOwner } = decodeOwnership(value);
+        ranges.push(...writtenBy(keys, catalog, { range: moved, addsOwner }));
         return catalog.withOwned(owned);
       }
       case metaName.count:

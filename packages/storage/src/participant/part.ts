@@ -61,6 +61,18 @@ export interface PartEntry {
 /** For `since`: it was made from no state, and only locks can be in its way. */
 export const sinceNothing: number = 2 ** 50;
 
+/** The part of a shard in which nothing was read or written. */
+export const emptyPart: Part = {
+  since: sinceNothing,
+  reads: undefined,
+  guards: [],
+  records: [],
+  entries: [],
+  answers: [],
+  points: [],
+  schema: undefined,
+};
+
 /** Whether anything would change. A part that was only read is there to be validated. */
 export function writesAnything(part: Part): boolean {
   const { records, entries, answers, points, schema, transfer } = part;

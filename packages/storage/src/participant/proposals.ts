@@ -10,6 +10,7 @@ import {
   decodeTransfer,
   formTransfer,
   locksOfTransfer,
+  mustHaveArrivedWhole,
   mustOwnStill,
 } from '../transfer/transfer.ts';
 import { EffectsWriter, type CommitStamps } from '../transaction/effects-writer.ts';
@@ -51,8 +52,11 @@ function writePart(
 }
 
 function validated({ context, schema }: ParticipantParts, part: Part): Effects {
-  if (part.transfer !== undefined)
-    mustOwnStill(decodeTransfer(part.transfer), context.pipeline.catalog.owned);
+  if (part.transfer !== undefined) {
+    const transfer = decodeTransfer(part.transfer);
+    mustOwnStill(transfer, context.pipeline.catalog.owned);
+    mustHaveArrivedWhole(transfer);
+  }
   const effects = effectsOf(context, part);
   const locks = locksOfChange(context, schema, part);
   new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();

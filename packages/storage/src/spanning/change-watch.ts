@@ -40,7 +40,8 @@ export class ChangeWatch {
     });
   }
 
-  close(): void {
+  /** Those who wait read again. */
+  wakeAll(): void {
     for (const waiter of this.#waiters) waiter.wake();
   }
 
@@ -52,7 +53,7 @@ export class ChangeWatch {
     } catch (error) {
       if (!isThemisError(error)) throw error;
       // Those who wait read again, and are told why that does not work.
-      this.close();
+      this.wakeAll();
     } finally {
       this.#watched.delete(shard.id);
     }

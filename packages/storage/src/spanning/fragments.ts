@@ -19,7 +19,7 @@ const tokensEnd = 1n << 64n;
 export class Fragments {
   /** Set by the query engine. */
   runner: FragmentRunner | undefined;
-  readonly shards: number;
+  shards: number;
   readonly #context: TransactionContext;
 
   constructor(context: TransactionContext, shards: number) {
@@ -37,7 +37,7 @@ export class Fragments {
     if (this.runner === undefined)
       throw themisError('NOT_IMPLEMENTED', { message: 'this node runs no queries' });
     const map = new ShardMap([{ start: 0n, end: tokensEnd, shard, epoch: 1 }]);
-    const snapshot = new HeldSnapshot(new Map([[shard, state]]), { map, shards: [shard] });
+    const snapshot = new HeldSnapshot(new Map([[shard, state]]), map);
     const { index, timestamp } = state;
     const view = new View({ snapshot: () => snapshot }, { index, timestamp, catalog });
     const views = {

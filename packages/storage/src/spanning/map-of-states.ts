@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import { ShardMap, type OwnedRange } from '@themisdb/sharding';
+import { ShardMap, sizeOf, tokensEnd, type OwnedRange } from '@themisdb/sharding';
 import type { OpenState } from '../contract/shard.ts';
 import type { OwnedRanges } from '../transfer/owned.ts';
 
@@ -17,6 +17,7 @@ export class MapOfStates {
     this.#initial = initial;
   }
 
+  /** NO_LEADER while this node does not know the owner of every token. */
   of(states: ReadonlyMap<number, OpenState>): ShardMap {
     const owned = [...states.values()].map((state) => state.owned);
     if (owned.every((ranges) => ranges === undefined)) return this.#mustKnow();
@@ -28,7 +29,9 @@ export class MapOfStates {
       return known.map;
     const ranges: OwnedRange[] = [];
     for (const [shard, state] of states)
-      for (const range of this.ownedBy(shard, state)) ranges.push({ ...range, shard, epoch: 1 });
+      for (const range of state.owned ?? this.#initial?.rangesOf(shard) ?? [])
+        ranges.push({ ...range, shard, epoch: 1 });
+    if (this.#initial === undefined && sizeOf(ranges) < tokensEnd) throw notKnownYet();
     ranges.sort((a, b) => (a.start < b.start ? -1 : 1));
     const next = new ShardMap(ranges, (known?.map.version ?? 1) + 1);
     this.#known = { owned, map: next };
@@ -41,16 +44,20 @@ export class MapOfStates {
 
   #mustKnow(): ShardMap {
     if (this.#initial !== undefined) return this.#initial;
-    throw themisError('NO_LEADER', {
-      message:
-        'this node has just come, and the shards have not said yet which tokens they own: try again in a moment',
-    });
+    throw notKnownYet();
   }
 
   /** Whether the shard has the same tokens by the map. */
   agrees(map: ShardMap, shard: number, state: OpenState): boolean {
     return isSame(this.ownedBy(shard, state), map.rangesOf(shard));
   }
+}
+
+function notKnownYet(): Error {
+  return themisError('NO_LEADER', {
+    message:
+      'this node has just come, and the shards have not said yet which tokens they own: try again in a moment',
+  });
 }
 
 function isSame(a: OwnedRanges | undefined, b: OwnedRanges | undefined): boolean {

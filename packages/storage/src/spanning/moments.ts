@@ -153,9 +153,14 @@ export class Moments {
     states: ReadonlyMap<number, OpenState>,
     catalog: CatalogView,
   ): void {
-    const { views, maps, shards } = this.#options;
-    const map = (this.map = maps.of(states));
-    const snapshot = new SpanningSnapshot(states, { map, shards: [...shards.keys()] });
+    const { views, maps } = this.#options;
+    try {
+      this.map = maps.of(states);
+    } catch (error) {
+      for (const state of states.values()) state.release();
+      throw error;
+    }
+    const snapshot = new SpanningSnapshot(states, this.map);
     const view = new View(
       { snapshot: () => snapshot },
       { index: ++this.#number, timestamp, catalog },

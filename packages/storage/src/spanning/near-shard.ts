@@ -14,7 +14,6 @@ export interface NearShardParts {
   readonly shard: Shard;
   readonly map: ShardMap;
   readonly maps: MapOfStates;
-  readonly shards: readonly number[];
   readonly context: TransactionContext;
   /** Begins transactions that read all shards. */
   readonly all: Beginner;
@@ -37,13 +36,13 @@ export class NearShard implements Beginner {
   }
 
   async refresh(options?: Parameters<Beginner['refresh']>[0]): Promise<void> {
-    const { shard, all, catalogOf, map, maps, shards } = this.#parts;
+    const { shard, all, catalogOf, map, maps } = this.#parts;
     this.#isWide ||= this.#snapshot?.isTooNarrow === true;
     if (!this.#isWide) {
       const state = (await shard.openNow())!;
       const catalog = catalogOf(state.catalog);
       if (catalog !== undefined && maps.agrees(map, shard.id, state)) {
-        const snapshot = new SpanningSnapshot(new Map([[shard.id, state]]), { map, shards });
+        const snapshot = new SpanningSnapshot(new Map([[shard.id, state]]), map);
         const { index, timestamp } = state;
         this.#snapshot = snapshot;
         this.#view = new View({ snapshot: () => snapshot }, { index, timestamp, catalog });

@@ -33,12 +33,20 @@ async function race(body: (race: Race) => Promise<void>): Promise<void> {
   await env.run(async () => {
     const groups = await Promise.all([1, 2, 3].map((id) => ShardGroup.open(env, id, 2)));
     const holds = new Map<keyof Shard, (goOn: () => void) => void>();
-    const store = await openOverGroups(groups, 0, async ({ name }, run) => {
+    const carry = async <Result>(
+      name: keyof Shard,
+      run: () => Promise<Result>,
+    ): Promise<Result> => {
       const held = holds.get(name);
       holds.delete(name);
       if (held !== undefined) await new Promise<void>(held);
       return run();
-    });
+    };
+    const store = await openOverGroups(groups, 0, ({ name }, run) => carry(name, run));
+    // Changes of the catalogue are decided by the node's own replica, without a call between nodes.
+    const { participant } = groups[0]!.replicas[0]!.store;
+    const decide = participant.decide.bind(participant);
+    participant.decide = (...given) => carry('decide', () => decide(...given));
     const books = await store.createCollection('default', { name: 'books' });
     await body({ env, store, books, hold: (name) => new Promise((held) => holds.set(name, held)) });
     await env.timers.sleep(5000);

@@ -20,18 +20,18 @@ export class SpanningSnapshot implements KvSnapshot {
   readonly states: ReadonlyMap<number, OpenState>;
   /** Which shard had which tokens at that moment. */
   readonly map: ShardMap;
-  /** Ids of all shards, also of those that own nothing yet. */
+  /** Ids of the shards that owned tokens. */
   readonly shards: readonly number[];
   /** Whether a shard was needed whose state is not there. */
   isTooNarrow = false;
 
   constructor(
     states: ReadonlyMap<number, OpenState>,
-    { map, shards }: { readonly map: ShardMap; readonly shards: readonly number[] },
+    map: ShardMap,
   ) {
     this.states = states;
     this.map = map;
-    this.shards = shards;
+    this.shards = map.shards;
   }
 
   /** WRITE_CONFLICT where the snapshot has only one shard, and the transaction needs another. */
@@ -156,7 +156,9 @@ export class SpanningEngine implements Pick<KvEngine, 'get' | 'multiGet' | 'scan
     options: Omit<ScanOptions, 'snapshot'>,
   ): AsyncGenerator<KvEntry[]> {
     const sign = options.reverse === true ? -1 : 1;
-    const shards = states.shards.map((shard) => {
+    // A shard that has given all its tokens away still has the changes that were made on it.
+    const ids = spaceOf(gte) === space.version ? [...states.states.keys()] : states.shards;
+    const shards = ids.map((shard) => {
       const range = { gte: onShard(gte, shard), lt: onShard(lt, shard) };
       return ofNoShards(states.at(shard).scan(range, options));
     });

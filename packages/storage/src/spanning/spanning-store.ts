@@ -1,9 +1,7 @@
 import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import { loadTokenHash, type ShardMap } from '@themisdb/sharding';
-import { catalogNumber } from '../catalog/catalog-number.ts';
+import { loadTokenHash, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
-import { encodeStep, type SchemaStep } from '../catalog/schema-step.ts';
 import { answerPlace, decodeAnswer } from '../changes/answers.ts';
 import type { TransactionContext } from '../context.ts';
 import type {
@@ -36,7 +34,6 @@ import type {
   Turn,
 } from '../contract/transaction.ts';
 import { buildIndex } from '../index/build.ts';
-import { sinceNothing, type Part } from '../participant/part.ts';
 import type { ShardStore } from '../store.ts';
 import { claimOf } from '../transfer/transfer.ts';
 import { RangeMover, type MovedPart, type RangeMove } from '../transfer/range-mover.ts';
@@ -44,6 +41,7 @@ import { waitUntil, type Holder } from '../transaction/right-of-way.ts';
 import { isFarAhead } from '../timestamp.ts';
 import { StoreTransaction } from '../transaction/transaction.ts';
 import { View, Views } from '../transaction/views.ts';
+import { CatalogCopies } from './catalog-copies.ts';
 import { ChangeWatch } from './change-watch.ts';
 import { Committer } from './committer.ts';
 import { Fragments } from './fragments.ts';
@@ -75,7 +73,6 @@ export interface SpanningStoreOptions {
   readonly catchUp?: ((timestamp: Timestamp) => Promise<void>) | undefined;
 }
 
-const schemaAttemptsMax = 100;
 const schemaRetryMs = 20;
 const backOffMsMax = 20;
 const catalogAttemptsMax = 50;
@@ -88,7 +85,9 @@ const catalogAttemptsMax = 50;
  */
 export class SpanningStore implements Store {
   readonly #options: SpanningStoreOptions;
-  readonly #stores: readonly ShardStore[];
+  readonly #shards: Map<number, Shard>;
+  readonly #replicas: Map<number, ShardStore>;
+  readonly #copies: CatalogCopies;
   readonly #first: ShardStore;
   readonly #views: Views;
   readonly #moments: Moments;
@@ -104,10 +103,11 @@ export class SpanningStore implements Store {
     options: SpanningStoreOptions,
     parts: { readonly tokenOf: (uuid: string) => bigint },
   ) {
-    const { env, map, isMapKnown = true, shards, stores } = options;
+    const { env, map, isMapKnown = true } = options;
     this.#options = options;
-    this.#stores = [...stores.values()] as ShardStore[];
-    this.#first = stores.get(1) as ShardStore;
+    const shards = (this.#shards = new Map(options.shards));
+    const stores = (this.#replicas = new Map(options.stores as ReadonlyMap<number, ShardStore>));
+    this.#first = stores.get(1)!;
     const { catalog } = this.#first.context.views.current;
     this.#maps = new MapOfStates(isMapKnown ? map : undefined);
     const first = new View({ snapshot: notRefreshed }, { index: 0, timestamp: 0n, catalog });
@@ -121,11 +121,7 @@ export class SpanningStore implements Store {
     });
     this.#committer = new Committer({ env, shards });
     this.#changes = new ChangeWatch(shards);
-    this.#resolver = new Resolver({
-      env,
-      shards,
-      stores: stores as ReadonlyMap<number, ShardStore>,
-    });
+    this.#resolver = new Resolver({ env, shards, stores });
     this.#resolver.start();
     this.#context = spanningContext({
       ...options,
@@ -142,7 +138,8 @@ export class SpanningStore implements Store {
     });
     this.fragments = new Fragments(this.#context, shards.size);
     for (const store of this.#stores) store.participant.fragments = this.fragments;
-    this.#first.schema.commit = (step) => this.#commitStep(step);
+    this.#copies = new CatalogCopies({ env, shards, first: this.#first, look: () => this.#look() });
+    this.#first.schema.commit = (step) => this.#copies.commitStep(step);
     this.#first.fillIndex = (index, onProgress) => {
       const count = (id: number): number => this.#countOf(id);
       const filler = { context: this.#context, count, refresh: async () => this.refresh() };
@@ -161,14 +158,28 @@ export class SpanningStore implements Store {
     return this.#moments.refresh(asOf, sinceMs);
   }
 
+  /** The number of shards that are read, whether they own tokens or not. */
+  get shardCount(): number {
+    return this.#shards.size;
+  }
+
+  /** Reads one more shard from now on. `store` is this node's replica of it. */
+  addShard(shard: Shard, store: Store): void {
+    const replica = store as ShardStore;
+    this.#shards.set(shard.id, shard);
+    this.#replicas.set(shard.id, replica);
+    replica.participant.fragments = this.fragments;
+    this.fragments.shards = this.#shards.size;
+    this.#changes.wakeAll();
+  }
+
   near(uuid: Uuid): NearShard {
-    const { shards } = this.#options;
+    const shards = this.#shards;
     const map = this.shardMap;
     return new NearShard({
       shard: shards.get(map.shardOf(this.#context.tokenOf(uuid)))!,
       map,
       maps: this.#maps,
-      shards: [...shards.keys()],
       context: this.#context,
       all: this,
       catalogOf: (number) => this.#first.context.catalogs.withNumber(number),
@@ -182,13 +193,16 @@ export class SpanningStore implements Store {
 
   /**
    * Moves a range of tokens between two shards while everything is served, and tells of each step. To be left or
-   * repeated at any time: what is moved stays moved. INVALID_FIELD where a shard does not exist.
+   * repeated at any time: what is moved stays moved. `stepBytes` is asked before each step for the size to aim at.
+   * The first move to a shard that was added later needs the leader of shard 1, and every node must know that shard.
    */
   async *moveRange(
     move: RangeMove,
-    { bytesPerSecond = Infinity }: { readonly bytesPerSecond?: number } = {},
+    { stepBytes }: { readonly stepBytes?: () => number } = {},
   ): AsyncGenerator<MovedPart, void> {
-    const { env, shards } = this.#options;
+    const { env } = this.#options;
+    const shards = this.#shards;
+    if (!this.shardMap.shards.includes(move.to)) await this.#copies.takeIntoUse(move.to);
     const mover = new RangeMover({
       env,
       shards,
@@ -202,10 +216,10 @@ export class SpanningStore implements Store {
       },
     });
     for (;;) {
-      const moved = await mover.step(move);
+      const moved = await mover.step(move, stepBytes?.());
       if (moved === undefined) return;
       yield moved;
-      await env.timers.sleep((1000 * moved.bytes) / bytesPerSecond);
+      await env.timers.sleep(0);
     }
   }
 
@@ -364,7 +378,7 @@ export class SpanningStore implements Store {
   /** The shards stay open. */
   close(): Promise<void> {
     this.#resolver.stop();
-    this.#changes.close();
+    this.#changes.wakeAll();
     this.#views.close();
     return Promise.resolve();
   }
@@ -383,31 +397,16 @@ export class SpanningStore implements Store {
    * which a node that comes later does not know.
    */
   async rememberOwners(): Promise<void> {
-    await this.refresh();
-    const { states } = this.#views.current.snapshot() as SpanningSnapshot;
-    if ([...states.values()].every(({ owned }) => owned !== undefined)) return;
-    await this.#first.schema.hold(() => this.#copyCatalogue(states));
-    const parts = [...states].map(([shard, state]) => {
-      const owned = this.#maps.ownedBy(shard, state);
-      return [shard, claimOf(owned)] as const;
-    });
-    await this.#committer.commit(new Map(parts), 1);
+    const { states, map } = await this.#look();
+    const parts = map.shards
+      .filter((shard) => states.get(shard)!.owned === undefined)
+      .map((shard) => [shard, claimOf(map.rangesOf(shard))] as const);
+    if (parts.length > 0) await this.#committer.commit(new Map(parts));
   }
 
-  /** Shards that were added later know no collections yet. */
-  async #copyCatalogue(states: ReadonlyMap<number, OpenState>): Promise<void> {
-    const { catalog } = this.#first.context.views.current;
-    const { entries, named } = catalog.content;
-    const steps: SchemaStep[] = [
-      ...[...entries].map((entry) => ({ type: 'collection', entry }) as const),
-      { type: 'graphs', graphs: named.graphs },
-      { type: 'analyzers', analyzers: named.analyzers },
-    ];
-    for (const [shard, state] of states) {
-      if (state.catalog === catalogNumber(catalog)) continue;
-      for (const step of steps)
-        await this.#committer.commit(new Map([[shard, partOfStep(step)]]), shard);
-    }
+  async #look(): Promise<SpanningSnapshot> {
+    await this.refresh();
+    return this.#views.current.snapshot() as SpanningSnapshot;
   }
 
   async #catalogWith(number: number): Promise<CatalogView> {
@@ -424,7 +423,11 @@ export class SpanningStore implements Store {
   /** Its leader changes the catalogue for all. */
   async #change<Result>(change: (first: ShardStore) => Promise<Result>): Promise<Result> {
     this.#first.context.pipeline.mustLead();
-    const result = await change(this.#first);
+    const result = await change(this.#first).catch(async (error: unknown) => {
+      // The caller may want to look at what is there already.
+      if (hasCode(error, 'COLLECTION_EXISTS')) await this.refresh();
+      throw error;
+    });
     await this.refresh();
     return result;
   }
@@ -435,44 +438,23 @@ export class SpanningStore implements Store {
     );
   }
 
-  /** The shards of which this node holds something. */
+  get #stores(): readonly ShardStore[] {
+    return [...this.#replicas.values()];
+  }
+
+  /** The shards that own tokens, and of which this node holds something. */
   get #held(): readonly ShardStore[] {
-    return this.#stores.filter(({ context }) => context.pipeline.applied.index > 0);
+    const { shards } = this.shardMap;
+    return this.#stores.filter(
+      ({ context }) => context.pipeline.applied.index > 0 && shards.includes(context.keys.shard),
+    );
   }
 
-  /** What is known of the shards here, taken for all: hashes spread entities evenly. */
+  /** What is known of the shards here, taken for all: hashes spread entities evenly over the tokens. */
   #estimate(here: number): number {
-    return Math.round((here * this.#stores.length) / Math.max(1, this.#held.length));
+    const held = this.#held.flatMap(({ context }) => this.shardMap.rangesOf(context.keys.shard));
+    return here === 0 ? 0 : Math.round(here * (Number(tokensEnd) / Number(sizeOf(held))));
   }
-
-  /** The same step on all shards, as one transaction; waits for others that use what it changes. */
-  async #commitStep(step: SchemaStep): Promise<void> {
-    const part = partOfStep(step);
-    const { timers } = this.#options.env;
-    for (let attempt = 1; ; attempt++) {
-      const parts = new Map([...this.#options.shards.keys()].map((shard) => [shard, part]));
-      try {
-        await this.#committer.commit(parts, 1);
-        return;
-      } catch (error) {
-        if (!hasCode(error, 'WRITE_CONFLICT') || attempt === schemaAttemptsMax) throw error;
-        await timers.sleep(schemaRetryMs);
-      }
-    }
-  }
-}
-
-function partOfStep(step: SchemaStep): Part {
-  return {
-    since: sinceNothing,
-    reads: undefined,
-    guards: [],
-    records: [],
-    entries: [],
-    answers: [],
-    points: [],
-    schema: encodeStep(step),
-  };
 }
 
 /** The side of a shard's store that takes part in transactions over several. */

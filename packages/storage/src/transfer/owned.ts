@@ -32,16 +32,18 @@ export interface Ownership {
   readonly owned: OwnedRanges;
   /** The range that it gave or took last: followers learn from it what has changed. */
   readonly moved: TokenRange;
+  /** Whether it gave that range to a shard that owned nothing; see `Transfer`. */
+  readonly addsOwner?: boolean | undefined;
 }
 
-export function encodeOwnership({ owned, moved }: Ownership): Uint8Array {
-  return concatBytes(encodeOwned([moved]), encodeOwned(owned));
+export function encodeOwnership({ owned, moved, addsOwner }: Ownership): Uint8Array {
+  return concatBytes(encodeOwned([moved]), encodeOwned(owned), Uint8Array.of(addsOwner === true ? 1 : 0));
 }
 
 export function decodeOwnership(bytes: Uint8Array): Ownership {
   const from = new ByteReader(bytes);
   const [moved] = readOwned(from);
-  return { moved: moved!, owned: readOwned(from) };
+  return { moved: moved!, owned: readOwned(from), addsOwner: from.u8() === 1 };
 }
 
 export function withRange(ranges: OwnedRanges, added: TokenRange): OwnedRanges {

@@ -40,8 +40,8 @@ export interface RangeMoverParts {
   readonly commit: (parts: ReadonlyMap<number, Part>, decider: number) => Promise<Timestamp>;
 }
 
-/** A step that takes along much more is made smaller: its tokens wait until it is done. */
-const bytesMax: number = 1024 * 1024;
+/** The size that steps aim at, unless they are asked to be smaller. Users of the shard wait until one is done. */
+export const stepBytesMax: number = 512 * 1024;
 const stepsFirst = 256n;
 const attemptsMax = 200;
 const retryMs = 10;
@@ -55,13 +55,15 @@ export class RangeMover {
   readonly #parts: RangeMoverParts;
   /** Tokens of one step: as many as had about the right size last time. */
   #width: bigint | undefined;
+  #stepBytes = stepBytesMax;
 
   constructor(parts: RangeMoverParts) {
     this.#parts = parts;
   }
 
   /** Moves the first tokens of the range that the one shard still has; undefined when it has none any more. */
-  async step({ from, to, range }: RangeMove): Promise<MovedPart | undefined> {
+  async step({ from, to, range }: RangeMove, bytes: number = stepBytesMax): Promise<MovedPart | undefined> {
+    this.#stepBytes = bytes;
     const { env } = this.#parts;
     for (let attempt = 1; ; attempt++) {
       try {
@@ -111,6 +113,7 @@ export class RangeMover {
         after: withoutRange(before, part),
         operations: content.deletes,
         counts: counts.map(([id, count]) => [id, -count]),
+        addsOwner: there.length === 0,
       });
       const taken = encodeTransfer({
         range: part,
@@ -133,7 +136,7 @@ export class RangeMover {
   }
 
   #learnWidth(bytes: number): void {
-    const factor = Math.min(4, Math.max(0.5, bytesMax / 2 / Math.max(1, bytes)));
+    const factor = Math.min(4, Math.max(0.5, this.#stepBytes / Math.max(1, bytes)));
     this.#width = (this.#width! * BigInt(Math.round(factor * 16))) / 16n || 1n;
   }
 
@@ -157,7 +160,7 @@ export class RangeMover {
           if (spaceOf(key) === space.record) this.#addEntries(content, { key, value }, what);
           if (spaceOf(key) === space.dedup) addExpiry(content, { key, value }, what);
         }
-        if (content.bytes > bytesMax * 2 && !isOneToken) return 'too much';
+        if (content.bytes > this.#stepBytes * 4 && !isOneToken) return 'too much';
       }
       // Points are written anew in the background, under other keys than those that were read.
       if (hasPoints) content.deletes.push({ type: 'deleteRange', gte, lt });

@@ -1,15 +1,16 @@
-import { ByteReader, ByteWriter } from '@themisdb/base';
+import { ByteReader, ByteWriter, hasCode } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { setU64 } from '../codec/integers.ts';
 import type { StoreContext } from '../context.ts';
+import { checkEnvelope } from '../envelope.ts';
 import { keyText, metaName, ownerOf, rangeOf, space, spaceOf, type KeySpace } from '../keys.ts';
 import type { CommandWriter } from '../log/command.ts';
 import { encodeCount } from '../log/counters.ts';
 import type { Formed } from '../log/pipeline.ts';
-import { sinceNothing, type Part } from '../participant/part.ts';
+import { emptyPart, sinceNothing, type Part } from '../participant/part.ts';
 import type { TextRange } from '../transaction/recent-writes.ts';
 import type { Locks } from '../participant/prepared-book.ts';
 import { encodeOwned, encodeOwnership, readOwned, type OwnedRanges } from './owned.ts';
@@ -27,6 +28,11 @@ export interface Transfer {
   readonly operations: readonly KvOperation[];
   /** Change of the number of entities, by collection. */
   readonly counts: readonly (readonly [collectionId: number, change: number])[];
+  /**
+   * Set on the shard that gives, if the other one owned nothing. Transactions read indexes only on shards that own
+   * tokens, and would miss what is written on the other one from now on: so all indexes count as written here.
+   */
+  readonly addsOwner?: boolean | undefined;
 }
 
 const type = { put: 1, delete: 2, deleteRange: 3 } as const;
@@ -37,6 +43,7 @@ export function encodeTransfer(transfer: Transfer): Uint8Array {
   out.u64(transfer.range.end - 1n);
   out.sized(encodeOwned(transfer.before));
   out.sized(encodeOwned(transfer.after));
+  out.u8(transfer.addsOwner === true ? 1 : 0);
   out.varint(transfer.counts.length);
   for (const [id, change] of transfer.counts) {
     out.varint(id);
@@ -58,6 +65,7 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
   const range = { start: token(), end: token() + 1n };
   const before = readOwned(new ByteReader(from.sized()));
   const after = readOwned(new ByteReader(from.sized()));
+  const addsOwner = from.u8() === 1;
   const counts = Array.from({ length: from.varint() }, () => {
     const id = from.varint();
     const sign = from.u8() === 1 ? -1 : 1;
@@ -71,7 +79,7 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
     else if (kind === type.delete) operations.push({ type: 'delete', key });
     else operations.push({ type: 'deleteRange', gte: key, lt: from.sized() });
   }
-  return { range, before, after, operations, counts };
+  return { range, before, after, operations, counts, addsOwner };
 }
 
 /** The part of a transaction in which a shard only remembers what it owns. */
@@ -82,8 +90,7 @@ export function claimOf(owned: OwnedRanges): Part {
 }
 
 export function partOfTransfer(transfer: Uint8Array, rest: Pick<Part, 'since' | 'reads'>): Part {
-  const nothing = { guards: [], records: [], entries: [], answers: [], points: [] };
-  return { ...nothing, ...rest, schema: undefined, transfer };
+  return { ...emptyPart, ...rest, transfer };
 }
 
 /**
@@ -143,13 +150,25 @@ export function readsOfTransfer(
   return [{ gte: keyText(gte), lt: keyText(lt) }, ...textRangesOf(keys, catalog, range)];
 }
 
+/** All that counts as written by a transfer. */
+export function writtenBy(
+  keys: KeySpace,
+  catalog: CatalogView,
+  { range, addsOwner }: Pick<Transfer, 'range' | 'addsOwner'>,
+): readonly TextRange[] {
+  const ranges = textRangesOf(keys, catalog, range);
+  if (addsOwner !== true) return ranges;
+  const { gte, lt } = rangeOf(keys.whole(space.index));
+  return [...ranges, { gte: keyText(gte), lt: keyText(lt) }];
+}
+
 /** What nobody else may use while a range changes its owner. */
 export function locksOfTransfer(
   { keys, pipeline }: Pick<StoreContext, 'keys' | 'pipeline'>,
-  { range }: Transfer,
+  transfer: Transfer,
 ): Locks {
   // One transfer at a time, and none while a collection is made: its records would not be taken along.
-  const ranges = textRangesOf(keys, pipeline.catalog, range);
+  const ranges = writtenBy(keys, pipeline.catalog, transfer);
   return { keys: [keyText(keys.meta(metaName.ownedRanges))], ranges };
 }
 
@@ -160,8 +179,9 @@ export function locksOfTransfer(
 export function formTransfer(
   context: StoreContext,
   command: CommandWriter,
-  { range, after, operations, counts }: Transfer,
+  transfer: Transfer,
 ): Omit<Formed, 'command'> {
+  const { range, after, operations, counts, addsOwner } = transfer;
   const { keys, pipeline, pages, presence, counters, statistics } = context;
   for (const operation of operations) {
     if (operation.type === 'deleteRange') {
@@ -183,10 +203,10 @@ export function formTransfer(
     counters.set(id, counters.get(id) + change);
     command.put(keys.meta(metaName.count, id), encodeCount(counters.get(id)));
   }
-  command.put(keys.meta(metaName.ownedRanges), encodeOwnership({ owned: after, moved: range }));
+  command.put(keys.meta(metaName.ownedRanges), encodeOwnership({ owned: after, moved: range, addsOwner }));
   return {
     written: [],
-    ranges: textRangesOf(keys, pipeline.catalog, range),
+    ranges: writtenBy(keys, pipeline.catalog, transfer),
     counts: new Map(counts),
     catalog: pipeline.catalog.withOwned(after),
     undo: () => previous.forEach((count, id) => counters.set(id, count)),
@@ -209,4 +229,29 @@ export function mustOwnStill({ before }: Transfer, now: OwnedRanges | undefined)
   throw themisError('WRITE_CONFLICT', {
     message: 'the shard owns other tokens than when the transfer began',
   });
+}
+
+/**
+ * Checks on the shard that takes a range, before it becomes the owner, that it has got as many records as the other one
+ * gives up, each with the checksum it was written with. WRITE_CONFLICT otherwise, so that the step is read again.
+ */
+export function mustHaveArrivedWhole({ operations, counts }: Transfer): void {
+  let missing = counts.reduce((sum, [, change]) => sum + Math.max(0, change), 0);
+  for (const operation of operations)
+    if (operation.type === 'put' && spaceOf(operation.key) === space.record)
+      if (isWhole(operation.value)) missing--;
+  if (missing === 0) return;
+  throw themisError('WRITE_CONFLICT', {
+    message: `${missing} records of the range did not arrive with their checksum`,
+  });
+}
+
+function isWhole(envelope: Uint8Array): boolean {
+  try {
+    checkEnvelope(envelope);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'DATA_CORRUPT')) return false;
+    throw error;
+  }
 }

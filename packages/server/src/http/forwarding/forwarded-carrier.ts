@@ -13,6 +13,7 @@ export class ForwardedCarrier implements Carrier {
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
   readonly forwardedBy: number | undefined;
+  readonly isRouted: boolean;
   readonly principal: Principal | undefined;
   readonly address: string;
   /** The answer for the other end of the channel. */
@@ -37,6 +38,7 @@ export class ForwardedCarrier implements Carrier {
     this.address = request.address;
     const { nodeId, role } = context.peer;
     this.forwardedBy = role === 'node' ? nodeId : undefined;
+    this.isRouted = role === 'router';
     // Another node sends no credentials, only what it made of them.
     this.principal = request.principal ?? (role === 'node' ? stranger : undefined);
     this.#inline = body;

@@ -31,10 +31,11 @@ export function ownStatus({
   data,
   database,
   audit,
-}: Pick<Services, 'cluster' | 'data' | 'database' | 'audit'>): NodeStatus {
+  sharded,
+}: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'sharded'>): NodeStatus {
   const { readiness } = cluster;
   const parts = { replicas: data.shards, readiness, store: database.store, version };
-  return nodeStatus({ ...parts, audit: audit.head });
+  return { ...nodeStatus({ ...parts, audit: audit.head }), ...sharded?.report() };
 }
 
 /** Asks all other nodes for their state. */
@@ -56,7 +57,7 @@ export async function topologyOf(services: Services): Promise<Topology> {
 }
 
 /** Ranges may have moved since this node last read anything. Without all leaders, it says what it knows. */
-async function hearWhoOwnsWhat({ data: { ranges, env } }: Services): Promise<void> {
+export async function hearWhoOwnsWhat({ data: { ranges, env } }: Services): Promise<void> {
   const refreshing = ranges?.refresh();
   if (refreshing === undefined) return;
   const heard = refreshing.catch((error: unknown) => {
@@ -70,7 +71,8 @@ const patienceMs = 300;
 function shardPlaces(services: Services): ShardPlace[] {
   const { shards, shardMap } = services.data;
   return [...shards].map(([shard, replica]) => {
-    const { term, leader = null } = replica.status();
+    const { term } = replica.status();
+    const leader = services.cluster.shards.get(shard)?.leader ?? null;
     return {
       shard_id: shardName(shard),
       term,

@@ -1,10 +1,11 @@
-import { statusOfNode } from '@themisdb/cluster';
+import { roles, statusOfNode } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
 import { ownStatus, topologyOf } from '../observing/topology.ts';
 import type { Exchange } from '../routing/exchange.ts';
-import { here, leader } from '../routing/placement.ts';
+import { waitOf } from '../routing/managing.ts';
+import { here, manager } from '../routing/placement.ts';
 import { defineRoute, type Route } from '../routing/route.ts';
 import { json, type Answer } from '../wire/answer.ts';
 
@@ -53,6 +54,19 @@ const status = {
   members: z.array(member).meta({
     description: 'The members known to this node. Only the leader knows the progress of each.',
   }),
+  address: z.string().meta({ description: 'Where other nodes reach it.' }),
+  datacenter: z.string(),
+  rack: z.string(),
+  machine: z.string(),
+  roles: z.array(z.enum(roles)),
+  state: z
+    .object({ uuid: z.string().optional(), version: z.int().optional() })
+    .meta({ description: 'Identifies its copy of what is in the metadata store.' }),
+  is_full: z.boolean(),
+  p99_ms: z.number().meta({ description: 'Latency of its requests in the last two seconds.' }),
+  shard_requests: z
+    .array(z.int())
+    .meta({ description: 'Requests it has served as the leader of each shard since its start.' }),
   failure: z.string().optional(),
   audit: z
     .object({ n: z.int(), hash: z.string() })
@@ -113,8 +127,6 @@ const capabilitiesFor = {
   replace: ['add_shard', 'remove_shard'],
 } as const;
 
-const timeoutDefaultMs = 120_000;
-
 export const adminRoutes: readonly Route[] = [
   defineRoute({
     tag: 'cluster',
@@ -137,14 +149,20 @@ export const adminRoutes: readonly Route[] = [
     path: '/api/admin/members',
     audit: 'MEMBER_CHANGED',
     permission: 'server:manage',
-    runs: leader,
+    runs: manager,
     summary: 'Add, replace or remove a member of the cluster.',
     description:
-      'Only one change can be made at a time. The answer comes when it is in force. `add` and `replace` wait until the new node has caught up. A removed node can be added again, even after it lost its disk. The new node must be running, with `cluster.join`, and be listed in `cluster.peers` of all others.',
+      'Only one change can be made at a time. The answer comes when it is in force. `add` and `replace` wait until the new node has caught up. A removed node can be added again, even after it lost its disk. The new node must be running, with `cluster.join`, and be listed in `cluster.peers` of all others or made known by `POST /api/admin/nodes`.',
     body: { schema: change },
     capabilities: ({ type }) => capabilitiesFor[type],
     answers: { 200: { description: 'In force.', schema: z.object({ members: z.array(member) }) } },
-    errors: ['MEMBER_CHANGE_REFUSED', 'NOT_LEADER', 'NO_LEADER'],
+    errors: [
+      'MEMBER_CHANGE_REFUSED',
+      'METADATA_UNAVAILABLE',
+      'METADATA_MISMATCH',
+      'NOT_LEADER',
+      'NO_LEADER',
+    ],
     handle: (exchange, { body }) => changeMembers(exchange, body),
   }),
   defineRoute({
@@ -153,7 +171,7 @@ export const adminRoutes: readonly Route[] = [
     path: '/api/admin/transfer',
     audit: 'MEMBER_CHANGED',
     permission: 'server:manage',
-    runs: leader,
+    runs: manager,
     summary: 'Hand leadership over.',
     body: {
       schema: z
@@ -177,29 +195,31 @@ export const adminRoutes: readonly Route[] = [
 const comingMs = 10_000;
 
 async function changeMembers(exchange: Exchange, body: z.infer<typeof change>): Promise<Answer> {
-  const wanted = await checkedChange(exchange, body);
-  await mustHaveSameShards(exchange, wanted);
-  const timeoutMs = Math.min(timeoutDefaultMs, exchange.remainingMs());
-  await exchange.services.cluster.changeMembers(wanted, { timeoutMs, signal: exchange.signal });
+  const wanted = checkedChange(body);
+  const { cluster } = exchange.services;
+  if (cluster.manager === undefined) await mustBeAbleToJoin(exchange, wanted);
+  await cluster.changeMembers(wanted, waitOf(exchange));
   return { ...json(200, { members: ownStatus(exchange.services).members }), isProven: true };
 }
 
-async function checkedChange(
-  exchange: Exchange,
-  { type, id: nodeId, by }: z.infer<typeof change>,
-): Promise<MemberChange> {
-  mustHaveOthers(exchange);
-  const { nodes } = exchange.services.cluster;
+function checkedChange({ type, id: nodeId, by }: z.infer<typeof change>): MemberChange {
   if ((type === 'replace') !== (by !== undefined)) {
     throw themisError('INVALID_FIELD', {
       message: 'body field by: it is required for replace, and not allowed for other changes',
       details: { path: ['by'] },
     });
   }
-  const wanted = { type, nodeId, by } as MemberChange;
-  if (type === 'remove') return wanted;
-  const comes = by ?? nodeId;
-  if (comes === nodes.nodeId || (await isReached(exchange, comes))) return wanted;
+  return { type, nodeId, by } as MemberChange;
+}
+
+/** Checks a change of a cluster with a single shard, which has no manager. */
+async function mustBeAbleToJoin(exchange: Exchange, wanted: MemberChange): Promise<void> {
+  mustHaveOthers(exchange);
+  if (wanted.type === 'remove') return;
+  const { nodes } = exchange.services.cluster;
+  const comes = wanted.type === 'replace' ? wanted.by : wanted.nodeId;
+  if (comes === nodes.nodeId) return;
+  if (await isReached(exchange, comes)) return mustHaveOneShard(exchange, comes);
   throw themisError('MEMBER_CHANGE_REFUSED', {
     message:
       nodes.peerOf(comes) === undefined
@@ -221,15 +241,11 @@ async function isReached(exchange: Exchange, node: number): Promise<boolean> {
 }
 
 /** A new node was told the number of shards by its own configuration. */
-async function mustHaveSameShards({ services }: Exchange, change: MemberChange): Promise<void> {
-  if (change.type === 'remove') return;
-  const { nodes, shards } = services.cluster;
-  const node = change.type === 'replace' ? change.by : change.nodeId;
-  const status = node === nodes.nodeId ? undefined : await statusOfNode(nodes, node);
-  const count = status?.shard_count ?? status?.shards?.length ?? shards.size;
-  if (count === shards.size) return;
+async function mustHaveOneShard({ services }: Exchange, node: number): Promise<void> {
+  const status = await statusOfNode(services.cluster.nodes, node);
+  if (status?.state === undefined) return;
   throw themisError('MEMBER_CHANGE_REFUSED', {
-    message: `node ${node} was started with cluster.shards ${count}, but this cluster has ${shards.size}: start it again with ${shards.size}, in an empty folder`,
+    message: `node ${node} was started for a cluster with shards, but this one has a single one: start it again in an empty folder, with cluster.peers and without cluster.shards`,
   });
 }
 

@@ -15,6 +15,8 @@ import { entityListRoutes } from './entity-list.ts';
 import { entityRoutes } from './entity.ts';
 import { graphWalkRoutes } from './graph-walks.ts';
 import { graphRoutes } from './graphs.ts';
+import { growthRoutes } from './growth.ts';
+import { jobRoutes } from './jobs.ts';
 import { healthRoutes } from './health.ts';
 import { hybridRoutes } from './hybrid.ts';
 import { importRoutes } from './import.ts';
@@ -58,7 +60,9 @@ export const routes: readonly Route[] = [
   ...roleRoutes,
   ...revocationRoutes,
   ...adminRoutes,
+  ...growthRoutes,
   ...rebalanceRoutes,
+  ...jobRoutes,
   ...auditRoutes,
   ...orderRoutes,
   ...auditSearchRoutes,

@@ -45,7 +45,7 @@ export const verifyRoutes: readonly Route[] = [
       const shards: z.infer<typeof checked>[] = [];
       for (const [shard, replica] of services.data.shards) {
         // This node has no replica of it.
-        if (replica.status().members.length > 0 && !replica.status().isMember) continue;
+        if (!replica.status().isMember) continue;
         const { index, ...report } = await verifyReplica(replica.store, signal);
         shards.push({
           shard_id: shardName(shard),

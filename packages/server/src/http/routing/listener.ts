@@ -26,6 +26,8 @@ export interface ListenerOptions {
 interface Target {
   readonly route: Route;
   readonly metrics: RouteMetrics;
+  /** Whether its latency tells how much users suffer from a move. */
+  readonly isInteractive: boolean;
 }
 
 const noWatch = (): void => undefined;
@@ -55,7 +57,8 @@ export class Listener {
     for (const route of routes) {
       const metrics = services.metrics.forRoute(route.method, route.path);
       const template = route.takesRest === true ? route.path.replace(/\}$/, '*}') : route.path;
-      this.#router.add(route.method, template, { route, metrics });
+      const isInteractive = route.concerns === 'entity' || route.path === '/query/aql';
+      this.#router.add(route.method, template, { route, metrics, isInteractive });
     }
     this.#unrouted = services.metrics.forRoute('*', 'none');
   }
@@ -72,7 +75,8 @@ export class Listener {
     let status: number;
     try {
       const { headers, forwardedBy } = carrier;
-      if (forwardedBy === undefined) this.#guard.check(headers.host, headers.origin);
+      if (forwardedBy === undefined)
+        this.#guard.check(headers.host, headers.origin, carrier.isRouted);
       const found = this.#router.find(exchange.method, exchange.path);
       if (found.type !== 'route') throw notRouted(found, exchange);
       target = found.target;
@@ -98,7 +102,9 @@ export class Listener {
     endWatch();
     if (exchange.broken !== undefined) await this.#giveUp(exchange, exchange.broken);
     if (--metrics.inFlight === 0) for (const wake of this.#idlers.splice(0)) wake();
-    (target?.metrics ?? this.#unrouted).answered(status, env.clock.monotonicMs() - startedMs);
+    const endedMs = env.clock.monotonicMs();
+    (target?.metrics ?? this.#unrouted).answered(status, endedMs - startedMs);
+    if (target?.isInteractive === true) this.#services.sharded?.latencies.note(startedMs, endedMs);
   }
 
   /** Ends the requests that their principals may no longer make. */
@@ -160,10 +166,11 @@ export class Listener {
       return answer.status;
     }
     const { env, config, stopping, cluster } = this.#services;
+    const isDirect = carrier.forwardedBy === undefined && carrier.isRouted !== true;
     const options = {
       requestId: exchange.requestId,
       closeConnection: stopping.aborted || carrier.isMuchLeft(config.limits.bodyBytesMax),
-      leaderUrl: carrier.forwardedBy === undefined ? cluster.leaderUrl : undefined,
+      leaderUrl: isDirect ? cluster.leaderUrl : undefined,
     };
     if (answer.stream === undefined) sendWhole(carrier, answer, options);
     else {

@@ -5,6 +5,7 @@
  * - `fresh`: also there, once the node's data is as fresh as X-Themis-Consistency asks for. `consistency`
  *   overrides the header.
  * - `leader`: on the leader, to which it is forwarded. During an election it waits.
+ * - `manager`: on the leader of shard 1, however many shards there are, and whether the others can be read or not.
  * - `anywhere`: what `fresh` and `leader` become where the database has several shards: this node reads and writes
  *   them itself.
  * - `owner`: on the node that holds the given transaction or cursor.
@@ -13,6 +14,7 @@ export type Placement =
   | { readonly type: 'here' }
   | { readonly type: 'fresh'; readonly consistency?: string | undefined }
   | { readonly type: 'leader' }
+  | { readonly type: 'manager' }
   | { readonly type: 'anywhere' }
   | {
       readonly type: 'owner';
@@ -25,3 +27,4 @@ export type Placement =
 export const here: Placement = { type: 'here' };
 export const fresh: Placement = { type: 'fresh' };
 export const leader: Placement = { type: 'leader' };
+export const manager: Placement = { type: 'manager' };

@@ -49,7 +49,8 @@ export async function runRoute(
     input = await readInput(route, exchange, path);
     placement = await placement(exchange, input as never);
   }
-  if (exchange.services.data.shards.size > 1) placement = await atCommonMoment(exchange, placement);
+  if (exchange.services.sharded !== undefined)
+    placement = await atCommonMoment(exchange, placement);
   switch (placement.type) {
     case 'here':
       return carryOut();
@@ -70,6 +71,7 @@ export async function runRoute(
           return withReadToken(exchange, carryOut);
         }),
       );
+    case 'manager':
     case 'leader':
       return cluster.requests.atLeader(
         requestOf(exchange, () => withReadToken(exchange, carryOut)),

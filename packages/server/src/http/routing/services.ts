@@ -6,6 +6,7 @@ import type { Access } from '../../access/access.ts';
 import type { Users } from '../../access/users.ts';
 import type { AuditHeads } from '../../audit/audit-heads.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
+import type { ShardedNode } from '../../cluster/sharded-node.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { NodeData } from '../../node-data/open.ts';
@@ -24,6 +25,8 @@ export interface Services {
   /** The data of this node, for health, metrics and topology. */
   readonly data: NodeData;
   readonly cluster: Cluster;
+  /** Undefined for data that is not sharded. */
+  readonly sharded: ShardedNode | undefined;
   /** Users and their credentials. */
   readonly access: Access;
   readonly users: Users;

@@ -15,6 +15,8 @@ export interface Carrier {
   readonly headers: IncomingHttpHeaders;
   /** The node that forwarded the request, if any. */
   readonly forwardedBy: number | undefined;
+  /** Whether it came through a router, which has checked its host name, and which the client is to keep using. */
+  readonly isRouted?: boolean;
   /** The sender of the request, if the node that received it from the client has found out. */
   readonly principal: Principal | undefined;
   /** Network address of the client. */

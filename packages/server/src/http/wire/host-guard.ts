@@ -17,8 +17,8 @@ export class HostGuard {
   }
 
   /** Throws HOST_NOT_ALLOWED if the request may not be served. */
-  check(host: string | undefined, origin: string | undefined): void {
-    if (host === undefined || !this.#isOurs(host)) {
+  check(host: string | undefined, origin: string | undefined, isRouted = false): void {
+    if (host === undefined || !(isRouted || this.#isOurs(host))) {
       throw themisError('HOST_NOT_ALLOWED', {
         message: `host name ${JSON.stringify((host ?? '').slice(0, 100))} is not allowed; this server accepts loopback names and those in the setting hosts`,
         details: { header: 'Host' },

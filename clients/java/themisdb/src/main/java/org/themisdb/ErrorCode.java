@@ -261,10 +261,19 @@ public enum ErrorCode {
   MEMBER_CHANGE_REFUSED(ErrorKind.CONFLICT, false),
 
   /**
-   * Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or
-   * not all nodes have the same number of shards.
+   * Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a
+   * node is full or does not answer.
    */
   MOVE_REFUSED(ErrorKind.CONFLICT, false),
+
+  /** There is no job with this number; the last twenty are kept. */
+  JOB_NOT_FOUND(ErrorKind.NOT_FOUND, false),
+
+  /**
+   * The metadata store was emptied or set back, or belongs to another cluster. Data is served,
+   * but the cluster cannot be changed.
+   */
+  METADATA_MISMATCH(ErrorKind.CONFLICT, false),
 
   /**
    * The node lost its disk or was started on another one; remove it from the cluster and add

@@ -7,19 +7,19 @@ import {
   inlineBytesMax,
   noBytes,
   type AnswerHead,
-} from '../http/forwarding/forward-codec.ts';
-import type { ServerConfig } from '../config/server-config.ts';
-import type { Carrier, Patience } from '../http/wire/carrier.ts';
-import { problemType } from '../http/wire/media-type.ts';
-import { problemOf, problemText } from '../http/wire/problem.ts';
+} from './forward-codec.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { Carrier, Patience } from '../wire/carrier.ts';
+import { problemType } from '../wire/media-type.ts';
+import { problemOf, problemText } from '../wire/problem.ts';
 
 export interface PassOptions {
-  readonly channel: ShardChannel;
+  readonly channel: Pick<ShardChannel, 'duplex'>;
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly config: ServerConfig;
 }
 
-/** Passes a client's request to the store thread, and its answer back to the client. Never rejects. */
+/** Passes a client's request as it is to the store thread or to a node, and the answer back. Never rejects. */
 export async function pass(options: PassOptions, carrier: Carrier): Promise<void> {
   const gone = new AbortController();
   const onGone = (): void => {
@@ -89,8 +89,8 @@ async function give(
   carrier.finish();
 }
 
-/** Answers with an error because the store thread did not answer. */
-function refuse({ env }: PassOptions, carrier: Carrier, error: unknown): void {
+/** Answers with an error of this end. */
+export function refuse({ env }: Pick<PassOptions, 'env'>, carrier: Carrier, error: unknown): void {
   if (carrier.hasBegun || carrier.isGone) return carrier.abort();
   const { problem, status } = problemOf(error, `f-${randomBytes(6).toString('base64url')}`);
   if (!isThemisError(error)) {

@@ -1,0 +1,171 @@
+import { readdirSync } from 'node:fs';
+import { afterEach, expect, test } from 'vitest';
+import { makeNodeEnv } from '../env/index.ts';
+import { markDamaged } from '../node-data/damaged-state.ts';
+import { Operator } from '../testing/operator.ts';
+
+let operator: Operator;
+afterEach(() => operator.cluster.stop());
+
+const slowly = { bytes_per_second: 1 };
+
+test('nodes and shards are added while nobody notices, and are found again after a restart of all', async () => {
+  operator = await Operator.start({ 'cluster-replicas': 2 });
+  const { cluster } = operator;
+  let isOver = false;
+  const failures: string[] = [];
+  const writing = (async () => {
+    for (let n = 0; !isOver; n++) {
+      const request = { json: {}, headers: { 'idempotency-key': `w${n}` } };
+      const { status, text } = await operator.node.send('PUT', `/entity/items/w${n}`, request);
+      if (status !== 201) failures.push(text);
+    }
+  })();
+  await operator.addNode();
+  await operator.order('shards');
+  await operator.addNode();
+  await operator.order('shards', { shard_id: 'shard_003' });
+  await operator.order('shards', { shard_id: 'shard_003' });
+  await operator.post('/collections', { name: 'later' });
+  await operator.order('rebalance');
+  expect((await operator.untilBalanced()).job).toMatchObject({ id: 1, state: 'done' });
+  isOver = true;
+  await writing;
+  expect(failures).toEqual([]);
+
+  for (const node of cluster.nodes) await cluster.stopNode(node);
+  await Promise.all(cluster.nodes.map((node) => cluster.startNode(node)));
+  for (const node of cluster.nodes) await operator.expectAllItems(node);
+  expect((await operator.node.aql('FOR n IN 1..50 INSERT {n} INTO later')).status).toBe(200);
+  const { shards } = await operator.until('topology', () => true);
+  expect(shards).toMatchObject([{ ranges: [{}] }, { ranges: [{}] }, { ranges: [{}] }]);
+
+  // This node holds only some of the shards, and fetches these anew.
+  const third = cluster.nodes[2]!;
+  await cluster.stopNode(third);
+  await markDamaged(makeNodeEnv({ dataRoot: cluster.folderOf(third) }).disk);
+  await cluster.startNode(third);
+  await operator.expectAllItems(third);
+});
+
+test('a job is paused, outlives its manager, and is undone', async () => {
+  operator = await Operator.start();
+  await operator.addNode();
+  await operator.addNode();
+  await operator.order('/api/v1/reshard/split', { from: 'shard-001', ...slowly });
+  await operator.until('jobs/1', ({ progress }) => progress.bytes > 0 && progress.left_ms > 0);
+  await operator.expectRefusal('rebalance', {}, /MOVE_REFUSED: job 1 is still moving/);
+  await operator.order('rebalance/pause');
+  await operator.cluster.stopNode(await operator.cluster.leader());
+  await operator.until('rebalance', ({ state }) => state === 'paused');
+  await operator.order('rebalance/throttle', { bytes_per_second: 1e8 });
+  await operator.order('rebalance/resume');
+  await operator.until('jobs/1', ({ state }) => state === 'done');
+  await operator.expectAllItems();
+
+  const back = { from: 'shard-002', to: 'shard-001' };
+  await operator.expectRefusal('/api/v1/reshard/merge', back, /holds shard-001, does not answer/);
+  await operator.expectRefusal('shards', {}, /every node has to learn of a new shard/);
+  await operator.order('rebalance/undo');
+  await operator.until('topology', ({ shards }) => shards[1].ranges.length === 0);
+  await operator.expectAllItems();
+});
+
+test('replicas move to other datacenters, away from a dead node, and back to it', async () => {
+  operator = await Operator.start({ 'cluster-shards': 2, 'cluster-replace-after-ms': 4000 });
+  const { cluster } = operator;
+  await operator.order('nodes', { ...operator.placeOf(operator.node), datacenter: 'a' });
+  await operator.addNode({}, { datacenter: 'b' });
+  await operator.addNode({}, { datacenter: 'b' });
+  const far = await operator.addNode({}, { datacenter: 'c' });
+  await operator.untilHeldBy(2, [1, 2, 4]);
+  await cluster.stopNode(far);
+  await operator.untilHeldBy(2, [1, 2, 3]);
+  await operator.untilHeldBy(1, [1, 2, 3]);
+  await cluster.startNode(far);
+  await operator.untilHeldBy(2, [1, 2, 4]);
+  await operator.expectAllItems(far);
+});
+
+test('nodes do what their roles say', async () => {
+  operator = await Operator.start({ roles: 'shard', 'cluster-shards': 2 });
+  const { cluster, node: first } = operator;
+  await operator.addNode();
+  const managing = await operator.addNode({ roles: 'manager' });
+  await operator.until('topology', ({ leader }) => leader === managing.id);
+  await operator.order('rebalance');
+  await operator.until('topology', ({ shards }) => shards[0].ranges.length === 0);
+  await operator.untilHeldBy(2, [1, 2]);
+  await operator.addNode();
+
+  const seed = `1=${cluster.addressOf(first)}=${first.url}`;
+  const router = await cluster.startUnlisted({
+    roles: 'router',
+    'cluster-peers': seed,
+    hosts: 'db.example',
+  });
+  await operator.expectAllItems(router);
+  await cluster.stopNode(first);
+  const read = (host: string) => router.send('GET', '/entity/items/7', { headers: { host } });
+  const answer = await read('db.example');
+  expect(answer.json).toMatchObject({ n: 7 });
+  expect(answer.headers).not.toHaveProperty('x-themis-leader');
+  expect(answer.headers).not.toHaveProperty('x-themis-shard-map');
+  expect((await read('evil.example')).code).toBe('HOST_NOT_ALLOWED');
+  expect(readdirSync(cluster.folderOf(router))).toEqual([]);
+});
+
+test.each([false, true])('a hot shard is split by suggestion, or by itself: %s', async (isOn) => {
+  const flags = { 'cluster-hot-requests-per-second': 5, 'cluster-auto-reshard': isOn };
+  operator = await Operator.start({ 'cluster-shards': 2, ...flags });
+  const { node } = operator;
+  const { shard_id } = (await node.send('GET', '/v1/shard-for-key?key=items/7')).json;
+  let isOver = false;
+  const reading = (async () => {
+    while (!isOver) await Promise.all([1, 2, 3, 4].map(() => node.send('GET', '/entity/items/7')));
+  })();
+  const seen = isOn
+    ? await operator.until('jobs/1', ({ state }) => state === 'done')
+    : await operator.until('rebalance', ({ suggestions }) => suggestions[0]?.from === shard_id);
+  isOver = true;
+  await reading;
+  if (isOn)
+    expect(seen).toMatchObject({
+      type: 'split',
+      is_automatic: true,
+      ranges: [{ to: 'shard-003' }],
+    });
+  else expect(seen.job).toBeUndefined();
+});
+
+test('what would do harm is refused, and changes nothing', async () => {
+  operator = await Operator.start({ 'cluster-shards': 2 });
+  const { cluster } = operator;
+  await operator.expectRefusal('members', { type: 'remove', id: 1 }, /last replica/);
+  await operator.expectRefusal(
+    'members',
+    { type: 'add', id: 9 },
+    /node 9 is not known.*--endpoint/,
+  );
+  await operator.expectRefusal('shards', { shard_id: 'shard-007' }, /next one is shard-003/);
+  await operator.expectRefusal('rebalance/undo', undefined, /none to undo/);
+  const stranger = await cluster.startUnlisted({ 'cluster-join': false });
+  await operator.expectRefusal('nodes', operator.placeOf(stranger), /a database of its own/);
+  await operator.expectRefusal(
+    'nodes',
+    { ...operator.placeOf(stranger), id: 1 },
+    /another cluster.node/,
+  );
+  expect((await operator.until('topology', () => true)).nodes).toHaveLength(1);
+
+  await operator.addNode({ 'cluster-disk-reserve-bytes': 2 ** 50 });
+  await operator.untilHeldBy(2, [1]);
+  await operator.expectRefusal(
+    'rebalance',
+    { from: 'shard-002', to: 'shard-001' },
+    /node 3.*free disk space/,
+  );
+  await operator.expectRefusal('members', { type: 'remove', id: 1 }, /are full or do not answer/);
+  expect(await operator.untilBalanced()).toMatchObject({ leaving: [], ranges: [] });
+  expect((await operator.node.send('GET', '/api/v1/reshard/jobs/1')).code).toBe('JOB_NOT_FOUND');
+});

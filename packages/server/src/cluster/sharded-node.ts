@@ -1,0 +1,124 @@
+import { statfs } from 'node:fs/promises';
+import type { TimerHandle } from '@themisdb/base';
+import type { Cluster, ClusterState, NodeReport, ShardAccess, StateCopy } from '@themisdb/cluster';
+import type { OpenDatabase } from '@themisdb/database';
+import type { MetadataStore } from '@themisdb/metadata';
+import { openMetadata } from '@themisdb/metadata/servers';
+import type { Replica } from '@themisdb/replication';
+import type { ServerConfig } from '../config/server-config.ts';
+import type { NodeData } from '../node-data/open.ts';
+import { EmbeddedMetadata } from './embedded-metadata.ts';
+import { RecentLatencies } from './recent-latencies.ts';
+
+export interface ShardedNodeParts {
+  readonly config: ServerConfig;
+  readonly data: NodeData;
+  readonly database: OpenDatabase;
+  readonly cluster: Cluster;
+  readonly shards: ShardAccess;
+  readonly copy: StateCopy;
+  /** etcd or PostgreSQL; undefined for the embedded store. */
+  readonly external: MetadataStore | undefined;
+  /** Called with the replica of each shard that is added while the node runs. */
+  readonly onReplica: (replica: Replica) => void;
+}
+
+const metadataTimeoutMs = 3000;
+const lookAgainMs = 50;
+
+/** The server that `cluster.metadata` names, not connected yet. CONFIG_INVALID. */
+export function externalMetadata({
+  cluster: { metadata },
+}: ServerConfig): MetadataStore | undefined {
+  return metadata === 'embedded'
+    ? undefined
+    : openMetadata(metadata, { timeoutMs: metadataTimeoutMs });
+}
+
+/** A node's part in a cluster with shards: it follows the state that the manager sends, and reports to it. */
+export class ShardedNode {
+  readonly latencies: RecentLatencies = new RecentLatencies();
+  readonly #parts: ShardedNodeParts;
+  #isFull = false;
+  #timer: TimerHandle | undefined;
+
+  constructor(parts: ShardedNodeParts) {
+    const { config, data, database, cluster, copy, external } = parts;
+    const settings = config.cluster;
+    this.#parts = parts;
+    copy.follow = (state) => this.#follow(state);
+    const embedded = new EmbeddedMetadata(database);
+    const [kind] = /^(etcd|postgres)/.exec(settings.metadata) ?? ['embedded'];
+    const metadata = { kind, store: external ?? embedded, embedded, cluster: settings.id };
+    cluster.manageShards({
+      settings,
+      metadata,
+      copy,
+      ranges: data.ranges!,
+      everyMs: settings.manageMs,
+    });
+    void this.#measureDisk();
+  }
+
+  get copy(): StateCopy {
+    return this.#parts.copy;
+  }
+
+  /** What the status of this node says beyond that of any node. */
+  report(): NodeReport & { readonly shard_count: number } {
+    const { config, data, shards, copy } = this.#parts;
+    // A disk that hangs must not hold the status up, so the next report tells the result.
+    void this.#measureDisk();
+    return {
+      roles: config.roles,
+      state: { uuid: copy.state?.uuid, version: copy.state?.version },
+      is_full: this.#isFull,
+      p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
+      shard_requests: shards.requests,
+      shard_count: data.ranges!.shardCount,
+    };
+  }
+
+  async close(): Promise<void> {
+    const { cluster, copy, external } = this.#parts;
+    cluster.manager!.close();
+    await copy.close();
+    this.#timer?.cancel();
+    await external?.close();
+  }
+
+  async #follow({ nodes, shards: count, founders = [] }: ClusterState): Promise<void> {
+    const { data, cluster, shards, onReplica } = this.#parts;
+    cluster.nodes.setRegistered(nodes);
+    for (let shard = data.shards.size + 1; shard <= count; shard++) {
+      // A node that is not a member yet may have the number of a founder that has lost its disk.
+      const isFounding = shard === count && data.replica.status().replicaId > 0;
+      const replica = await data.addShard(isFounding ? founders : []);
+      shards.add(shard, replica);
+      onReplica(replica);
+    }
+    this.#readElected();
+  }
+
+  /** Reads wait for every shard, so a new one is read only once it has a leader. */
+  #readElected(): void {
+    const { data, shards } = this.#parts;
+    const ranges = data.ranges!;
+    this.#timer?.cancel();
+    for (let shard = ranges.shardCount + 1; shard <= shards.shards.size; shard++) {
+      const { leader, replica } = shards.leaderships.get(shard)!;
+      if (leader === undefined) {
+        this.#timer = data.env.timers.after(lookAgainMs, () => this.#readElected());
+        return;
+      }
+      ranges.addShard(shards.shards.get(shard)!, replica.store);
+    }
+  }
+
+  async #measureDisk(): Promise<void> {
+    const { config } = this.#parts;
+    // Data in memory may have no folder.
+    const disk = await statfs(config.data).catch(() => undefined);
+    this.#isFull = disk !== undefined && disk.bavail * disk.bsize < config.cluster.diskReserveBytes;
+  }
+}

@@ -1,0 +1,61 @@
+import { ClusterNodes } from '@themisdb/cluster';
+import { themisError } from '@themisdb/protocol';
+import { loadTokenHash } from '@themisdb/sharding';
+import type { ServerConfig } from '../config/server-config.ts';
+import { CertificateFolder } from '../env/certificate-folder.ts';
+import { makeJsonLog, nodeNetwork } from '../env/index.ts';
+import { makeTlsNetwork } from '../env/tls-network.ts';
+import { HttpFront } from '../http/wire/http-front.ts';
+import { envOf } from '../node-data/open.ts';
+import type { StartOptions } from '../node.ts';
+import { once, type RunningServer, type StopOptions } from '../running-server.ts';
+import { RouterNode } from './router-node.ts';
+
+/** Starts a node whose only role is `router`. It has no data folder, and is no member of the cluster. */
+export async function startRouter(
+  config: ServerConfig,
+  options: StartOptions,
+): Promise<RunningServer> {
+  const { cluster } = config;
+  const log = options.log ?? makeJsonLog({ level: config.logLevel });
+  const env = envOf(config.data, { engine: 'memory', env: options.env, log });
+  const certificates = CertificateFolder.of(config, env);
+  const nodes = await ClusterNodes.open({
+    env,
+    network:
+      options.network ?? (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates)),
+    clusterId: cluster.id,
+    nodeId: cluster.node,
+    role: 'router',
+    listen: undefined,
+    nodes: cluster.peers,
+    onDefect: (error) => log.write('error', 'a call of a node failed', { error: String(error) }),
+  });
+  const router = new RouterNode({
+    env,
+    config,
+    nodes,
+    certificates,
+    tokenOf: await loadTokenHash(),
+  });
+  const close = async (): Promise<void> => {
+    router.close();
+    certificates?.close();
+    await nodes.close();
+  };
+  const front = await HttpFront.open(
+    config,
+    env,
+    (carrier) => router.handle(carrier),
+    certificates,
+  ).catch((error: unknown) => close().then(() => Promise.reject(error as Error)));
+  return {
+    url: front.url,
+    port: front.port,
+    get database(): never {
+      throw themisError('NOT_IMPLEMENTED', { message: 'a router has no data: reach it over HTTP' });
+    },
+    reload: (next) => nodes.setNodes(next.cluster.peers),
+    stop: once(({ graceMs = 30_000 }: StopOptions = {}) => front.close(graceMs).then(close)),
+  };
+}

@@ -1,0 +1,92 @@
+import { expect } from 'vitest';
+import type { ConfigInput } from '../config/config.ts';
+import { sleep, TestCluster, type TestNode } from './test-cluster.ts';
+import type { TestAnswer } from './test-server.ts';
+
+export const items = 600;
+
+/** Runs a cluster that began as one node with a collection `items`, as an operator would, over HTTP. */
+export class Operator {
+  readonly cluster: TestCluster;
+
+  private constructor(cluster: TestCluster) {
+    this.cluster = cluster;
+  }
+
+  static async start(flags: ConfigInput['flags'] = {}): Promise<Operator> {
+    const timing = { 'cluster-manage-ms': 200, 'cluster-leader-wait-ms': 20_000 };
+    const cluster = await TestCluster.start(0, { engine: 'rocksdb', ...timing, ...flags });
+    const first = await cluster.startUnlisted();
+    await first.send('POST', '/collections', { json: { name: 'items' } });
+    await first.send('POST', '/collections/items/indexes', { json: { fields: ['n'] } });
+    await first.aql(
+      `FOR n IN 1..${items} INSERT {_key: TO_STRING(n), n, pad: REPEAT("x", 200)} INTO items`,
+    );
+    return new Operator(cluster);
+  }
+
+  /** The first node that runs. */
+  get node(): TestNode {
+    return this.cluster.nodes.find(({ running }) => running !== undefined)!;
+  }
+
+  /** Paths without a slash in front are under `/api/admin/`. */
+  post(path: string, json?: object): Promise<TestAnswer> {
+    return this.node.send('POST', path.startsWith('/') ? path : `/api/admin/${path}`, { json });
+  }
+
+  async order(path: string, json?: object): Promise<TestAnswer['json']> {
+    const answer = await this.post(path, json);
+    expect(answer.status, answer.text).toBe(200);
+    return answer.json;
+  }
+
+  async expectRefusal(path: string, json: object | undefined, why: RegExp): Promise<void> {
+    const { code, json: body } = await this.post(path, json);
+    expect(`${code}: ${body.error?.message}`).toMatch(why);
+  }
+
+  placeOf(node: TestNode): object {
+    return { id: node.id, address: this.cluster.addressOf(node), url: node.url };
+  }
+
+  async addNode(flags: ConfigInput['flags'] = {}, locality: object = {}): Promise<TestNode> {
+    const node = await this.cluster.startUnlisted(flags);
+    await this.order('nodes', { ...this.placeOf(node), ...locality });
+    await this.order('members', { type: 'add', id: node.id });
+    return node;
+  }
+
+  /** Asks until the answer is as wanted. */
+  async until(
+    path: string,
+    isWanted: (json: TestAnswer['json']) => unknown,
+  ): Promise<TestAnswer['json']> {
+    for (;;) {
+      const { status, json } = await this.node.send('GET', `/api/admin/${path}`);
+      if (status === 200 && isWanted(json)) return json;
+      await sleep(50);
+    }
+  }
+
+  untilBalanced(): Promise<TestAnswer['json']> {
+    return this.until('rebalance', ({ state }) => state === 'balanced');
+  }
+
+  /** Waits until the leader of the shard has these members. */
+  async untilHeldBy(shard: number, ids: readonly number[]): Promise<void> {
+    type Held = { shard_id: string; role: string; members: { id: number }[] };
+    await this.until('topology', ({ nodes }: { nodes: { shards?: Held[] }[] }) =>
+      nodes
+        .flatMap(({ shards = [] }) => shards)
+        .filter(({ shard_id, role }) => shard_id === `shard-00${shard}` && role === 'leader')
+        .some(({ members }) => String(members.map(({ id }) => id).sort()) === String(ids)),
+    );
+  }
+
+  async expectAllItems(node: TestNode = this.node): Promise<void> {
+    await this.cluster.untilReady(node);
+    const { json, text } = await node.aql('RETURN SUM(FOR i IN items FILTER i.n > 0 RETURN i.n)');
+    expect(json.results, text).toEqual([(items * (items + 1)) / 2]);
+  }
+}

@@ -126,6 +126,7 @@ export class Session {
 
   /** The catalog as the caller may see it. */
   get catalog(): Catalog {
+    this.database.mustBeOpen();
     return this.see(this.database.store.catalog());
   }
 

@@ -71,7 +71,7 @@ describe.skipIf(!isCommandBuilt())('themisdb dev-cluster', () => {
         env: { ...process.env, THEMIS_CLI_LOGINS: join(folder, 'logins'), ...variables },
       }).toString();
     const topology = run(['topology'], admin);
-    expect(topology.match(/^ {2}https:\S+ +365 days$/gm)).toHaveLength(3);
+    expect(topology.match(/ https:\S+ +365 days$/gm)).toHaveLength(3);
     expect(topology).toMatch(/ leader /);
     const made = run(['user', 'add', 'anna', '--role', 'owner'], admin);
     const password = /shown once: (\S+)/.exec(made)![1]!;

@@ -57,7 +57,8 @@ export class RouterNode {
     const { config, certificates } = parts;
     this.#parts = parts;
     this.#guard = new HostGuard([...config.hosts, ...(certificates?.current.hosts ?? [])]);
-    if (certificates !== undefined) certificates.isRevoked = (serial) => this.#revoked.has(serial);
+    if (certificates !== undefined)
+      certificates.isRevokedByOrder = (serial) => this.#revoked.has(serial);
     void this.#refresh();
   }
 

@@ -30,7 +30,7 @@ const spans = (
   fixed: Partial<Record<SettingName, number>>,
   name: string,
   ...edits: Parameters<typeof bug>[1][]
-): PlantedBug => ({ ...bug(name, ...edits), fixed });
+): PlantedBug => ({ ...bug(`shards: ${name}`, ...edits), fixed });
 
 /** Wrong changes to how transactions go over several shards, one for each rule that they rest on. */
 export const shardBugs: readonly PlantedBug[] = [

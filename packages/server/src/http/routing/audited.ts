@@ -6,7 +6,7 @@ import type { Exchange } from './exchange.ts';
 
 /** The fields of bodies that say what a change is about. Passwords and the like are not among them. */
 const toldFields =
-  'name namespace user grants permissions type id by from to first last serial_number reason'.split(
+  'name namespace user grants permissions type id by from to first last shard_id address serial_number reason'.split(
     ' ',
   );
 
@@ -21,7 +21,7 @@ export async function audited(
 ): Promise<Answer> {
   const { audit } = exchange.services;
   const facts = { ...factsOf(exchange), ...told(body) };
-  await audit.record(event, facts);
+  await exchange.wait(audit.record(event, facts));
   try {
     return await run();
   } catch (error) {

@@ -104,11 +104,21 @@ test('changes of the catalog and imports end in their time', async () => {
     server.send('POST', '/collections', { json: { name: 'd' }, headers }),
     server.send('PATCH', '/collections/c', { json: { schema: null }, headers }),
     server.send('POST', '/collections/c/indexes', { json, headers }),
-    server.send('PUT', '/collections/c/truncate', { headers }),
-    server.send('DELETE', '/collections/c', { headers }),
     server.send('POST', '/collections/c/import', { body: '{"n":1}\n', headers: lines }),
   ];
   expect(await codesOf(asked)).toEqual(Array(asked.length).fill('UNKNOWN_OUTCOME'));
+});
+
+test('what the audit log cannot tell of ends in its time, and is not done', async () => {
+  await put('a', 1);
+  disk.stick();
+  const asked = [
+    server.send('PUT', '/collections/c/truncate', { headers }),
+    server.send('DELETE', '/collections/c', { headers }),
+  ];
+  expect(await codesOf(asked)).toEqual(['REQUEST_TIMEOUT', 'REQUEST_TIMEOUT']);
+  disk.release();
+  expect((await put('a', 2)).status).toBe(200);
 });
 
 test('an import has as long as a request for each commit, and no limit as a whole', async () => {

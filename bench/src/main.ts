@@ -6,6 +6,7 @@ import { describeMachine } from './machine.ts';
 import { startPostgres } from './postgres.ts';
 import { startThemis } from './themis.ts';
 import type { ClusterWorkload, Result, Workload } from './workload.ts';
+import { clientRouting } from './workloads/client-routing.ts';
 import { w1 } from './workloads/w1-point-read.ts';
 import { w2 } from './workloads/w2-durable-write.ts';
 import { w3 } from './workloads/w3-import.ts';
@@ -31,6 +32,7 @@ const workloads: readonly (Workload | ClusterWorkload)[] = [
   w9,
   w10,
   w11,
+  clientRouting,
   w12,
   w12Profile,
   w13,

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import sys
+import time
 from collections.abc import Iterable
 from datetime import datetime, timezone
 from itertools import islice
@@ -51,6 +52,9 @@ class Run:
         options = case.get("client", {})
         if "user" in options:
             options["auth"] = (options.pop("user"), options.pop("password"))
+        if "renewed_token" in options:
+            renewed = options.pop("renewed_token")
+            options["renew_token"] = lambda: renewed
         self.client = ThemisClient(case["endpoints"], case["namespace"], **options)
         self.saved: dict[str, Any] = {}
         self.open: dict[str, Transaction] = {}
@@ -167,7 +171,11 @@ class Run:
         return self.cursor(scope, args).first()
 
     def do_pages(self, scope: Any, args: Step) -> Any:
-        return [len(page) for page in self.cursor(scope, args).pages()]
+        sizes: list[int] = []
+        for page in self.cursor(scope, args).pages():
+            sizes.append(len(page))
+            time.sleep(args.get("pause_ms", 0) / 1000)
+        return sizes
 
     def do_take(self, scope: Any, args: Step) -> Any:
         return take(self.cursor(scope, args), args["count"])

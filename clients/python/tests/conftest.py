@@ -6,7 +6,7 @@ from uuid import uuid4
 
 import pytest
 
-from themisdb import ThemisClient
+from themisdb import Protocol, ThemisClient
 
 
 @pytest.fixture(scope="session")
@@ -18,8 +18,13 @@ def url() -> str:
     return found
 
 
+@pytest.fixture(params=["http", "frames"])
+def protocol(request: pytest.FixtureRequest) -> Protocol:
+    return request.param
+
+
 @pytest.fixture
-def client(url: str) -> Iterator[ThemisClient]:
+def client(url: str, protocol: Protocol) -> Iterator[ThemisClient]:
     """A client for a namespace without data."""
-    with ThemisClient(url, namespace=f"t{uuid4().hex}") as client:
+    with ThemisClient(url, namespace=f"t{uuid4().hex}", protocol=protocol) as client:
         yield client

@@ -11,10 +11,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timezone
 
+import anyio
 import pytest
+from opentelemetry.sdk.trace import TracerProvider
+from opentelemetry.sdk.trace.export import SimpleSpanProcessor
+from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
-from themisdb import AsyncThemisClient, QueryOptions, ThemisClient, ThemisError
-from themisdb.errors import ConflictError, InvalidField, KeyExists, RequestTimeout
+from themisdb import AsyncThemisClient, Protocol, QueryOptions, ThemisClient, ThemisError
+from themisdb.errors import ConflictError, InvalidField, KeyExists, RequestTimeout, TimedOutError
 
 LONG_QUERY = "FOR a IN 1..30000 FOR b IN 1..30000 FILTER a * b < 0 RETURN 1"
 
@@ -109,9 +113,9 @@ def test_a_block_commits_or_rolls_back(client: ThemisClient) -> None:
     assert [each is not None for each in things.batch_get(["a", "b"])] == [True, False]
 
 
-def test_the_asynchronous_client(url: str) -> None:
+def test_the_asynchronous_client(url: str, protocol: Protocol) -> None:
     async def main() -> None:
-        async with AsyncThemisClient(url, namespace="asynchronous") as client:
+        async with AsyncThemisClient(url, namespace="asynchronous", protocol=protocol) as client:
             things = await client.create_collection("things", if_not_exists=True)
             await asyncio.gather(*(things.put(str(n), {"n": n}) for n in range(50)))
             options = QueryOptions(batch_size=10)
@@ -126,9 +130,9 @@ def test_the_asynchronous_client(url: str) -> None:
     asyncio.run(main())
 
 
-def test_a_cancelled_task_ends_its_query_on_the_server(url: str) -> None:
+def test_a_cancelled_task_ends_its_query_on_the_server(url: str, protocol: Protocol) -> None:
     async def main() -> None:
-        async with AsyncThemisClient(url, namespace="cancelled") as client:
+        async with AsyncThemisClient(url, namespace="cancelled", protocol=protocol) as client:
             task = asyncio.create_task(client.query(LONG_QUERY).all())
             while not (await client.request("GET", "/queries"))["queries"]:
                 await asyncio.sleep(0.01)
@@ -147,3 +151,38 @@ def test_a_feed_survives_a_server_that_is_away() -> None:
         with pytest.raises(ThemisError):
             next(iter(client.changes(patience=0.3)))
         assert time.monotonic() - start >= 0.3
+
+
+def test_trio(url: str, protocol: Protocol) -> None:
+    async def main() -> None:
+        async with AsyncThemisClient(url, protocol=protocol) as client:
+            with anyio.move_on_after(0.1):
+                await client.query(LONG_QUERY).all()
+            assert await client.query("RETURN 1").all() == [1]
+
+    anyio.run(main, backend="trio")
+
+
+def test_a_late_answer_is_not_taken_for_that_of_the_next_call(client: ThemisClient) -> None:
+    assert client.query("RETURN 1").all() == [1]
+    with pytest.raises(TimedOutError):
+        client.request("POST", "/query/aql", {"query": LONG_QUERY}, timeout=0.1)
+    assert client.query("RETURN 2").all() == [2]
+
+
+def test_with_a_tracer_a_call_is_a_span_that_names_no_key(url: str) -> None:
+    exporter = InMemorySpanExporter()
+    provider = TracerProvider()
+    provider.add_span_processor(SimpleSpanProcessor(exporter))
+    tracer = provider.get_tracer("test")
+    with ThemisClient(url, tracer=tracer) as client, tracer.start_as_current_span("outer"):
+        with pytest.raises(ThemisError):
+            client.put("nowhere/ada", {})
+    span, outer = exporter.get_finished_spans()
+    assert span.parent == outer.context
+    assert span.attributes == {
+        "db.system.name": "themisdb",
+        "db.namespace": "default",
+        "db.operation.name": "PUT /entity",
+        "error.type": "COLLECTION_NOT_FOUND",
+    }

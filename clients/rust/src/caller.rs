@@ -1,20 +1,27 @@
-use std::error::Error as _;
-use std::fmt::Write as _;
-use std::path::Path;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use reqwest::Method;
-use reqwest::header::HeaderMap;
-use serde_json::json;
+use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use tokio::time::{Instant, sleep, timeout_at};
+use uuid::Uuid;
 
-use crate::client::ClientBuilder;
+use crate::client::{ClientBuilder, TokenRenewal};
 use crate::endpoints::Endpoints;
 use crate::lock;
 use crate::retry::RetryPolicy;
+use crate::routes::ShardRoutes;
+use crate::transport::{Answer, Request, Transport};
 use crate::{Error, ErrorCode, Result};
+
+const MAP_TIMEOUT: Duration = Duration::from_secs(2);
+
+const TRANSACTION: &str = "x-themis-transaction";
+
+/// Headers that are sent with each attempt: the namespace, the transaction and the trace.
+type Scope = [(&'static str, String)];
 
 /// One call of the HTTP API.
 #[derive(Debug, Clone)]
@@ -27,6 +34,8 @@ pub(crate) struct Call {
     pub is_repeatable: bool,
     /// The call has to run on the leader; any node accepts it and forwards it.
     pub is_write: bool,
+    /// The entity that the call is about, where there are several shards: its leader is asked.
+    pub uuid: Option<Uuid>,
     pub timeout: Option<Duration>,
     pub consistency: Option<String>,
 }
@@ -40,6 +49,7 @@ impl Call {
             body: None,
             is_repeatable: true,
             is_write: false,
+            uuid: None,
             timeout: None,
             consistency: None,
         }
@@ -59,6 +69,11 @@ impl Call {
         self
     }
 
+    pub fn about(mut self, uuid: Option<Uuid>) -> Self {
+        self.uuid = uuid;
+        self
+    }
+
     pub fn repeatable(mut self) -> Self {
         self.is_repeatable = true;
         self
@@ -72,7 +87,11 @@ impl Call {
 
 /// Sends calls: picks a node, holds the deadline, and retries where that is safe.
 pub(crate) struct Caller {
-    http: reqwest::Client,
+    pub routes: ShardRoutes,
+    transport: Transport,
+    /// Holds in place of the credentials of the options.
+    renewed: Mutex<Option<Arc<str>>>,
+    renewing: tokio::sync::Mutex<()>,
     endpoints: Endpoints,
     retry: RetryPolicy,
     options: ClientBuilder,
@@ -82,12 +101,11 @@ pub(crate) struct Caller {
 
 impl Caller {
     pub fn new(options: ClientBuilder) -> Result<Self> {
-        let http = match &options.http {
-            Some(http) => http.clone(),
-            None => default_http(options.certs.as_deref())?,
-        };
         Ok(Self {
-            http,
+            routes: ShardRoutes::default(),
+            transport: Transport::new(&options)?,
+            renewed: Mutex::default(),
+            renewing: tokio::sync::Mutex::default(),
             endpoints: Endpoints::new(&options.endpoints, options.spreads_reads)?,
             retry: RetryPolicy::new(options.attempts_max),
             options,
@@ -95,23 +113,59 @@ impl Caller {
         })
     }
 
-    /// The body of the answer. `scope` is sent with each attempt: the namespace and the transaction.
-    pub async fn call(&self, call: &Call, scope: &[(&'static str, String)]) -> Result<Bytes> {
+    /// The body of the answer.
+    pub async fn call(&self, call: &Call, namespace: &str, transaction: Option<&str>) -> Result<Bytes> {
+        let mut scope = vec![("x-themis-namespace", namespace.to_owned())];
+        scope.extend(transaction.map(|id| (TRANSACTION, id.to_owned())));
+        #[cfg(feature = "opentelemetry")]
+        if let Some(tracer) = &self.options.tracer {
+            let mut span = crate::tracing::CallSpan::start(tracer, call, namespace);
+            scope.extend(span.header());
+            return self.in_time(call, &scope).await.inspect_err(|error| span.fail(call, error));
+        }
+        self.in_time(call, &scope).await
+    }
+
+    async fn in_time(&self, call: &Call, scope: &Scope) -> Result<Bytes> {
         let timeout = call.timeout.unwrap_or(self.options.timeout);
         let end = Instant::now() + timeout;
+        if call.uuid.is_some() && self.endpoints.are_several() {
+            self.refresh_routes(scope, Instant::now() + MAP_TIMEOUT.min(timeout / 4)).await;
+        }
+        let mut asked = None;
+        let outcome = timeout_at(end, self.attempts(call, scope, end, &mut asked)).await;
+        outcome.unwrap_or_else(|_| {
+            asked.inspect(|index| self.endpoints.failed(*index));
+            let message = format!("no answer within the deadline of {timeout:?}");
+            Err(Error::new(ErrorCode::RequestTimeout, message))
+        })
+    }
+
+    /// `asked` is set to the node of each attempt, so that one that hangs can be passed over.
+    async fn attempts(
+        &self,
+        call: &Call,
+        scope: &Scope,
+        end: Instant,
+        asked: &mut Option<usize>,
+    ) -> Result<Bytes> {
+        let mut renewal = self.options.renew_token.as_ref();
         let mut attempt = 1;
         loop {
-            let error = match timeout_at(end, self.once(call, scope, end)).await {
-                Ok(Ok(answer)) => {
+            let token = lock(&self.renewed).clone();
+            let leader = call.uuid.and_then(|uuid| self.routes.leader_of(uuid));
+            let index = *asked.insert(self.endpoints.pick(call.is_write, leader.as_deref()));
+            let error = match self.once(index, call, scope, end).await {
+                Ok(answer) => {
                     self.retry.succeeded();
                     return Ok(answer);
                 }
-                Ok(Err(error)) => error,
-                Err(_) => {
-                    let message = format!("no answer within the deadline of {timeout:?}");
-                    return Err(Error::new(ErrorCode::RequestTimeout, message));
-                }
+                Err(error) => error,
             };
+            if let Some(renewal) = renewal.take_if(|_| error.code() == ErrorCode::Unauthenticated) {
+                self.renew(renewal, token).await?;
+                continue;
+            }
             // After these the caller has to begin again, not this call.
             let is_final = match error.code() {
                 ErrorCode::TransactionLost | ErrorCode::CursorLost => true,
@@ -127,16 +181,38 @@ impl Caller {
         }
     }
 
-    async fn once(&self, call: &Call, scope: &[(&'static str, String)], end: Instant) -> Result<Bytes> {
-        let index = self.endpoints.pick(call.is_write);
-        let (status, headers, body) = match self.exchange(index, call, scope, end).await {
-            Ok(answer) => answer,
-            Err(error) => {
-                self.endpoints.failed(index);
-                return Err(connection_failed(self.endpoints.origin(index), &error));
-            }
-        };
+    /// Calls that are refused together share one renewal.
+    async fn renew(&self, renewal: &TokenRenewal, refused: Option<Arc<str>>) -> Result<()> {
+        let _turn = self.renewing.lock().await;
+        if *lock(&self.renewed) == refused {
+            let token = renewal().await.map_err(|error| {
+                Error::new(ErrorCode::Unauthenticated, format!("the token could not be renewed: {error}"))
+            })?;
+            *lock(&self.renewed) = Some(token.into());
+        }
+        Ok(())
+    }
+
+    /// Keeps the old map if no new one is to be had by `end`.
+    async fn refresh_routes(&self, scope: &Scope, end: Instant) {
+        let Some(index) = self.routes.begin_refresh() else { return };
+        let call = Call::read(Method::GET, "/v1/shard-map");
+        let Ok(Ok(body)) = timeout_at(end, self.once(index, &call, scope, end)).await else { return };
+        if let Ok(map) = serde_json::from_slice(&body) {
+            self.routes.keep(map);
+        }
+    }
+
+    async fn once(&self, index: usize, call: &Call, scope: &Scope, end: Instant) -> Result<Bytes> {
+        let request =
+            Request { origin: self.endpoints.origin(index), call, headers: self.headers(call, scope, end)? };
+        let Answer { status, headers, body } =
+            self.transport.send(request).await.inspect_err(|_| self.endpoints.failed(index))?;
+        self.endpoints.answered(index);
         let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
+        if let Some(version) = header("x-themis-shard-map") {
+            self.routes.heard(index, version);
+        }
         if let Some(leader) = header("x-themis-leader") {
             self.endpoints.heard(leader);
         }
@@ -155,38 +231,36 @@ impl Caller {
         Err(Error::of_answer(status, &body))
     }
 
-    async fn exchange(
-        &self,
-        index: usize,
-        call: &Call,
-        scope: &[(&'static str, String)],
-        end: Instant,
-    ) -> reqwest::Result<(u16, HeaderMap, Bytes)> {
-        let url = format!("{}{}", self.endpoints.origin(index), call.path);
-        let mut request = self.http.request(call.method.clone(), url);
-        for (name, value) in self.options.headers.iter().map(|(name, value)| (name.as_str(), value)) {
-            request = request.header(name, value);
+    fn headers(&self, call: &Call, scope: &Scope, end: Instant) -> Result<HeaderMap> {
+        let remaining = end.saturating_duration_since(Instant::now()).as_millis().max(1);
+        let of_attempt = [
+            self.authorization().map(|value| ("authorization", value)),
+            self.consistency(call).map(|value| ("x-themis-consistency", value)),
+            Some(("x-request-timeout", remaining.to_string())),
+        ];
+        let own = scope.iter().chain(&call.headers).chain(of_attempt.iter().flatten());
+        let given = self.options.headers.iter().map(|(name, value)| (name.as_str(), value));
+        let mut headers = HeaderMap::new();
+        for (name, value) in given.chain(own.map(|(name, value)| (*name, value))) {
+            let (Ok(name), Ok(mut value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) else {
+                let message = format!("the header {name} may hold printable ASCII only, and no line break");
+                return Err(Error::new(ErrorCode::InvalidField, message));
+            };
+            value.set_sensitive(name == AUTHORIZATION);
+            headers.insert(name, value);
         }
-        for (name, value) in scope.iter().chain(&call.headers) {
-            request = request.header(*name, value);
+        Ok(headers)
+    }
+
+    fn authorization(&self) -> Option<String> {
+        if let Some(token) = &*lock(&self.renewed) {
+            return Some(format!("Bearer {token}"));
         }
         if let Some(token) = &self.options.token {
-            request = request.bearer_auth(token());
+            return Some(format!("Bearer {}", token()));
         }
-        if let Some((user, password)) = &self.options.login {
-            request = request.basic_auth(user, Some(password));
-        }
-        if let Some(consistency) = self.consistency(call) {
-            request = request.header("x-themis-consistency", consistency);
-        }
-        let remaining = end.saturating_duration_since(Instant::now()).as_millis().max(1);
-        request = request.header("x-request-timeout", remaining.to_string());
-        if let Some(body) = &call.body {
-            request = request.body(body.clone());
-        }
-        let response = request.send().await?;
-        let (status, headers) = (response.status().as_u16(), response.headers().clone());
-        Ok((status, headers, response.bytes().await?))
+        let (user, password) = self.options.login.as_ref()?;
+        Some(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
     }
 
     fn consistency(&self, call: &Call) -> Option<String> {
@@ -199,37 +273,4 @@ impl Caller {
         }
         self.options.consistency.clone()
     }
-}
-
-fn default_http(certs: Option<&Path>) -> Result<reqwest::Client> {
-    let mut builder = reqwest::Client::builder().no_proxy().http1_only();
-    #[cfg(feature = "tls")]
-    if let Some(folder) = certs {
-        builder = crate::certs::with_folder(builder, folder)?;
-    }
-    #[cfg(not(feature = "tls"))]
-    debug_assert!(certs.is_none());
-    builder.redirect(reqwest::redirect::Policy::none()).build().map_err(|error| {
-        Error::new(ErrorCode::ConfigInvalid, format!("no HTTP client could be made: {error}"))
-    })
-}
-
-pub(crate) const TRANSACTION: &str = "x-themis-transaction";
-
-fn connection_failed(origin: &str, error: &reqwest::Error) -> Error {
-    let mut reason = String::new();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        reason.clear();
-        let _ = write!(reason, "{cause}");
-        source = cause.source();
-    }
-    let message = if reason.contains("invalid peer certificate") {
-        format!("the certificate of {origin} is not trusted ({reason}): give its authority by `certs`")
-    } else {
-        format!("no answer from {origin} ({reason}); is the server running there?")
-    };
-    let sent = !(error.is_connect() || error.is_builder());
-    let details = json!({ "origin": origin, "reason": reason, "sent": sent });
-    Error::new(ErrorCode::ConnectionFailed, message).with_details(details)
 }

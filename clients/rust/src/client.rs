@@ -2,6 +2,7 @@ use std::ops::{AsyncFn, Deref};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -13,12 +14,13 @@ use crate::changes::{ChangeFeed, read_changes};
 use crate::collection::Collection;
 use crate::session::Session;
 use crate::types::Changes;
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, ErrorCode, Protocol, Result};
 
 /// Any error, as transactions of one's own may return it.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 pub(crate) type TokenSource = Arc<dyn Fn() -> String + Send + Sync>;
+pub(crate) type TokenRenewal = Arc<dyn Fn() -> BoxFuture<'static, Result<String, BoxError>> + Send + Sync>;
 
 /// A client for one database. Cheap to clone; clones share their connections.
 #[derive(Clone)]
@@ -44,6 +46,10 @@ pub struct ClientBuilder {
     pub(crate) spreads_reads: bool,
     pub(crate) consistency: Option<String>,
     pub(crate) token: Option<TokenSource>,
+    pub(crate) renew_token: Option<TokenRenewal>,
+    pub(crate) protocol: Protocol,
+    #[cfg(feature = "opentelemetry")]
+    pub(crate) tracer: Option<Arc<opentelemetry::global::BoxedTracer>>,
     pub(crate) login: Option<(String, String)>,
     pub(crate) certs: Option<std::path::PathBuf>,
     pub(crate) headers: Vec<(String, String)>,
@@ -100,6 +106,16 @@ impl ClientBuilder {
         self
     }
 
+    /// Called when the server refuses the token. The call is sent again with the new one, which holds from
+    /// then on.
+    pub fn renew_token<F>(mut self, source: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<String, BoxError>> + Send + 'static,
+    {
+        self.renew_token = Some(Arc::new(move || Box::pin(source())));
+        self
+    }
+
     /// A name and a password, instead of a token.
     pub fn login(mut self, user: &str, password: &str) -> Self {
         self.login = Some((user.to_owned(), password.to_owned()));
@@ -111,6 +127,19 @@ impl ClientBuilder {
     #[cfg(feature = "tls")]
     pub fn certs(mut self, folder: impl Into<std::path::PathBuf>) -> Self {
         self.certs = Some(folder.into());
+        self
+    }
+
+    /// How requests travel. Default [`Protocol::Auto`].
+    pub fn protocol(mut self, value: Protocol) -> Self {
+        self.protocol = value;
+        self
+    }
+
+    /// Each call becomes a span of this tracer, such as `opentelemetry::global::tracer("shop")`.
+    #[cfg(feature = "opentelemetry")]
+    pub fn tracer(mut self, tracer: opentelemetry::global::BoxedTracer) -> Self {
+        self.tracer = Some(Arc::new(tracer));
         self
     }
 
@@ -151,6 +180,10 @@ impl ThemisClient {
             spreads_reads: false,
             consistency: None,
             token: None,
+            renew_token: None,
+            protocol: Protocol::Auto,
+            #[cfg(feature = "opentelemetry")]
+            tracer: None,
             login: None,
             certs: None,
             headers: Vec::new(),

@@ -1,9 +1,14 @@
+use std::collections::HashMap;
 use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
 use reqwest::Url;
 
 use crate::lock;
 use crate::{Error, ErrorCode, Result};
+
+/// A node that failed is passed over for this long, even where it leads a shard.
+const AVOID: Duration = Duration::from_secs(5);
 
 /// Chooses the node for each call. One node is used until it fails, then the next. Writes go directly
 /// to the leader if it is among them, which saves a hop; any other node forwards them.
@@ -18,6 +23,19 @@ struct State {
     current: usize,
     turn: usize,
     leader: Option<usize>,
+    avoided_since: HashMap<usize, Instant>,
+}
+
+impl State {
+    /// After a failure single calls try the node.
+    fn admits(&mut self, index: usize) -> bool {
+        let Some(since) = self.avoided_since.get_mut(&index) else { return true };
+        let is_due = since.elapsed() >= AVOID;
+        if is_due {
+            *since = Instant::now();
+        }
+        is_due
+    }
 }
 
 impl Endpoints {
@@ -40,8 +58,17 @@ impl Endpoints {
         &self.origins[index]
     }
 
-    pub fn pick(&self, is_write: bool) -> usize {
+    pub fn are_several(&self) -> bool {
+        self.origins.len() > 1
+    }
+
+    /// `shard_leader` is asked if it is among the given addresses: credentials go to no others.
+    pub fn pick(&self, is_write: bool, shard_leader: Option<&str>) -> usize {
         let mut state = lock(&self.state);
+        let known = self.origins.iter().position(|origin| Some(origin.as_str()) == shard_leader);
+        if let Some(index) = known.filter(|index| state.admits(*index)) {
+            return index;
+        }
         match state.leader {
             Some(leader) if is_write => leader,
             _ if is_write || !self.spreads_reads => state.current,
@@ -55,12 +82,17 @@ impl Endpoints {
     /// Reports that a node did not answer or cannot serve; others are tried first from now on.
     pub fn failed(&self, index: usize) {
         let mut state = lock(&self.state);
+        state.avoided_since.insert(index, Instant::now());
         if state.leader == Some(index) {
             state.leader = None;
         }
         if state.current == index {
             state.current = (index + 1) % self.origins.len();
         }
+    }
+
+    pub fn answered(&self, index: usize) {
+        lock(&self.state).avoided_since.remove(&index);
     }
 
     /// Records the leader's address, which servers name in their answers.

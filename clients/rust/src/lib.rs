@@ -22,13 +22,19 @@ mod endpoints;
 mod error;
 #[allow(clippy::doc_markdown)]
 mod error_code;
+mod frame_connection;
+mod frames;
 mod graph;
 mod keys;
 mod query;
 mod retry;
+mod routes;
 mod search;
 mod series;
 mod session;
+#[cfg(feature = "opentelemetry")]
+mod tracing;
+mod transport;
 mod types;
 mod write;
 
@@ -46,6 +52,7 @@ pub use reqwest;
 pub use search::Search;
 pub use series::{Series, SeriesColumns, SeriesRead};
 pub use session::Session;
+pub use transport::Protocol;
 pub use types::{
     BatchResult, Change, Changes, Document, GraphPath, ImportResult, SearchHit, SeriesPutResult, WriteResult,
 };

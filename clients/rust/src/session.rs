@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::body::tree;
-use crate::caller::{Call, Caller, TRANSACTION};
+use crate::caller::{Call, Caller};
 use crate::collection::Collection;
 use crate::graph::{ShortestPaths, Traversal};
 use crate::query::Query;
@@ -42,7 +42,8 @@ impl Session {
 
     /// The entity, if there is one: as a [`Document`](crate::Document), or as a type of your own.
     pub async fn get<T: DeserializeOwned>(&self, reference: &str) -> Result<Option<T>> {
-        let call = Call::read(Method::GET, format!("/entity/{}", encode(reference)));
+        let call =
+            Call::read(Method::GET, format!("/entity/{}", encode(reference))).about(self.uuid_of(reference));
         match self.call(&call).await {
             Ok(entity) => Ok(Some(entity)),
             Err(error) if error.code() == ErrorCode::EntityNotFound => Ok(None),
@@ -73,6 +74,7 @@ impl Session {
     {
         let items: Vec<&str> = references.iter().map(AsRef::as_ref).collect();
         let call = Call::read(Method::POST, "/batch/get").json(&json!({ "items": items }));
+        let call = call.about(items.first().and_then(|first| self.uuid_of(first)));
         self.call::<FoundAnswer<T>>(&call).await?.entities()
     }
 
@@ -150,6 +152,11 @@ impl Session {
         self.call(&json.iter().fold(call, |call, json| call.json(json))).await
     }
 
+    /// What a call about this entity is routed by. A transaction stays on its node.
+    pub(crate) fn uuid_of(&self, reference: &str) -> Option<Uuid> {
+        if self.transaction.is_some() { None } else { self.caller.routes.uuid_of(&self.namespace, reference) }
+    }
+
     pub(crate) async fn batch(
         &self,
         path: &str,
@@ -162,9 +169,7 @@ impl Session {
     }
 
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: &Call) -> Result<T> {
-        let mut scope = vec![("x-themis-namespace", self.namespace.clone())];
-        scope.extend(self.transaction.iter().map(|id| (TRANSACTION, id.clone())));
-        let body = self.caller.call(call, &scope).await?;
+        let body = self.caller.call(call, &self.namespace, self.transaction.as_deref()).await?;
         let content: &[u8] = if body.is_empty() { b"null" } else { &body };
         serde_json::from_slice(content).map_err(|error| {
             if error.is_data() {
@@ -184,7 +189,9 @@ impl Session {
         idempotency_key: Option<String>,
     ) -> Result<T> {
         if self.transaction.is_none() {
-            let key = idempotency_key.unwrap_or_else(|| Uuid::new_v4().to_string());
+            // The server keeps the answer to a key that ends in a uuid on the shard of that entity.
+            let place = call.uuid.map(|uuid| format!("@{uuid}")).unwrap_or_default();
+            let key = idempotency_key.unwrap_or_else(|| format!("{}{place}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));
             call.is_repeatable = true;
         }

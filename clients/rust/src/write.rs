@@ -26,7 +26,8 @@ impl Write {
         reference: &str,
         body: Option<Result<Value>>,
     ) -> Self {
-        let call = Call::write(method, format!("/entity/{}", encode(reference)));
+        let call =
+            Call::write(method, format!("/entity/{}", encode(reference))).about(session.uuid_of(reference));
         Self { session: session.clone(), call, body, idempotency_key: None }
     }
 

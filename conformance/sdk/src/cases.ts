@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Value, ValueObject } from '@themisdb/base';
 import { parseJson } from '@themisdb/protocol';
-import type { ScriptedAnswer } from './scripted-server.ts';
+import type { ScriptedAnswer } from './script.ts';
 
 /** One call of the client. `do` names it; the other members are its arguments. See README.md. */
 export interface Step {
@@ -17,11 +17,21 @@ export interface Step {
 interface CaseSource {
   readonly name: string;
   /** Which server the client talks to. Default: a real one. */
-  readonly server?: 'scripted' | 'self-signed' | 'nobody' | 'cluster' | 'secured';
+  readonly server?:
+    | 'scripted'
+    | 'two scripted'
+    | 'self-signed'
+    | 'nobody'
+    | 'not http'
+    | 'cluster'
+    | 'sharded'
+    | 'secured';
   /** Kills the leader of the cluster when the attribute `n` of `things/counter` has this value. */
   readonly leader_dies_at?: number;
   /** What the scripted server answers, one request after the other. */
   readonly answers?: readonly ScriptedAnswer[];
+  /** The scripted server speaks HTTP only, as a proxy may. */
+  readonly refuses_frames?: boolean;
   /** The requests that the scripted server must have seen. */
   readonly seen?: readonly ValueObject[];
   /** Options of the client. `as` says who it is on the secured server. */

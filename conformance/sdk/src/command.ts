@@ -4,6 +4,9 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { root, type Command, type Language } from './languages.ts';
 
+/** A command that hangs fails its language instead of holding up all others. */
+const timeout = 20 * 60_000;
+
 /** Runs a command of the language with its output on ours; true if it succeeded. */
 export async function succeeds(
   { folder }: Language,
@@ -13,6 +16,7 @@ export async function succeeds(
   const child = spawn(program, args, {
     cwd: join(root, folder),
     stdio: 'inherit',
+    timeout,
     env: { ...process.env, ...variables },
   });
   const [code] = (await once(child, 'exit')) as [number | null];
@@ -28,6 +32,7 @@ export async function outputOf(
   const child = spawn(program, args, {
     cwd: join(root, folder),
     stdio: ['ignore', 'pipe', 'inherit'],
+    timeout,
     env: { ...process.env, ...variables },
   });
   return text(child.stdout);

@@ -11,11 +11,21 @@ export class FailingCluster {
     this.#nodes = nodes;
   }
 
-  static async start(folder: string): Promise<FailingCluster> {
-    const { nodes } = await ServerCluster.make({ folder, nodes: 3 });
+  static async start(
+    folder: string,
+    { shards }: { readonly shards: number },
+  ): Promise<FailingCluster> {
+    const variablesOf = (): Record<string, string> => ({ THEMIS_CLUSTER_SHARDS: String(shards) });
+    const { nodes } = await ServerCluster.make({ folder, nodes: 3, variablesOf });
     for (const node of nodes) node.start();
-    await Promise.all(nodes.map((node) => node.untilReady()));
-    return new FailingCluster(nodes);
+    const cluster = new FailingCluster(nodes);
+    try {
+      await Promise.all(nodes.map((node) => node.untilReady()));
+    } catch (error) {
+      await cluster.stop();
+      throw error;
+    }
+    return cluster;
   }
 
   get urls(): string[] {
@@ -24,7 +34,7 @@ export class FailingCluster {
 
   /** Kills the leader as soon as the attribute `n` of `things/counter` has reached `count`. */
   async killLeaderAt(count: number, namespace: string): Promise<void> {
-    while (!this.#isOver && (await this.#counter(namespace)) < count) await sleep(20);
+    while (!this.#isOver && (await this.#counter(namespace)) < count) await sleep(50);
     const leader = await findLeader(this.#nodes);
     if (!this.#isOver && leader !== undefined) await this.#nodes[leader]!.kill();
   }

@@ -19,6 +19,7 @@ export interface Language {
    * language has. `THEMIS_URL` is the address of a server.
    */
   readonly checks: readonly Command[];
+  readonly overFrames?: boolean;
   /** Servers it cannot reach; their cases are left out. */
   readonly cannotReach?: readonly Case['server'][];
   /** Runs all examples; `THEMIS_URL` is the address of a server. They print the same in each language. */
@@ -29,22 +30,15 @@ export interface Language {
 
 const tour = '../../examples/dist/client-tour/main.js';
 
-export const languages: readonly Language[] = [
+const overHttp: readonly Language[] = [
   {
     name: 'typescript',
     folder: 'conformance/sdk',
     needs: [],
-    // Its tests run with all others, by `npm test`.
-    checks: [],
+    // Most of its tests run with all others, by `npm test`.
+    checks: [[process.execPath, 'dist/typescript-checks.js']],
     examples: [process.execPath, tour],
     runner: [process.execPath, 'dist/typescript-runner.js'],
-  },
-  {
-    name: 'typescript over frames',
-    folder: 'conformance/sdk',
-    needs: [],
-    checks: [],
-    runner: [process.execPath, 'dist/typescript-runner.js', '--frames'],
   },
   {
     name: 'typescript on bun',
@@ -70,7 +64,16 @@ export const languages: readonly Language[] = [
     needs: [[[process.env['CHROMIUM'] ?? 'chromium', '--version'], 'Chromium']],
     checks: [],
     // A page may talk only to the server it came from.
-    cannotReach: ['scripted', 'self-signed', 'nobody', 'cluster', 'secured'],
+    cannotReach: [
+      'scripted',
+      'two scripted',
+      'self-signed',
+      'nobody',
+      'not http',
+      'cluster',
+      'sharded',
+      'secured',
+    ],
     runner: [process.execPath, 'dist/browser-runner.js'],
   },
   {
@@ -119,6 +122,18 @@ export const languages: readonly Language[] = [
     runner: ['target/debug/themisdb-conformance'],
   },
 ];
+
+const speakFrames = ['typescript', 'python', 'java', 'rust'];
+
+/** A client that speaks frames runs the cases a second time, from the package that the first run built. */
+export const languages: readonly Language[] = overHttp.flatMap((language) => {
+  if (!speakFrames.includes(language.name)) return [language];
+  const { name, folder, needs, runner } = language;
+  return [
+    language,
+    { name: `${name} over frames`, folder, needs, runner, checks: [], overFrames: true },
+  ];
+});
 
 /** What the language lacks on this machine, or undefined. */
 export function missingTool({ needs }: Language): string | undefined {

@@ -86,13 +86,13 @@ async function passesChecks(language: Language, url: string): Promise<boolean> {
 
 async function test(language: Language): Promise<boolean> {
   const { name } = language;
-  if (!values['only-cases']) {
+  if (!values['only-cases'] && language.overFrames !== true) {
     const isFine = await withServer(`${name}-checks`, (url) => passesChecks(language, url));
     if (!isFine) return false;
   }
   const mine = cases.filter(
     ({ server, not_in: notIn = {} }) =>
-      notIn[name] === undefined && !language.cannotReach?.includes(server),
+      notIn[name.split(' ')[0]!] === undefined && !language.cannotReach?.includes(server),
   );
   if (mine.length === 0) return true;
   const faults = await withServer(name, (url) =>
@@ -110,6 +110,7 @@ try {
   for (const language of languages) {
     const { name } = language;
     if (positionals.length > 0 && !positionals.some((given) => means(given, language))) continue;
+    if (language.overFrames === true && failed.some((other) => means(other, language))) continue;
     const missing = missingTool(language);
     if (missing !== undefined) console.log(`${name}: skipped, it needs ${missing}`);
     else if (!(await test(language))) failed.push(name);

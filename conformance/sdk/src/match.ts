@@ -21,7 +21,7 @@ export function difference(want: Value, got: Value | undefined, path = ''): stri
 
 // They differ from run to run.
 const volatile =
-  /^(_rev|_old_rev|token|timestamp|next|id|message|executionTimeMs|peakMemoryUsage|planCached|previous_rev|position|details|created|ref)$/;
+  /^(_rev|_old_rev|token|timestamp|next|id|message|executionTimeMs|peakMemoryUsage|planCached|previous_rev|position|details|created|ref|version|leader_url)$/;
 
 const randomUuid = /[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 

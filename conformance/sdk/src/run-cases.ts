@@ -1,4 +1,6 @@
-import { writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Value, ValueObject } from '@themisdb/base';
 import { parseJson, stringifyJson } from '@themisdb/protocol';
@@ -7,6 +9,7 @@ import { outputOf } from './command.ts';
 import { FailingCluster } from './failing-cluster.ts';
 import type { Language } from './languages.ts';
 import { difference, show, stable } from './match.ts';
+import { Script } from './script.ts';
 import { ScriptedServer } from './scripted-server.ts';
 import { SecuredServer } from './secured-server.ts';
 
@@ -20,62 +23,107 @@ export interface CasesRun {
   readonly reference: Map<string, { readonly language: string; readonly results: Value }>;
 }
 
-/** Runs the cases in one language; returns a sentence for each that failed. */
+/** The servers that some cases need. */
+interface Stage {
+  readonly urls: readonly string[];
+  readonly scripts?: ReadonlyMap<string, Script>;
+  readonly secured?: SecuredServer;
+  stop?(): Promise<void> | void;
+}
+
+/** Runs the cases in one language, one kind of server after the other; returns a sentence for each that failed. */
 export async function runCases(language: Language, run: CasesRun): Promise<string[]> {
-  const scripted = new ScriptedServer({ isSecure: false });
-  const selfSigned = new ScriptedServer({ isSecure: true });
-  const needsCluster = run.cases.some(({ server }) => server === 'cluster');
-  const cluster = needsCluster
-    ? await FailingCluster.start(join(run.folder, `${language.name}-cluster`))
-    : undefined;
-  const secured = run.cases.some(({ server }) => server === 'secured')
-    ? await SecuredServer.start(join(run.folder, `${language.name}-secured`))
-    : undefined;
-  const urls = {
-    real: [run.url],
-    scripted: [await scripted.start()],
-    'self-signed': [await selfSigned.start()],
-    // The port of a service that nobody runs any more.
-    nobody: ['http://127.0.0.1:9'],
-    cluster: cluster?.urls ?? [],
-    secured: secured === undefined ? [] : [secured.url],
-  };
-  for (const { namespace, answers = [], leader_dies_at: count } of run.cases) {
-    scripted.expect(namespace, answers);
-    if (count !== undefined) void cluster?.killLeaderAt(count, namespace);
+  const faults: string[] = [];
+  for (const kind of new Set(run.cases.map(({ server }) => server))) {
+    const cases = run.cases.filter(({ server }) => server === kind);
+    const part = { ...run, cases, folder: mkdtempSync(join(run.folder, 'cases-')) };
+    const stage = await startStage(kind, part);
+    try {
+      faults.push(...(await runOn(stage, language, part)));
+    } finally {
+      await stage.stop?.();
+      rmSync(part.folder, { recursive: true, force: true });
+    }
   }
-  const file = join(run.folder, `${language.name}.json`);
-  const sources = run.cases.map((each) => ({
-    ...forRunner(each),
-    endpoints: urls[each.server ?? 'real'],
-    client: secured?.optionsOf(each.client ?? {}) ?? each.client ?? {},
-  }));
+  return faults;
+}
+
+async function startStage(kind: Case['server'], { cases, url, folder }: CasesRun): Promise<Stage> {
+  switch (kind) {
+    case undefined:
+      return { urls: [url] };
+    case 'nobody':
+      // The port of a service that nobody runs any more.
+      return { urls: ['http://127.0.0.1:9'] };
+    case 'not http': {
+      const server = createServer((socket) =>
+        socket
+          .on('error', () => undefined)
+          .resume()
+          .end('SSH-2.0-other\r\n\r\n'),
+      );
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const { port } = server.address() as AddressInfo;
+      return { urls: [`http://127.0.0.1:${port}`], stop: () => void server.close() };
+    }
+    case 'secured': {
+      const secured = await SecuredServer.start(folder);
+      return { urls: [secured.url], secured, stop: () => secured.stop() };
+    }
+    case 'cluster':
+    case 'sharded': {
+      const cluster = await FailingCluster.start(folder, { shards: kind === 'sharded' ? 4 : 1 });
+      for (const { namespace, leader_dies_at: count } of cases) {
+        if (count !== undefined) void cluster.killLeaderAt(count, namespace);
+      }
+      return cluster;
+    }
+    case 'scripted':
+    case 'two scripted':
+    case 'self-signed': {
+      const scripts = new Map<string, Script>();
+      const servers = (kind === 'two scripted' ? [1, 2] : [1]).map(
+        (node) => new ScriptedServer(scripts, { node, isSecure: kind === 'self-signed' }),
+      );
+      const urls = await Promise.all(servers.map((server) => server.start()));
+      for (const each of cases) scripts.set(each.namespace, new Script(each, urls));
+      return { urls, scripts, stop: () => servers.forEach((server) => server.stop()) };
+    }
+  }
+}
+
+async function runOn(stage: Stage, language: Language, run: CasesRun): Promise<string[]> {
+  const file = join(run.folder, 'cases.json');
+  const sources = run.cases.map((each) => {
+    const options = { protocol: protocolOf(language), ...each.client };
+    const client = stage.secured?.optionsOf(options) ?? options;
+    return { ...forRunner(each), endpoints: stage.urls, client };
+  });
   writeFileSync(file, stringifyJson(sources));
-  try {
-    const results = resultsIn(await outputOf(language, [...language.runner, file]));
-    if (results.size === 0) return [`${language.name}: the runner ended before the first case`];
-    return run.cases.flatMap((each) => {
-      const why = faultOf(each, results.get(each.id), scripted, language, run);
-      return why === undefined ? [] : [`${language.name}, ${each.id}: ${why}`];
-    });
-  } finally {
-    scripted.stop();
-    selfSigned.stop();
-    await Promise.all([cluster?.stop(), secured?.stop()]);
-  }
+  const results = resultsIn(await outputOf(language, [...language.runner, file]));
+  return run.cases.flatMap((each) => {
+    const seen = stage.scripts?.get(each.namespace)?.seen ?? [];
+    const why = faultOf(each, results.get(each.id), seen, language, run);
+    return why === undefined ? [] : [`${language.name}, ${each.id}: ${why}`];
+  });
+}
+
+function protocolOf({ overFrames }: Language): string {
+  return overFrames === true ? 'frames' : 'http';
 }
 
 function faultOf(
   each: Case,
   results: readonly Value[] | undefined,
-  scripted: ScriptedServer,
+  seen: readonly ValueObject[],
   language: Language,
   run: CasesRun,
 ): string | undefined {
   if (results === undefined) return 'the runner ended before it';
   return (
     wrongResult(each, results) ??
-    wrongRequests(each, scripted.seen(each.namespace)) ??
+    wrongRequests(each, seen) ??
+    wrongProtocol(each, seen, language) ??
     unlikeReference(each, results, language, run)
   );
 }
@@ -118,6 +166,16 @@ function wrongRequests({ seen }: Case, requests: readonly ValueObject[]): string
     return { ...request, waited_ms: Math.min(wanted, Number(request['waited_ms'])) };
   });
   return difference(seen, capped, 'requests');
+}
+
+/** A client falls back to HTTP in silence, so a run over frames has to show that it was one. */
+function wrongProtocol(
+  each: Case,
+  [first]: readonly ValueObject[],
+  language: Language,
+): string | undefined {
+  const wanted = each.refuses_frames === true ? 'http' : protocolOf(language);
+  return first === undefined ? undefined : difference(wanted, first['protocol'], 'the protocol');
 }
 
 function unlikeReference(

@@ -3,33 +3,26 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer } from 'node:https';
 import { readFileSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
-import type { AddressInfo } from 'node:net';
-import type { Value, ValueObject } from '@themisdb/base';
-import { stringifyJson } from '@themisdb/protocol';
+import type { AddressInfo, Socket } from 'node:net';
+import { isThemisError, silentLog } from '@themisdb/base';
+import { openChannel, SocketConnection, type CallHandler } from '@themisdb/channel';
+import { decodeRequest, encodeAnswer, framesProtocol } from '@themisdb/protocol';
+import { makeNodeEnv } from '@themisdb/server';
+import type { Script } from './script.ts';
 
-/** One answer: with `hang_up` the connection ends after what `body` has, which may be nothing. */
-export interface ScriptedAnswer {
-  readonly status?: number;
-  readonly body?: Value;
-  /** Sent as it is, in place of `body`. */
-  readonly text?: string;
-  readonly hang_up?: boolean;
-  /** The header `X-Themis-Token`. */
-  readonly token?: string;
-}
-
-/**
- * Answers what a case says, whatever is asked, and remembers the requests. Which case a request belongs to
- * is told by its namespace. When all answers are given the last one is repeated.
- */
+/** Serves the scripts of cases over HTTP and frames. The namespace of a request tells which case it belongs to. */
 export class ScriptedServer {
   readonly #server: Server;
-  readonly #scripts = new Map<string, readonly ScriptedAnswer[]>();
-  readonly #seen = new Map<string, ValueObject[]>();
-  readonly #lastMs = new Map<string, number>();
+  readonly #scripts: ReadonlyMap<string, Script>;
+  readonly #node: number;
   readonly #scheme: string;
 
-  constructor({ isSecure }: { readonly isSecure: boolean }) {
+  constructor(
+    scripts: ReadonlyMap<string, Script>,
+    { node, isSecure }: { readonly node: number; readonly isSecure: boolean },
+  ) {
+    this.#scripts = scripts;
+    this.#node = node;
     const listener = (request: IncomingMessage, response: ServerResponse): void =>
       void this.#answer(request, response);
     const read = (name: string): Buffer =>
@@ -41,6 +34,10 @@ export class ScriptedServer {
           listener,
         )
       : createServer(listener);
+    this.#server.on(
+      'upgrade',
+      (request, socket) => void this.#serveFrames(request, socket as Socket),
+    );
   }
 
   async start(): Promise<string> {
@@ -49,58 +46,70 @@ export class ScriptedServer {
     return `${this.#scheme}://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  expect(namespace: string, answers: readonly ScriptedAnswer[]): void {
-    this.#scripts.set(namespace, answers);
-    this.#seen.set(namespace, []);
-  }
-
-  seen(namespace: string): readonly ValueObject[] {
-    return this.#seen.get(namespace) ?? [];
-  }
-
   stop(): void {
     this.#server.close();
     this.#server.closeAllConnections();
   }
 
-  /** Milliseconds since the last request of the case. */
-  #waited(namespace: string): number {
-    const now = performance.now();
-    const waited = now - (this.#lastMs.get(namespace) ?? now);
-    this.#lastMs.set(namespace, now);
-    return Math.ceil(waited);
+  #scriptOf({ headers }: IncomingMessage): Script | undefined {
+    return this.#scripts.get(String(headers['x-themis-namespace']));
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // A client asks for frames beside its requests; this server speaks HTTP only.
-    if (request.url === '/frames') return void response.writeHead(404).end();
-    const namespace = String(request.headers['x-themis-namespace']);
-    const seen = this.#seen.get(namespace) ?? [];
-    const answers = this.#scripts.get(namespace) ?? [{ status: 500, text: 'no such case' }];
-    const answer = answers[Math.min(seen.length, answers.length - 1)]!;
-    const keys = seen.map((each) => each['idempotency_key']);
-    seen.push({
-      method: request.method!,
-      path: request.url!,
-      idempotency_key: request.headers['idempotency-key'] ?? null,
-      is_repeated: keys.includes(request.headers['idempotency-key'] ?? 'none'),
-      consistency: request.headers['x-themis-consistency'] ?? null,
-      transaction: request.headers['x-themis-transaction'] ?? null,
-      authorization: request.headers['authorization'] ?? null,
-      waited_ms: this.#waited(namespace),
+    const script = this.#scriptOf(request);
+    if (script === undefined) return void response.writeHead(500).end('no such case');
+    const asked = { method: request.method!, path: request.url!, headers: request.headers };
+    const { status, headers, body, hangsUp } = await script.reply({
+      ...asked,
+      node: this.#node,
+      protocol: 'http',
     });
     await text(request).catch(() => '');
-    const body = answer.text ?? (answer.body === undefined ? '' : stringifyJson(answer.body));
-    if (answer.hang_up === true && body === '') return void request.socket.destroy();
-    const length = Buffer.byteLength(body) + (answer.hang_up === true ? 1000 : 0);
-    response.writeHead(answer.status ?? 200, {
+    if (hangsUp && body === '') return void request.socket.destroy();
+    const length = Buffer.byteLength(body) + (hangsUp ? 1000 : 0);
+    response.writeHead(status, {
       'content-type': 'application/json',
       'content-length': length,
-      ...(answer.token === undefined ? {} : { 'x-themis-token': answer.token }),
+      ...headers,
     });
     response.write(body, () => {
-      if (answer.hang_up === true) request.socket.destroy();
+      if (hangsUp) request.socket.destroy();
       else response.end();
     });
+  }
+
+  async #serveFrames(opening: IncomingMessage, socket: Socket): Promise<void> {
+    const script = this.#scriptOf(opening);
+    const connection = new SocketConnection(socket);
+    if (script === undefined || script.refusesFrames) {
+      return void socket.end(
+        'HTTP/1.1 404 Not Found\r\nconnection: close\r\ncontent-length: 0\r\n\r\n',
+      );
+    }
+    socket.write(
+      `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${framesProtocol}\r\n\r\n`,
+    );
+    const request: CallHandler = async (frame) => {
+      const { method, path, headers: own } = decodeRequest(frame);
+      const asked = { method, path, headers: { ...opening.headers, ...own } };
+      const { status, headers, body, hangsUp } = await script.reply({
+        ...asked,
+        node: this.#node,
+        protocol: 'frames',
+      });
+      if (hangsUp) socket.destroy();
+      return encodeAnswer(status, Object.entries(headers).flat(), Buffer.from(body));
+    };
+    try {
+      await openChannel(connection, {
+        env: makeNodeEnv({ dataRoot: '.', log: silentLog }),
+        identity: { nodeId: 0, clusterId: framesProtocol, role: 'server' },
+        handlers: { call: { request } },
+        limits: { deadAfterMs: 30_000 },
+      });
+    } catch (error) {
+      // The client falls back to HTTP, which its case then reports.
+      if (!isThemisError(error)) throw error;
+    }
   }
 }

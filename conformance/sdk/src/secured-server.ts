@@ -52,6 +52,11 @@ export class SecuredServer {
         editor: { certs: stranger, user: 'anna', password: editor },
         viewer: { certs: stranger, token: await addKey(client, { user: 'tim' }) },
         'expired key': { certs: stranger, token: expired },
+        'expired key and its successor': {
+          certs: stranger,
+          token: expired,
+          renewed_token: await addKey(client, { user: 'anna' }),
+        },
         'wrong password': { certs: stranger, user: 'tim', password: `${viewer}x` },
         stranger: { certs: stranger },
       });

@@ -37,6 +37,8 @@ interface RunnerCase {
     readonly attempts_max?: number;
     readonly consistency?: Consistency;
     readonly token?: string;
+    readonly renewed_token?: string;
+    readonly protocol?: ClientOptions['protocol'];
     readonly user?: string;
     readonly password?: string;
     readonly certs?: string;
@@ -67,6 +69,7 @@ interface Step {
   readonly params?: Record<string, unknown>;
   readonly options?: Record<string, unknown>;
   readonly count?: number;
+  readonly pause_ms?: number;
   readonly lines: string;
   readonly on_duplicate?: 'error' | 'ignore' | 'replace' | 'update';
   readonly index: string;
@@ -96,13 +99,14 @@ class Run {
   readonly #saved = new Map<string, unknown>();
   readonly #open = new Map<string, Transaction>();
 
-  constructor({ endpoints, namespace, client = {} }: RunnerCase, more: ClientOptions) {
+  constructor({ endpoints, namespace, client = {} }: RunnerCase) {
     const {
       session,
       spread_reads: spreadReads,
       attempts_max: attemptsMax,
       consistency,
       token,
+      renewed_token: renewed,
       user,
       password,
       certs,
@@ -115,10 +119,13 @@ class Run {
       spreadReads,
       consistency,
       coalesceReads: false,
-      ...more,
+      protocol: client.protocol,
       retry: attemptsMax === undefined ? {} : { attemptsMax },
       certs,
-      auth: token === undefined ? login : { token: () => token },
+      auth:
+        token === undefined
+          ? login
+          : { token: () => token, renew: renewed === undefined ? undefined : () => renewed },
     });
   }
 
@@ -220,7 +227,7 @@ class Run {
       case 'first':
         return cursorOf(step, scope).first();
       case 'pages':
-        return sizesOfPages(cursorOf(step, scope));
+        return sizesOfPages(cursorOf(step, scope), step.pause_ms);
       case 'take':
         return take(cursorOf(step, scope), step.count!);
       case 'stats': {
@@ -319,9 +326,12 @@ function cursorOf({ query, params, options }: Step, scope: Scope): QueryCursor {
   return scope.query(query, params, options);
 }
 
-async function sizesOfPages(cursor: QueryCursor): Promise<number[]> {
+async function sizesOfPages(cursor: QueryCursor, pauseMs = 0): Promise<number[]> {
   const sizes: number[] = [];
-  for await (const page of cursor.pages()) sizes.push(page.length);
+  for await (const page of cursor.pages()) {
+    sizes.push(page.length);
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  }
   return sizes;
 }
 
@@ -336,9 +346,9 @@ function factsOf({ code, kind, retryable, position }: ThemisError): object {
 }
 
 /** Does the steps of a case; returns the line of JSON that all runners print. */
-export async function runCase(text: string, options: ClientOptions = {}): Promise<string> {
+export async function runCase(text: string): Promise<string> {
   const { id, ...source } = parseJson(text) as unknown as RunnerCase;
-  const run = new Run({ id, ...source }, options);
+  const run = new Run({ id, ...source });
   const results: unknown[] = [];
   for (const step of source.steps) results.push(await run.attempt(step));
   await run.close();

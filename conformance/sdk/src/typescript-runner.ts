@@ -6,7 +6,6 @@ import { runCase } from './typescript-run.ts';
 // the other languages do the same.
 
 const cases = parseJson(readFileSync(process.argv.at(-1)!, 'utf8')) as readonly object[];
-const protocol = process.argv.includes('--frames') ? 'frames' : 'http';
 for (const each of cases) {
-  process.stdout.write(`${await runCase(stringifyJson(each), { protocol })}\n`);
+  process.stdout.write(`${await runCase(stringifyJson(each))}\n`);
 }

@@ -4,6 +4,9 @@ export interface AqlQuery {
   readonly params: Readonly<Record<string, unknown>>;
 }
 
+/** A query that knows the type of its rows. */
+export type RowsOf<Row> = AqlQuery & { readonly rowType?: Row };
+
 /** Marks a value of the `aql` tag as a collection name rather than a text. */
 export class CollectionName {
   readonly name: string;
@@ -44,6 +47,11 @@ export function aql(strings: TemplateStringsArray, ...values: readonly unknown[]
   return Object.defineProperty({ query: write(strings, values), params }, nestedBrand, {
     value: { strings: [...strings], values },
   }) as AqlQuery;
+}
+
+/** Whether the `aql` tag made the value. */
+export function isTagged(value: unknown): boolean {
+  return templateOf(value) !== undefined;
 }
 
 const nestedBrand = Symbol('aql');

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { ThemisClient } from './index.ts';
 import type { Transport, TransportResponse } from './transport/transport.ts';
@@ -97,4 +97,20 @@ test('a feed of changes goes on when the server comes back, and gives up after i
   }
   const gone = clientOf(new Script(unsent)).changes({ patienceMs: 0 });
   await expect(gone.next()).rejects.toMatchObject({ code: 'CONNECTION_FAILED' });
+});
+
+const refused = body({ error: { code: 'UNAUTHENTICATED', message: 'expired' } }, 401);
+
+test('calls that are refused together renew the token once', async () => {
+  const transport = new Script(refused, refused, refused, body({}));
+  const renew = vi.fn<() => string>(() => 'new');
+  const client = new ThemisClient({ transport, auth: { token: 'old', renew } });
+  await Promise.all([1, 2, 3].map(() => client.request('POST', '/x')));
+  expect(renew).toHaveBeenCalledOnce();
+});
+
+test('a renewal that never ends does not outlast the deadline', async () => {
+  const auth = { token: 'old', renew: () => new Promise<string>(() => undefined) };
+  const client = new ThemisClient({ transport: new Script(refused), auth, timeoutMs: 10 });
+  await expect(client.collections()).rejects.toMatchObject({ code: 'REQUEST_TIMEOUT' });
 });

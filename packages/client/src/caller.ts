@@ -1,12 +1,14 @@
 import { hasCode } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, type ShardMapAnswer } from '@themisdb/protocol';
 import type { Authorization } from './credentials.ts';
-import { Deadline } from './deadline.ts';
+import { Deadline, unlessAborted } from './deadline.ts';
 import type { Endpoints } from './endpoints.ts';
 import { bodyText } from './body-text.ts';
 import { errorFromAnswer, foreignAnswer } from './errors.ts';
 import { parseJson, type LargeIntegers } from './json.ts';
 import type { RetryPolicy } from './retry.ts';
+import { ShardRoutes } from './shard-routes.ts';
+import { traced, type Tracer } from './tracing.ts';
 import type { Transport, TransportResponse } from './transport/transport.ts';
 
 /** Options every call takes. */
@@ -40,6 +42,8 @@ export interface Call extends CallOptions {
   readonly isRepeatable: boolean;
   /** True if the call has to run on the leader; any node accepts it and forwards it. */
   readonly isWrite?: boolean | undefined;
+  /** The entity that the call is about, where there are several shards: the leader of its shard is asked. */
+  readonly uuid?: string | undefined;
 }
 
 export interface Answer {
@@ -59,6 +63,7 @@ export interface CallerOptions {
   readonly timeoutMs: number;
   readonly largeIntegers: LargeIntegers;
   readonly authorization: Authorization | undefined;
+  readonly tracer: Tracer | undefined;
   readonly headers: Readonly<Record<string, string>>;
 }
 
@@ -67,6 +72,7 @@ export interface CallerOptions {
  * errors to ThemisErrors.
  */
 export class Caller {
+  readonly routes: ShardRoutes = new ShardRoutes();
   readonly #options: CallerOptions;
   /** The newest token of any answer. Tokens sort as strings. */
   #token = '';
@@ -79,7 +85,7 @@ export class Caller {
   async call(call: Call): Promise<Answer> {
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
     try {
-      const { response, body } = await this.#attempts(call, deadline, readText);
+      const { response, body } = await this.#traced(call, deadline, readText);
       return { status: response.status, header: (name) => response.header(name), body };
     } finally {
       deadline.end();
@@ -94,7 +100,7 @@ export class Caller {
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
     let response: TransportResponse;
     try {
-      ({ response } = await this.#attempts(call, deadline, readNothing));
+      ({ response } = await this.#traced(call, deadline, readNothing));
     } finally {
       deadline.end();
     }
@@ -112,14 +118,33 @@ export class Caller {
     return this.#options.transport.close();
   }
 
+  #traced(call: Call, deadline: Deadline, read: Read): Promise<Received> {
+    const { tracer } = this.#options;
+    if (tracer === undefined) return this.#attempts(call, deadline, read);
+    return traced(tracer, call, (headers) =>
+      this.#attempts({ ...call, headers: { ...headers, ...call.headers } }, deadline, read),
+    );
+  }
+
   async #attempts(call: Call, deadline: Deadline, read: Read): Promise<Received> {
-    const { retry } = this.#options;
+    const { retry, endpoints, authorization } = this.#options;
+    if (call.uuid !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
+      await this.routes.refresh((origin) => this.#fetchMap(origin, call, deadline));
+    }
+    let renewals = authorization?.renewals;
     for (let attempt = 1; ; attempt++) {
       try {
-        const received = await this.#once(call, deadline, read);
+        const shardLeader = this.routes.routeOf(call.uuid)?.leaderUrl;
+        const origin = endpoints.pick({ isWrite: call.isWrite === true, shardLeader });
+        const received = await this.#once(call, deadline, { origin, read });
         retry.succeeded();
         return received;
       } catch (error) {
+        if (renewals !== undefined && hasCode(error, 'UNAUTHENTICATED')) {
+          await unlessAborted(authorization!.renew(renewals), deadline.signal);
+          renewals = undefined;
+          if (!isFinal(call, error)) continue;
+        }
         const delayMs = isFinal(call, error)
           ? undefined
           : retry.delayMs(attempt, error, call.isRepeatable);
@@ -129,16 +154,26 @@ export class Caller {
     }
   }
 
+  /** Leaves most of the time to the call that waits for it. */
+  async #fetchMap(origin: string, { namespace }: Call, outer: Deadline): Promise<ShardMapAnswer> {
+    const deadline = new Deadline(Math.min(mapTimeoutMs, outer.remainingMs / 4), outer.signal);
+    const call = { method: 'GET', path: '/v1/shard-map', namespace, isRepeatable: true };
+    try {
+      return (await this.#once(call, deadline, { origin, read: readText })).body as ShardMapAnswer;
+    } finally {
+      deadline.end();
+    }
+  }
+
   /**
    * Makes one attempt and reads the whole answer, so that an answer that breaks off can be retried like
    * a missing one.
    */
-  async #once(call: Call, deadline: Deadline, read: Read): Promise<Received> {
+  async #once(call: Call, deadline: Deadline, { origin, read }: Attempt): Promise<Received> {
     if (this.#closed) {
       throw themisError('BAD_REQUEST', { message: 'the client was closed; make a new one' });
     }
     const { endpoints, largeIntegers } = this.#options;
-    const origin = endpoints.pick({ isWrite: call.isWrite === true });
     let sent: { readonly response: TransportResponse; readonly text: string };
     try {
       sent = await this.#send(call, deadline, { origin, read });
@@ -155,12 +190,12 @@ export class Caller {
   async #send(
     call: Call,
     deadline: Deadline,
-    { origin, read }: { readonly origin: string; readonly read: Read },
+    { origin, read }: Attempt,
   ): Promise<{ readonly response: TransportResponse; readonly text: string }> {
     const { endpoints, transport, authorization } = this.#options;
     const headers = this.#headers(call, deadline);
     if (call.sign !== undefined) Object.assign(headers, await call.sign());
-    if (authorization !== undefined) headers['authorization'] ??= await authorization();
+    if (authorization !== undefined) headers['authorization'] ??= await authorization.header();
     const response = await transport.send({
       method: call.method,
       origin,
@@ -172,6 +207,8 @@ export class Caller {
       isStream: read === readNothing,
     });
     const text = await (isSuccess(response) ? read : readText)(response);
+    endpoints.answered(origin);
+    this.routes.heard(origin, response.header('x-themis-shard-map'));
     endpoints.heard(response.header('x-themis-leader'));
     const token = response.header('x-themis-token');
     if (token !== undefined && token > this.#token) this.#token = token;
@@ -194,6 +231,13 @@ export class Caller {
     headers['x-request-timeout'] ??= String(Math.max(1, Math.floor(deadline.remainingMs)));
     return headers;
   }
+}
+
+const mapTimeoutMs = 2000;
+
+interface Attempt {
+  readonly origin: string;
+  readonly read: Read;
 }
 
 /** Reads the part of an answer that belongs to the attempt. */

@@ -30,70 +30,16 @@ import type {
   VectorSearchRequest,
 } from '@themisdb/protocol';
 import { hasCode, isThemisError } from '@themisdb/base';
-import { makeTransport } from '#transport';
-import { isAqlQuery, type AqlQuery } from './aql-tag.ts';
-import { Caller, type CallOptions, type Consistency } from './caller.ts';
-import { authorizationOf, type Credentials } from './credentials.ts';
+import { isAqlQuery, type AqlQuery, type RowsOf } from './aql-tag.ts';
+import type { CallOptions } from './caller.ts';
+import { sessionFrom, type ClientOptions } from './client-options.ts';
 import { followChanges, readChanges, type ChangesOptions } from './changes.ts';
 import { Collection } from './collection.ts';
 import { QueryCursor, type QueryOptions } from './cursor.ts';
-import { Endpoints, originOf } from './endpoints.ts';
 import { EntityCalls } from './entity-calls.ts';
-import type { LargeIntegers } from './json.ts';
 import type { OperatorKey, OrderSigner } from './order-signer.ts';
-import { RetryPolicy, type RetryOptions } from './retry.ts';
 import { Session } from './session.ts';
-import type { ClientProtocol, ClientTls, Transport } from './transport/transport.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
-
-export interface ClientOptions {
-  /** One address or several. Default `http://127.0.0.1:8080`. */
-  readonly url?: string | readonly string[] | undefined;
-  /**
-   * More nodes of the same cluster, in addition to `url`. The client uses one node until it fails, then
-   * the next; writes go to the leader.
-   */
-  readonly urls?: readonly string[] | undefined;
-  /** Spread reads over all nodes in turn. Default false. */
-  readonly spreadReads?: boolean | undefined;
-  /** How fresh reads have to be, unless a call overrides it. Default `strong`. */
-  readonly consistency?: Consistency | undefined;
-  /**
-   * Reads on any node see at least what this client wrote or read before: they use `at-least` with the
-   * newest token received. Until there is one, `consistency` applies.
-   */
-  readonly session?: boolean | undefined;
-  /** The namespace to use. Default `default`. */
-  readonly namespace?: string | undefined;
-  /** Deadline of a call, retries included. Default 30 s. */
-  readonly timeoutMs?: number | undefined;
-  readonly retry?: RetryOptions | undefined;
-  /** Connections per address. Default 16. Transactions that run again after a conflict have as many of their own. */
-  readonly connectionsMax?: number | undefined;
-  /**
-   * The type of integers beyond Number.MAX_SAFE_INTEGER in results. Default `bigint`, which keeps all
-   * digits. With `number` they are rounded as by JSON.parse, so writing a document back changes them.
-   */
-  readonly largeIntegers?: LargeIntegers | undefined;
-  /** Combine point reads made in the same turn of the event loop into one request. Default true. */
-  readonly coalesceReads?: boolean | undefined;
-  /** The client's credentials, for a server that has users. */
-  readonly auth?: Credentials | undefined;
-  /**
-   * A folder that `themis secure` made, on Node.js and Deno: the authority of the nodes and, if it has one,
-   * the certificate by which the client logs in.
-   */
-  readonly certs?: string | undefined;
-  /** The same as texts. */
-  readonly tls?: ClientTls | undefined;
-  /** Signs the changes of a secured cluster that are sent by `request`. It works in browsers too. */
-  readonly operator?: OperatorKey | OrderSigner | undefined;
-  /** How requests travel. Default `auto`; browsers and Bun always use HTTP. */
-  readonly protocol?: ClientProtocol | undefined;
-  /** Sent with every request. */
-  readonly headers?: Readonly<Record<string, string>> | undefined;
-  readonly transport?: Transport | undefined;
-}
 
 /** The operations that a client and a transaction have in common. */
 export class Scope {
@@ -145,7 +91,7 @@ export class Scope {
   }
 
   /** Runs an AQL query. The `aql` tag includes the parameters; with a string pass them in `params`. */
-  query<T = unknown>(query: AqlQuery, options?: QueryOptions): QueryCursor<T>;
+  query<T = unknown>(query: RowsOf<T>, options?: QueryOptions): QueryCursor<T>;
   query<T = unknown>(
     text: string,
     params?: Readonly<Record<string, unknown>>,
@@ -471,33 +417,4 @@ export class ThemisClient extends Scope {
         throw new AggregateError([cause, error], 'rollback failed', { cause: error });
     }
   }
-}
-
-function sessionFrom(options: ClientOptions): Session {
-  const { spreadReads = false, consistency, session: readsOwnWrites = false } = options;
-  const { auth, certs, tls, protocol, connectionsMax = 16 } = options;
-  const caller = new Caller({
-    endpoints: new Endpoints(originsOf(options), { spreadReads }),
-    consistency,
-    readsOwnWrites,
-    transport: options.transport ?? makeTransport({ connectionsMax, certs, tls, protocol }),
-    retry: new RetryPolicy(options.retry, Math.random),
-    timeoutMs: options.timeoutMs ?? 30_000,
-    largeIntegers: options.largeIntegers ?? 'bigint',
-    authorization: auth === undefined ? undefined : authorizationOf(auth),
-    headers: options.headers ?? {},
-  });
-  return new Session({
-    caller,
-    namespace: options.namespace ?? 'default',
-    coalesceReads: options.coalesceReads ?? true,
-    newId: () => crypto.randomUUID(),
-    operator: options.operator,
-  });
-}
-
-function originsOf({ url, urls = [] }: ClientOptions): string[] {
-  const all = [...(typeof url === 'string' ? [url] : (url ?? [])), ...urls];
-  const given = all.length === 0 ? ['http://127.0.0.1:8080'] : all;
-  return [...new Set(given.map(originOf))];
 }

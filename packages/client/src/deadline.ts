@@ -56,3 +56,12 @@ export class Deadline {
     this.#outer?.removeEventListener('abort', this.#onOuter);
   }
 }
+
+/** Waits for `work`; rejects if the signal aborts first. */
+export function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve, reject) => {
+    work.then(resolve, reject);
+    signal?.throwIfAborted();
+    signal?.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
+  });
+}

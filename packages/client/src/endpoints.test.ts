@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Endpoints, originOf } from './endpoints.ts';
 
 const [a, b, c] = ['http://a', 'http://b', 'http://c'];
@@ -54,4 +54,18 @@ test('an address may leave out the scheme; what is none is named', () => {
   for (const address of ['ftp://x', '', 'a b', 'localhost:port']) {
     expect(() => originOf(address)).toThrow(`${JSON.stringify(address)} is not the address`);
   }
+});
+
+test('the leader of a shard is asked if it is known; after a failure one call tries it again', () => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const endpoints = new Endpoints([a, b], { spreadReads: false });
+  const pick = (shardLeader: string): string => endpoints.pick({ ...read, shardLeader });
+  expect([pick(b), pick(c)]).toEqual([b, a]);
+  endpoints.failed(b);
+  expect(pick(b)).toBe(a);
+  now.mockReturnValue(6000);
+  expect([pick(b), pick(b)]).toEqual([b, a]);
+  endpoints.answered(b);
+  expect(pick(b)).toBe(b);
 });

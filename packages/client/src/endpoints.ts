@@ -1,5 +1,8 @@
 import { themisError } from '@themisdb/protocol';
 
+/** A node that failed is passed over for this long, even where it leads a shard. */
+const avoidMs = 5000;
+
 /**
  * Chooses the endpoint for each call. One endpoint is used until it fails, then the next. Writes go
  * directly to the leader if it is a known endpoint, which saves a hop; any other endpoint forwards
@@ -11,6 +14,7 @@ export class Endpoints {
   #current = 0;
   #turn = 0;
   #leader: string | undefined;
+  readonly #avoidedUntilMs = new Map<string, number>();
 
   constructor(origins: readonly string[], { spreadReads }: { readonly spreadReads: boolean }) {
     this.#origins = origins;
@@ -21,7 +25,15 @@ export class Endpoints {
     return this.#origins.length;
   }
 
-  pick({ isWrite }: { readonly isWrite: boolean }): string {
+  /** `shardLeader` leads the shard of the entity that the call is about. */
+  pick({
+    isWrite,
+    shardLeader,
+  }: {
+    readonly isWrite: boolean;
+    readonly shardLeader?: string | undefined;
+  }): string {
+    if (shardLeader !== undefined && this.#admits(shardLeader)) return shardLeader;
     if (isWrite && this.#leader !== undefined) return this.#leader;
     const at = this.#spreadReads && !isWrite ? this.#turn++ : this.#current;
     return this.#origins[at % this.#origins.length]!;
@@ -29,10 +41,24 @@ export class Endpoints {
 
   /** Reports that an endpoint did not answer or cannot serve; others are tried first from now on. */
   failed(origin: string): void {
+    this.#avoidedUntilMs.set(origin, performance.now() + avoidMs);
     if (this.#leader === origin) this.#leader = undefined;
     if (this.#origins[this.#current] === origin) {
       this.#current = (this.#current + 1) % this.#origins.length;
     }
+  }
+
+  answered(origin: string): void {
+    this.#avoidedUntilMs.delete(origin);
+  }
+
+  /** Credentials go to given addresses only. After a failure, single calls find out whether the node is back. */
+  #admits(origin: string): boolean {
+    const untilMs = this.#avoidedUntilMs.get(origin);
+    if (untilMs === undefined) return this.#origins.includes(origin);
+    if (performance.now() < untilMs) return false;
+    this.#avoidedUntilMs.set(origin, performance.now() + avoidMs);
+    return true;
   }
 
   /** Records the leader's address, which the server names in its answers. */

@@ -27,6 +27,7 @@ export class EntityCalls {
       const answer = await this.#session.call({
         method: 'GET',
         path,
+        uuid: this.#session.uuidOf(reference),
         isRepeatable: true,
         ...options,
       });
@@ -57,6 +58,7 @@ export class EntityCalls {
       method: 'POST',
       path: '/batch/get',
       json: { items: references },
+      uuid: this.#session.uuidOf(references[0]),
       isRepeatable: true,
       ...options,
     });
@@ -120,6 +122,7 @@ export class EntityCalls {
       {
         method,
         path: entityPath(reference),
+        uuid: this.#session.uuidOf(reference),
         headers,
         json,
         timeoutMs: options?.timeoutMs,

@@ -7,10 +7,10 @@ export {
   Scope,
   ThemisClient,
   Transaction,
-  type ClientOptions,
   type RequestOptions,
   type TransactionOptions,
 } from './client.ts';
+export type { ClientOptions } from './client-options.ts';
 export { Collection, type ImportOptions } from './collection.ts';
 export { QueryCursor, type QueryOptions } from './cursor.ts';
 export { EncryptedCollection, type ClientEncryption } from './encryption/encrypted-collection.ts';
@@ -21,6 +21,8 @@ export {
   type OrderSigner,
   type UnsignedOrder,
 } from './order-signer.ts';
+export { from, QueryBuilder, type Comparison, type FieldPath } from './query-builder.ts';
+export type { Tracer } from './tracing.ts';
 export type { RetryOptions } from './retry.ts';
 export { makeTransport } from '#transport';
 export type {

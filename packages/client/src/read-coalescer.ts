@@ -7,15 +7,26 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
+interface Batch {
+  /** The uuid of the first entity, where there are several shards. */
+  readonly uuid: string | undefined;
+  readonly reads: Map<string, Waiting[]>;
+}
+
 const batchMax = 256;
 
+/** Runs after all promise callbacks of this turn. Browsers have only the timer, which takes a millisecond. */
+const afterTurn: (run: () => void) => unknown =
+  (globalThis as { setImmediate?: (run: () => void) => unknown }).setImmediate ??
+  ((run) => setTimeout(run, 0));
+
 /**
- * Combines point reads made in one turn of the event loop into one `/batch/get`, and sends equal reads
- * once. Each read still gets its own answer or error. A single read is only delayed by the turn.
+ * Combines point reads made in one turn of the event loop into one `/batch/get` for each shard, and sends
+ * equal reads once. Each read still gets its own answer or error. A single read is only delayed by the turn.
  */
 export class ReadCoalescer {
   readonly #session: Session;
-  #waiting = new Map<string, Waiting[]>();
+  readonly #byShard = new Map<string | undefined, Batch>();
   #isScheduled = false;
 
   constructor(session: Session) {
@@ -24,11 +35,15 @@ export class ReadCoalescer {
 
   read(reference: string): Promise<Record<string, unknown> | undefined> {
     return new Promise((resolve, reject) => {
+      const uuid = this.#session.uuidOf(reference);
+      const shard = this.#session.caller.routes.routeOf(uuid)?.shard;
+      let batch = this.#byShard.get(shard);
+      if (batch === undefined) this.#byShard.set(shard, (batch = { uuid, reads: new Map() }));
       const entry = { resolve, reject };
-      const others = this.#waiting.get(reference);
-      if (others === undefined) this.#waiting.set(reference, [entry]);
+      const others = batch.reads.get(reference);
+      if (others === undefined) batch.reads.set(reference, [entry]);
       else others.push(entry);
-      if (this.#waiting.size >= batchMax) this.#flush();
+      if (batch.reads.size >= batchMax) this.#flush();
       else this.#schedule();
     });
   }
@@ -36,24 +51,23 @@ export class ReadCoalescer {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // A timer runs after all promise callbacks of this turn, so their reads join the batch too.
-    setTimeout(() => this.#flush(), 0);
+    afterTurn(() => this.#flush());
   }
 
   #flush(): void {
     this.#isScheduled = false;
-    if (this.#waiting.size === 0) return;
-    const batch = this.#waiting;
-    this.#waiting = new Map();
-    void this.#send(batch);
+    const batches = [...this.#byShard.values()];
+    this.#byShard.clear();
+    for (const batch of batches) void this.#send(batch);
   }
 
-  async #send(batch: Map<string, Waiting[]>): Promise<void> {
+  async #send({ uuid, reads: batch }: Batch): Promise<void> {
     try {
       const answer = await this.#session.call({
         method: 'POST',
         path: '/batch/get',
         json: { items: [...batch.keys()] },
+        uuid,
         isRepeatable: true,
       });
       this.#settle(batch, answer.body as BatchGetAnswer);

@@ -64,13 +64,21 @@ export class Session {
   write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<Answer> {
     const isWrite = call.isWrite ?? true;
     if (this.transaction !== undefined) return this.call({ ...call, isWrite, isRepeatable: false });
-    const key = idempotencyKey ?? this.#options.newId();
+    // The server keeps the answer to a key that ends in a uuid on the shard of that entity.
+    const key =
+      idempotencyKey ?? this.#options.newId() + (call.uuid === undefined ? '' : `@${call.uuid}`);
     return this.call({
       ...call,
       isWrite,
       headers: { ...call.headers, 'idempotency-key': key },
       isRepeatable: true,
     });
+  }
+
+  /** What a call about this entity is routed by. A transaction stays on the node that holds it. */
+  uuidOf(reference: string | undefined): string | undefined {
+    if (reference === undefined || this.transaction !== undefined) return undefined;
+    return this.caller.routes.uuidOf(this.namespace, reference);
   }
 
   scoped(call: Omit<Call, 'namespace' | 'transaction'>): Call {

@@ -14,7 +14,7 @@ import { GatedTransaction, ungated } from './access/gated-transaction.ts';
 import { visibleCatalog } from './access/visible-catalog.ts';
 import type { Caller } from './caller.ts';
 import { DecryptingTransaction, encryptedNamespaces } from './encryption/decrypting-transaction.ts';
-import { resolveReference, type EntityReference } from './entities/reference.ts';
+import { resolveReference, type EntityReference, type Target } from './entities/reference.ts';
 import type { KeyedWrite } from './idempotency/idempotency.ts';
 import type { OpenDatabase } from './open-database.ts';
 
@@ -82,18 +82,24 @@ export class Session {
 
   refresh: Beginner['refresh'] = (options) => this.database.store.refresh(options);
 
-  /** Begins transactions that are likely to concern this entity alone. */
-  #near(reference: EntityReference): Beginner {
+  *#uuidsOf(references: readonly EntityReference[]): Iterable<Target['uuid']> {
+    const catalog = this.database.store.catalog();
+    for (const each of references) yield resolveReference(catalog, this.namespace, each).uuid;
+  }
+
+  /** Begins transactions that are likely to concern these entities alone. */
+  #near(references: readonly EntityReference[]): Beginner {
     const { store } = this.database;
     if (store.near === undefined) return this;
-    let near: Beginner;
+    let near: Beginner | undefined;
     try {
-      near = store.near(resolveReference(store.catalog(), this.namespace, reference).uuid);
+      near = store.near(this.#uuidsOf(references));
     } catch (error) {
       // The collection may be new, and is known after `refresh`; if it is not there, the transaction says so.
       if (!isThemisError(error)) throw error;
       return this;
     }
+    if (near === undefined) return this;
     return {
       refresh: (options) => near.refresh(options),
       begin: (options) => {
@@ -134,10 +140,10 @@ export class Session {
   see = (catalog: Catalog): Catalog =>
     visibleCatalog(catalog, this.caller, this.database.isAllowed);
 
-  /** Runs `work` on one snapshot, or in the transaction the caller joins. `entity`: all that it reads. */
+  /** Runs `work` on one snapshot, or in the transaction the caller joins. `entities`: all that it reads. */
   async read<Result>(
     work: (transaction: Transaction) => Promise<Result>,
-    { entity }: { readonly entity?: EntityReference } = {},
+    { entities }: { readonly entities?: readonly EntityReference[] } = {},
   ): Promise<Result> {
     if (this.#joined !== undefined) return work(this.#joined);
     const { transactionId } = this.caller;
@@ -146,7 +152,7 @@ export class Session {
         work(this.gate(transaction)),
       );
     }
-    const from = entity === undefined ? this : this.#near(entity);
+    const from = entities === undefined ? this : this.#near(entities);
     const moment = from.refresh({ sinceMs: this.caller.arrivedMs });
     if (moment !== undefined) await moment;
     const transaction = from.begin({ readOnly: true });
@@ -180,7 +186,7 @@ export class Session {
       const name = typeof entity === 'string' ? entity : `${entity.collection}/${entity.key}`;
       const release = await entityLocks.acquire(`${this.namespace}/${name}`, this.caller);
       try {
-        return await this.#commit(this.#near(entity), work, key);
+        return await this.#commit(this.#near([entity]), work, key);
       } finally {
         release();
       }

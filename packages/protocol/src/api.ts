@@ -590,3 +590,16 @@ export interface SeriesAggregateAnswer {
     readonly columns: Readonly<Record<string, readonly (number | null)[]>>;
   }[];
 }
+
+/** Which node leads the shard of each token. */
+export interface ShardMapAnswer {
+  /** Equal to the header X-Themis-Shard-Map for as long as the map holds. */
+  readonly version: string;
+  /** In ascending order; a range ends where the next begins. */
+  readonly ranges: readonly {
+    /** The first token, as 16 hexadecimal digits. */
+    readonly first: string;
+    readonly shard_id: string;
+    readonly leader_url?: string | undefined;
+  }[];
+}

@@ -31,3 +31,4 @@ export type { Route } from './http/routing/route.ts';
 export { startServer, type RunningServer, type StartOptions, type StopOptions } from './server.ts';
 export { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 export { isRouter } from './config/cluster.ts';
+export { makeNodeEnv } from './env/index.ts';

@@ -8,5 +8,20 @@ export type {
   QueryResult,
   TransactOptions,
 } from '@themisdb/server';
-export { aql, hasCode, isThemisError, ThemisClient, ThemisError } from '@themisdb/client';
-export type { AqlQuery, ClientOptions, DocumentInput, Entity, PatchInput } from '@themisdb/client';
+export {
+  aql,
+  collectionName,
+  from,
+  hasCode,
+  isThemisError,
+  ThemisClient,
+  ThemisError,
+} from '@themisdb/client';
+export type {
+  AqlQuery,
+  ClientOptions,
+  DocumentInput,
+  Entity,
+  PatchInput,
+  QueryBuilder,
+} from '@themisdb/client';

@@ -9,6 +9,7 @@ from . import errors
 from ._async.client import AsyncThemisClient, AsyncTransaction
 from ._async.collection import AsyncCollection
 from ._async.cursor import AsyncCursor
+from ._call import Protocol
 from ._error import TextPosition, ThemisError
 from ._sync.client import ThemisClient, Transaction
 from ._sync.collection import Collection
@@ -46,6 +47,7 @@ __all__ = [
     "Document",
     "ImportResult",
     "Path",
+    "Protocol",
     "QueryOptions",
     "SearchHit",
     "Series",

@@ -2,6 +2,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
+
+Protocol = Literal["auto", "frames", "http"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -24,3 +27,21 @@ class Call:
     #: Seconds, retries included.
     timeout: float | None = None
     consistency: str | None = None
+    #: The entity that the call is about, where there are several shards: its leader is asked.
+    uuid: str | None = None
+
+
+class Request(NamedTuple):
+    """One attempt of a call."""
+
+    origin: str
+    method: str
+    path: str
+    headers: Mapping[str, str]
+    content: bytes | None
+
+
+class Answer(NamedTuple):
+    status: int
+    headers: Mapping[str, str]
+    content: bytes

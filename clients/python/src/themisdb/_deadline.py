@@ -17,6 +17,11 @@ class Deadline:
     def remaining(self) -> float:
         return max(0.0, self._end - time.monotonic())
 
+    @property
+    def socket_timeout(self) -> float:
+        # Zero would mean "do not block" to a socket.
+        return max(0.001, self.remaining)
+
     def check(self) -> None:
         if self.remaining <= 0:
             raise self.error()
@@ -39,5 +44,4 @@ class RemainingTime(dict[str, Any]):
         self._deadline = deadline
 
     def get(self, key: str, default: Any = None) -> float:
-        # Zero would mean "do not block" to a socket.
-        return max(0.001, self._deadline.remaining)
+        return self._deadline.socket_timeout

@@ -1,9 +1,13 @@
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
 from .errors import InvalidField
+
+#: Seconds for which a node that failed is passed over, even where it leads a shard.
+_AVOID = 5
 
 
 class Endpoints:
@@ -22,8 +26,11 @@ class Endpoints:
         self._current = 0
         self._turn = 0
         self._leader: str | None = None
+        self._avoided_until: dict[str, float] = {}
 
-    def pick(self, *, write: bool) -> str:
+    def pick(self, *, write: bool, shard_leader: str | None = None) -> str:
+        if shard_leader is not None and self._admits(shard_leader):
+            return shard_leader
         if write and self._leader is not None:
             return self._leader
         if write or not self._spread_reads:
@@ -33,10 +40,24 @@ class Endpoints:
 
     def failed(self, origin: str) -> None:
         """Reports that a node did not answer or cannot serve; others come first from now on."""
+        self._avoided_until[origin] = time.monotonic() + _AVOID
         if self._leader == origin:
             self._leader = None
         if self.origins[self._current] == origin:
             self._current = (self._current + 1) % len(self.origins)
+
+    def answered(self, origin: str) -> None:
+        self._avoided_until.pop(origin, None)
+
+    def _admits(self, origin: str) -> bool:
+        """Credentials go to given addresses only. After a failure single calls try the node."""
+        until = self._avoided_until.get(origin)
+        if until is None:
+            return origin in self.origins
+        if time.monotonic() < until:
+            return False
+        self._avoided_until[origin] = time.monotonic() + _AVOID
+        return True
 
     def heard(self, leader: str | None) -> None:
         """Records the leader's address, which servers name in their answers."""

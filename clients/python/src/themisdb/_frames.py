@@ -1,36 +1,122 @@
+"""The bytes of frames, as docs/internals/frames.md describes them."""
+
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from importlib import import_module
-from typing import Any, Protocol
+import struct
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ._call import Answer, Request
+
+PROTOCOL = "themis-frames"
+HELLO, GOODBYE, PING, PONG = 0x01, 0x02, 0x03, 0x04
+REQUEST, ANSWER, ERROR = 0x11, 0x20, 0x22
+END, MORE = 0x01, 0x02
+BODY_BYTES_MAX = 1 << 20
+
+#: Length, type, flags, call id. The length counts the six bytes that follow it.
+HEAD = struct.Struct(">IBBI")
+#: Magic, lowest and highest version, node, limits of frame, message, window and calls.
+_HELLO = struct.Struct(">8sHHQIIII")
+
+_METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE", "HEAD")
+_HEADER_NAMES = (
+    "accept",
+    "authorization",
+    "content-type",
+    "idempotency-key",
+    "if-match",
+    "if-none-match",
+    "x-request-id",
+    "x-request-timeout",
+    "x-themis-consistency",
+    "x-themis-leader",
+    "x-themis-namespace",
+    "x-themis-token",
+    "x-themis-transaction",
+    "etag",
+    "location",
+    "retry-after",
+)
+_HEADER_NUMBERS = {name: bytes([index + 1]) for index, name in enumerate(_HEADER_NAMES)}
 
 
-class DataFrame(Protocol):
-    """A table of pandas."""
+class Peer(NamedTuple):
+    """What a server says in its hello."""
 
-    @property
-    def columns(self) -> Any: ...
-
-    def itertuples(
-        self, index: bool = ..., name: str | None = ...
-    ) -> Iterable[tuple[Any, ...]]: ...
+    body_bytes_max: int
+    #: The number of the operation `request`.
+    operation: int
 
 
-def documents_of(
-    given: Iterable[Mapping[str, object]] | DataFrame,
-) -> Iterable[Mapping[str, object]]:
-    """The rows of a table as documents, without the values that are missing; others as they are."""
-    return _rows(given) if hasattr(given, "itertuples") else given  # type: ignore[arg-type, return-value]
+def frame(kind: int, body: bytes = b"", flags: int = 0, call: int = 0) -> bytes:
+    return HEAD.pack(6 + len(body), kind, flags, call) + body
 
 
-def _rows(frame: Any) -> Iterator[dict[str, object]]:
-    pandas: Any = import_module("pandas")
-    missing = (None, pandas.NA, pandas.NaT)
-    names = [str(name) for name in frame.columns]
-    for row in frame.itertuples(index=False, name=None):
-        yield {
-            name: value
-            for name, value in zip(names, row, strict=True)
-            if not any(value is each for each in missing)
-            and not (isinstance(value, float) and value != value)
-        }
+def hello() -> bytes:
+    limits = _HELLO.pack(b"ThemisDB", 1, 1, 0, BODY_BYTES_MAX, 2**31 - 1, BODY_BYTES_MAX, 1)
+    names = b"".join(bytes([len(name)]) + name.encode() for name in (PROTOCOL, "client"))
+    no_operations = bytes(2)
+    return frame(HELLO, limits + names + no_operations)
+
+
+def decode_hello(body: bytes) -> Peer:
+    reader = _Reader(body)
+    magic, lowest, _, _, body_bytes_max, *_ = _HELLO.unpack(reader.take(_HELLO.size))
+    if magic != b"ThemisDB" or lowest > 1:
+        raise ValueError("the server speaks another version of the frames")
+    _cluster, _role = reader.text(1), reader.text(1)
+    operations = [(reader.number(1), reader.text(1)) for _ in range(reader.number(2))]
+    return Peer(body_bytes_max, operations.index((0, "request")))
+
+
+def encode_request(request: Request, lasting: Mapping[str, str], peer: Peer) -> bytes | None:
+    """None if the request does not fit a frame. `lasting` are the headers of the connection."""
+    path = request.path
+    if request.method not in _METHODS or not (path.isascii() and path.isprintable()) or " " in path:
+        return None
+    own = [(name, value) for name, value in request.headers.items() if lasting.get(name) != value]
+    try:
+        start = struct.pack(">HIB", peer.operation, 0, _METHODS.index(request.method))
+        parts = [start, _text(path), struct.pack("B", len(own))]
+        for name, value in own:
+            parts += _HEADER_NUMBERS.get(name) or b"\0" + _text(name.lower()), _text(value)
+    except struct.error:
+        return None
+    body = b"".join([*parts, request.content or b""])
+    return frame(REQUEST, body, END, call=1) if len(body) <= peer.body_bytes_max else None
+
+
+def decode_answer(body: bytes) -> Answer:
+    reader = _Reader(body)
+    status = reader.number(2)
+    headers: dict[str, str] = {}
+    for _ in range(reader.number(1)):
+        number = reader.number(1)
+        if number > len(_HEADER_NAMES):
+            raise ValueError(f"there is no header of number {number}")
+        name = reader.text(2) if number == 0 else _HEADER_NAMES[number - 1]
+        headers[name] = reader.text(2)
+    return Answer(status, headers, body[reader.at :])
+
+
+def _text(text: str) -> bytes:
+    return struct.pack(">H", len(text)) + text.encode("latin-1")
+
+
+class _Reader:
+    def __init__(self, body: bytes) -> None:
+        self._body = body
+        self.at = 0
+
+    def take(self, count: int) -> bytes:
+        self.at += count
+        if self.at > len(self._body):
+            raise ValueError("a frame is cut short")
+        return self._body[self.at - count : self.at]
+
+    def number(self, size: int) -> int:
+        return int.from_bytes(self.take(size), "big")
+
+    def text(self, length_size: int) -> str:
+        return self.take(self.number(length_size)).decode("latin-1")

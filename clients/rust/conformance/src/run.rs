@@ -4,9 +4,9 @@ use std::time::Duration;
 use futures_util::{StreamExt, TryStreamExt};
 use serde_json::{Map, Value, json};
 use themisdb::{
-    BatchResult, BoxError, Change, Direction, Document, Error, Query, Result, Search, SearchHit, Series,
-    SeriesColumns, SeriesRead, Session, ThemisClient, Transaction, Urn, Write, WriteResult, token_of_uuid,
-    uuid_of_key,
+    BatchResult, BoxError, Change, Direction, Document, Error, Protocol, Query, Result, Search, SearchHit,
+    Series, SeriesColumns, SeriesRead, Session, ThemisClient, Transaction, Urn, Write, WriteResult,
+    token_of_uuid, uuid_of_key,
 };
 
 use crate::step::{Special, Step};
@@ -43,6 +43,12 @@ impl Run {
             let token = text(&options["token"]);
             builder = builder.token(move || token.clone());
         }
+        if options["renewed_token"].is_string() {
+            let token = text(&options["renewed_token"]);
+            builder = builder.renew_token(move || std::future::ready(Ok(token.clone())));
+        }
+        builder =
+            builder.protocol(if options["protocol"] == "frames" { Protocol::Frames } else { Protocol::Http });
         if options["certs"].is_string() {
             builder = builder.certs(text(&options["certs"]));
         }
@@ -183,6 +189,7 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
             let mut sizes = Vec::new();
             while let Some(page) = rows.next_page().await? {
                 sizes.push(page.len());
+                tokio::time::sleep(Duration::from_millis(step.number("pause_ms").unwrap_or(0).into())).await;
             }
             json!(sizes)
         }

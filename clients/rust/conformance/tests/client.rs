@@ -4,23 +4,23 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use themisdb::{BoxError, ErrorCode, ThemisClient};
+use themisdb::{BoxError, ErrorCode, Protocol, ThemisClient};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const LONG_QUERY: &str = "FOR a IN 1..30000 FOR b IN 1..30000 FILTER a * b < 0 RETURN 1";
 
 /// A client for a namespace without data; `None` if there is no server.
-fn client() -> Option<ThemisClient> {
+fn client(protocol: Protocol) -> Option<ThemisClient> {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let url = std::env::var("THEMIS_URL").ok()?;
     let number = COUNT.fetch_add(1, Ordering::Relaxed);
     let namespace = format!("rust_{}_{number}", std::process::id());
-    Some(ThemisClient::builder(url).namespace(namespace).build().unwrap())
+    Some(ThemisClient::builder(url).namespace(namespace).protocol(protocol).build().unwrap())
 }
 
 #[tokio::test]
 async fn tasks_that_change_one_document_all_succeed() {
-    let Some(client) = client() else { return };
+    let Some(client) = client(Protocol::Auto) else { return };
     client.create_collection("c").await.unwrap().put("counter", &json!({ "n": 0 })).await.unwrap();
     let increment = |client: ThemisClient| async move {
         client
@@ -40,7 +40,7 @@ async fn tasks_that_change_one_document_all_succeed() {
 
 #[tokio::test]
 async fn an_error_of_ones_own_rolls_back() {
-    let Some(client) = client() else { return };
+    let Some(client) = client(Protocol::Auto) else { return };
     client.create_collection("c").await.unwrap();
     let outcome: Result<(), BoxError> = client
         .transaction(async |tx| {
@@ -54,15 +54,16 @@ async fn an_error_of_ones_own_rolls_back() {
 
 #[tokio::test]
 async fn dropping_a_call_ends_its_query_on_the_server() {
-    let Some(client) = client() else { return };
-    let is_running = async || {
-        let answer = client.request("GET", "/queries", None).await.unwrap();
-        answer["queries"] != json!([])
-    };
-    let query = tokio::spawn(client.query(LONG_QUERY).all::<u32>());
-    while !is_running().await {}
-    query.abort();
-    while is_running().await {}
+    for client in [Protocol::Http, Protocol::Frames].into_iter().filter_map(client) {
+        let is_running = async || {
+            let answer = client.request("GET", "/queries", None).await.unwrap();
+            answer["queries"] != json!([])
+        };
+        let query = tokio::spawn(client.query(LONG_QUERY).all::<u32>());
+        while !is_running().await {}
+        query.abort();
+        while is_running().await {}
+    }
 }
 
 #[tokio::test]
@@ -86,4 +87,23 @@ async fn the_deadline_holds_though_the_server_keeps_sending() {
 fn an_address_that_is_none_is_refused() {
     let error = ThemisClient::new("ftp://somewhere").err().unwrap();
     assert_eq!(error.code(), ErrorCode::InvalidField);
+}
+
+#[tokio::test]
+async fn long_answers_of_many_tasks_are_not_mixed_up() {
+    let Some(client) = client(Protocol::Frames) else { return };
+    let text = "FOR i IN 1..30 RETURN REPEAT(TO_STRING(@n), 50000)";
+    let tasks: Vec<_> =
+        (0..6).map(|n| tokio::spawn(client.query(text).bind("n", &n).all::<String>())).collect();
+    for (n, task) in tasks.into_iter().enumerate() {
+        assert!(task.await.unwrap().unwrap() == vec![n.to_string().repeat(50000); 30]);
+    }
+}
+
+#[test]
+fn a_client_outlives_the_runtime_that_opened_its_connection() {
+    let Some(client) = client(Protocol::Frames) else { return };
+    for _ in 0..2 {
+        tokio::runtime::Runtime::new().unwrap().block_on(client.collections()).unwrap();
+    }
 }

@@ -1,6 +1,7 @@
 import { hasCode, utf8Decode, utf8Encode } from '@themisdb/base';
 import type { ShardChannel } from '@themisdb/channel';
 import { decodeAnswer, encodeRequest, themisError, type FramedAnswer } from '@themisdb/protocol';
+import { unlessAborted } from '../deadline.ts';
 import { FrameLine } from './frame-line.ts';
 import { tlsInFolder } from './tls-folder.ts';
 import type {
@@ -40,6 +41,7 @@ const ofOneRequest: ReadonlySet<string> = new Set([
   'signature-input',
   'themis-cluster',
   'themis-operator-certificate',
+  'traceparent',
   'x-request-timeout',
   'x-themis-consistency',
   'x-themis-transaction',
@@ -63,7 +65,7 @@ class NodeTransport implements Transport {
     if (line === undefined) return this.#http.send(request);
     if (line.channel === undefined) {
       const opening = line.open();
-      if (this.#waits) await opening;
+      if (this.#waits) await unlessAborted(opening, request.signal);
     }
     const { channel } = line;
     const frame =

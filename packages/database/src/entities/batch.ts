@@ -24,16 +24,19 @@ export function getEntities(
   session: Session,
   references: readonly string[],
 ): Promise<readonly (StoredRecord | FailedItem)[]> {
-  return session.read(async (transaction) => {
-    const targets = references.map((reference) =>
-      attempt(() => resolveReference(transaction.catalog, session.namespace, reference)),
-    );
-    const records = await readTargets(transaction, targets);
-    return targets.map((target, i) => {
-      if ('error' in target) return target;
-      return records[i] ?? { error: itemErrorToBody(entityNotFound(target)) };
-    });
-  });
+  return session.read(
+    async (transaction) => {
+      const targets = references.map((reference) =>
+        attempt(() => resolveReference(transaction.catalog, session.namespace, reference)),
+      );
+      const records = await readTargets(transaction, targets);
+      return targets.map((target, i) => {
+        if ('error' in target) return target;
+        return records[i] ?? { error: itemErrorToBody(entityNotFound(target)) };
+      });
+    },
+    { entities: references },
+  );
 }
 
 /** Writes many entities in one transaction. */

@@ -21,7 +21,7 @@ export function findEntity(
       );
       return transaction.get(collection, uuid);
     },
-    { entity: reference },
+    { entities: [reference] },
   );
 }
 
@@ -37,7 +37,7 @@ export async function getEntity(
       if (found === undefined) throw entityNotFound(target);
       return found;
     },
-    { entity: reference },
+    { entities: [reference] },
   );
 }
 

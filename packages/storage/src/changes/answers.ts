@@ -21,9 +21,20 @@ export function answerPlace(key: string): Uint8Array {
   });
 }
 
+/**
+ * A key that ends in `@` and the uuid of an entity has the token of that entity. A write and its answer then
+ * stand on one shard, which commits them without asking another.
+ */
+function hashedPart(name: Uint8Array): Uint8Array {
+  return name.at(-uuidLength - 1) === atSign ? name.subarray(-uuidLength) : name;
+}
+
+const uuidLength = 36;
+const atSign = 0x40;
+
 export function placeOfName(name: Uint8Array): Uint8Array {
   const place = new Uint8Array(8 + name.length);
-  setU64(place, 0, tokenOfBytes(name));
+  setU64(place, 0, tokenOfBytes(hashedPart(name)));
   place.set(name, 8);
   return place;
 }

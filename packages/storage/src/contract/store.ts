@@ -47,10 +47,10 @@ export interface Store {
    */
   refresh(options?: RefreshOptions): Promise<void> | undefined;
   /**
-   * Begins transactions that are likely to concern this entity alone, which ask its shard alone. Only a store over
-   * several shards has it.
+   * Begins transactions that are likely to concern these entities alone, which ask their shard alone; undefined
+   * unless one shard has them all. Only a store over several shards has it.
    */
-  near?(uuid: Uuid): Pick<Store, 'begin' | 'refresh' | 'awaitTurn'>;
+  near?(uuids: Iterable<Uuid>): Pick<Store, 'begin' | 'refresh' | 'awaitTurn'> | undefined;
   /** Parts of queries that run on each shard. Only a store over several shards has it; the query engine sets the runner. */
   readonly fragments?: { readonly shards: number; runner: FragmentRunner | undefined };
   /**

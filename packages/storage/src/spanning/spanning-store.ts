@@ -173,11 +173,17 @@ export class SpanningStore implements Store {
     this.#changes.wakeAll();
   }
 
-  near(uuid: Uuid): NearShard {
+  near(uuids: Iterable<Uuid>): NearShard | undefined {
     const shards = this.#shards;
     const map = this.shardMap;
+    let owner: number | undefined;
+    for (const uuid of uuids) {
+      const shard = map.shardOf(this.#context.tokenOf(uuid));
+      if (shard !== (owner ??= shard)) return undefined;
+    }
+    if (owner === undefined) return undefined;
     return new NearShard({
-      shard: shards.get(map.shardOf(this.#context.tokenOf(uuid)))!,
+      shard: shards.get(owner)!,
       map,
       maps: this.#maps,
       context: this.#context,

@@ -1,21 +1,26 @@
 from __future__ import annotations
 
-import os
-import ssl
-from collections.abc import AsyncIterable, Callable, Mapping
-from typing import Any, cast
-
-import httpx
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
 
 from .._answers import decode_answer, error_from_answer
-from .._call import Call
-from .._deadline import Deadline, RemainingTime
+from .._call import Call, Request
+from .._deadline import Deadline
 from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._json import encode
 from .._retry import RetryPolicy
-from ..errors import BadRequest, ConnectionFailed, RequestTimeout
-from .runtime import sleep
+from .._routes import ShardRoutes
+from ..errors import BadRequest, InvalidField
+from .runtime import Lock, sleep
+from .transport import AsyncTransport
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Tracer
+
+#: Seconds that a call waits for the shard map at most.
+_MAP_TIMEOUT = 2
 
 
 class AsyncCaller:
@@ -29,36 +34,59 @@ class AsyncCaller:
         timeout: float,
         consistency: str | None,
         session: bool,
-        connections_max: int,
+        transport: AsyncTransport,
         headers: Mapping[str, str],
         token: str | Callable[[], str] | None,
-        ssl_context: ssl.SSLContext | None,
+        renew_token: Callable[[], Awaitable[str]] | None,
+        tracer: Tracer | None,
     ) -> None:
         self._endpoints = endpoints
         self._retry = retry
         self._timeout = timeout
         self._consistency = consistency
         self._session = session
-        self._connections_max = connections_max
-        self._headers = {"user-agent": "themisdb-python", **headers}
+        self._transport = transport
+        self._headers = {"user-agent": "themisdb-python", **_in_lower_case(headers)}
         self._token = token
-        self._ssl_context = ssl_context
+        self._renew_token = renew_token
+        self._renewing = Lock()
+        self._tracer = tracer
         #: The newest commit that an answer told of. These tokens sort as strings.
         self._seen = ""
         self._closed = False
-        self._process = os.getpid()
-        self._pools: dict[bool, httpx.AsyncHTTPTransport] = {}
+        self.routes = ShardRoutes()
 
     async def call(self, call: Call) -> Any:
+        if self._tracer is None:
+            return await self._attempts(call)
+        from .._tracing import traced
+
+        with traced(self._tracer, call) as in_span:
+            return await self._attempts(in_span)
+
+    async def _attempts(self, call: Call) -> Any:
         deadline = Deadline(self._timeout if call.timeout is None else call.timeout)
         content = encode(call.json) if call.json is not None else call.content
+        if call.uuid is not None and len(self._endpoints.origins) > 1:
+            await self._refresh_routes(call, deadline)
+        renew = self._renew_token
         attempt = 1
         while True:
+            token = self._token
+            leader = self.routes.leader_of(call.uuid)
+            origin = self._endpoints.pick(write=call.write, shard_leader=leader)
             try:
-                answer = await self._once(call, content, deadline)
+                answer = await self._once(origin, call, content, deadline)
                 self._retry.succeeded()
                 return answer
             except ThemisError as error:
+                if renew is not None and error.code == "UNAUTHENTICATED":
+                    # Calls that are refused together share one renewal.
+                    async with self._renewing:
+                        if self._token is token:
+                            self._token = await renew()
+                    renew = None
+                    continue
                 delay = self._delay(call, attempt, error)
                 if delay is None or delay >= deadline.remaining:
                     raise
@@ -67,9 +95,19 @@ class AsyncCaller:
 
     async def aclose(self) -> None:
         self._closed = True
-        pools, self._pools = self._pools, {}
-        for pool in pools.values():
-            await pool.aclose()
+        await self._transport.aclose()
+
+    async def _refresh_routes(self, waiting: Call, deadline: Deadline) -> None:
+        """Keeps the old map if no new one is to be had soon."""
+        origin = self.routes.begin_refresh()
+        if origin is None:
+            return
+        call = Call(
+            method="GET", path="/v1/shard-map", namespace=waiting.namespace, repeatable=True
+        )
+        soon = Deadline(min(_MAP_TIMEOUT, deadline.remaining / 4))
+        with suppress(ThemisError):
+            self.routes.keep(await self._once(origin, call, None, soon))
 
     def _delay(self, call: Call, attempt: int, error: ThemisError) -> float | None:
         # After these the caller has to begin again, not this call.
@@ -79,68 +117,29 @@ class AsyncCaller:
             return None
         return self._retry.delay(attempt, error, repeatable=call.repeatable)
 
-    async def _once(self, call: Call, content: bytes | None, deadline: Deadline) -> Any:
+    async def _once(
+        self, origin: str, call: Call, content: bytes | None, deadline: Deadline
+    ) -> Any:
         if self._closed:
             raise BadRequest("the client was closed; make a new one")
         deadline.check()
-        origin = self._endpoints.pick(write=call.write)
+        request = Request(origin, call.method, call.path, self._headers_of(call, deadline), content)
         try:
-            response, body = await self._exchange(origin, call, content, deadline)
+            status, headers, body = await self._transport.send(
+                request, deadline, others_wait=call.others_wait
+            )
         except ThemisError:
             self._endpoints.failed(origin)
             raise
-        self._endpoints.heard(response.headers.get("x-themis-leader"))
-        self._seen = max(self._seen, response.headers.get("x-themis-token", ""))
-        if response.is_success:
-            return decode_answer(response.status_code, body)
-        if response.status_code == 503:
+        self._endpoints.answered(origin)
+        self._endpoints.heard(headers.get("x-themis-leader"))
+        self.routes.heard(origin, headers.get("x-themis-shard-map"))
+        self._seen = max(self._seen, headers.get("x-themis-token", ""))
+        if 200 <= status < 300:
+            return decode_answer(status, body)
+        if status == 503:
             self._endpoints.failed(origin)
-        raise error_from_answer(response.status_code, body)
-
-    async def _exchange(
-        self, origin: str, call: Call, content: bytes | None, deadline: Deadline
-    ) -> tuple[httpx.Response, bytes]:
-        request = httpx.Request(
-            call.method,
-            origin + call.path,
-            headers=self._headers_of(call, deadline),
-            content=content,
-            extensions={"timeout": RemainingTime(deadline)},
-        )
-        pool = self._pool(others_wait=call.others_wait)
-        try:
-            response = await pool.handle_async_request(request)
-            try:
-                parts: list[bytes] = []
-                async for part in cast("AsyncIterable[bytes]", response.stream):
-                    parts.append(part)
-                    deadline.check()
-                return response, b"".join(parts)
-            finally:
-                await response.aclose()
-        except httpx.HTTPError as error:
-            # What httpx raised says no more, and its traceback is long.
-            raise _error_of(origin, error, deadline) from None
-
-    def _pool(self, *, others_wait: bool) -> httpx.AsyncHTTPTransport:
-        """The connections to all nodes.
-
-        While a transaction has right of way, others that wait for its end may occupy every
-        connection, so it has some of its own.
-        """
-        if self._process != os.getpid():
-            # Connections that a fork copied belong to the parent process.
-            self._process, self._pools = os.getpid(), {}
-        pool = self._pools.get(others_wait)
-        if pool is None:
-            is_secure = any(origin.startswith("https:") for origin in self._endpoints.origins)
-            pool = httpx.AsyncHTTPTransport(
-                limits=httpx.Limits(max_connections=self._connections_max, keepalive_expiry=30),
-                verify=self._ssl_context or is_secure,
-                trust_env=False,
-            )
-            self._pools[others_wait] = pool
-        return pool
+        raise error_from_answer(status, body)
 
     def _headers_of(self, call: Call, deadline: Deadline) -> dict[str, str]:
         headers = dict(self._headers)
@@ -157,7 +156,13 @@ class AsyncCaller:
         if consistency is not None:
             headers["x-themis-consistency"] = consistency
         headers["x-request-timeout"] = str(max(1, int(deadline.remaining * 1000)))
-        return {**headers, **call.headers}
+        headers |= _in_lower_case(call.headers)
+        for name, value in headers.items():
+            if not (value.isascii() and value.isprintable()):
+                raise InvalidField(
+                    f"the header {name} may hold printable ASCII only, and no line break"
+                )
+        return headers
 
     def _consistency_of(self, call: Call) -> str | None:
         if call.consistency is not None:
@@ -165,22 +170,5 @@ class AsyncCaller:
         return f"at-least={self._seen}" if self._session and self._seen else self._consistency
 
 
-def _error_of(origin: str, error: httpx.HTTPError, deadline: Deadline) -> ThemisError:
-    if isinstance(error, httpx.PoolTimeout):
-        return RequestTimeout("all connections were in use until the deadline of the call")
-    if isinstance(error, httpx.TimeoutException):
-        return deadline.error()
-    reason = str(error) or type(error).__name__
-    message = (
-        f"the certificate of {origin} is not trusted ({reason}): give its authority by `certs`"
-        if "CERTIFICATE_VERIFY_FAILED" in reason
-        else f"no answer from {origin} ({reason}); is the server running there?"
-    )
-    return ConnectionFailed(
-        message,
-        details={
-            "origin": origin,
-            "reason": reason,
-            "sent": not isinstance(error, httpx.ConnectError),
-        },
-    )
+def _in_lower_case(headers: Mapping[str, str]) -> dict[str, str]:
+    return {name.lower(): value for name, value in headers.items()}

@@ -6,8 +6,8 @@ from urllib.parse import quote, urlencode
 
 from .._answers import error_from_body
 from .._call import Call
-from .._frames import DataFrame, documents_of
 from .._json import encode
+from .._tables import DataFrame, documents_of
 from .._types import BatchResult, Document, ImportResult, WriteResult
 
 if TYPE_CHECKING:

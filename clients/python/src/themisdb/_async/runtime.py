@@ -3,6 +3,7 @@
 import anyio
 
 sleep = anyio.sleep
+Lock = anyio.Lock
 
 
 def shield() -> anyio.CancelScope:

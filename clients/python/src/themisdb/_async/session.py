@@ -27,6 +27,10 @@ class AsyncSession:
             )
         )
 
+    def uuid_of(self, reference: str) -> str | None:
+        """What a call about this entity is routed by. A transaction stays on its node."""
+        return None if self.transaction else self.caller.routes.uuid_of(self.namespace, reference)
+
     async def read(self, method: str, path: str, json: object = None, **more: Any) -> Any:
         call = Call(method=method, path=path, json=json, repeatable=True, **more)
         return await self.call(call)
@@ -38,6 +42,7 @@ class AsyncSession:
         """
         if self.transaction is not None:
             return await self.call(replace(call, repeatable=False))
-        key = idempotency_key or str(uuid.uuid4())
+        # The server keeps the answer to a key that ends in a uuid on the shard of that entity.
+        key = idempotency_key or str(uuid.uuid4()) + (f"@{call.uuid}" if call.uuid else "")
         headers = {**call.headers, "idempotency-key": key}
         return await self.call(replace(call, headers=headers, repeatable=True))

@@ -8,11 +8,11 @@ from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import TracebackType
-from typing import Any, Literal, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
 
 from typing_extensions import Self
 
-from .._call import Call
+from .._call import Call, Protocol
 from .._certs import context_of_folder
 from .._endpoints import Endpoints
 from .._error import ThemisError
@@ -25,6 +25,10 @@ from .collection import Collection
 from .runtime import shield, sleep
 from .scope import Scope
 from .session import Session
+from .transport import Transport
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Tracer
 
 R = TypeVar("R")
 
@@ -86,6 +90,7 @@ class ThemisClient(Scope):
         timeout: float = 30,
         *,
         token: str | Callable[[], str] | None = None,
+        renew_token: Callable[[], str] | None = None,
         auth: tuple[str, str] | None = None,
         certs: str | os.PathLike[str] | None = None,
         consistency: str | None = None,
@@ -95,6 +100,8 @@ class ThemisClient(Scope):
         connections_max: int = 100,
         headers: Mapping[str, str] | None = None,
         ssl_context: ssl.SSLContext | None = None,
+        protocol: Protocol = "auto",
+        tracer: Tracer | None = None,
     ) -> None:
         """Opens no connection yet.
 
@@ -104,6 +111,8 @@ class ThemisClient(Scope):
             namespace: The namespace to use.
             timeout: Seconds for a whole call, retries included.
             token: An API key or the token of a login; a function is asked for it at each request.
+            renew_token: Called when the server refuses the token. The call is sent again with the
+                new one, which holds from then on.
             auth: A name and a password, instead of a token.
             certs: A folder that `themis secure` made: the authority of the nodes and, if the client
                 logs in by certificate, its own.
@@ -112,22 +121,28 @@ class ThemisClient(Scope):
             session: Reads at any node see what this client wrote or read before.
             spread_reads: Read from all nodes in turn.
             attempts_max: How often a call is sent at most.
-            connections_max: Connections at the same time.
+            connections_max: Connections at the same time, for each of the two protocols.
             headers: Sent with every request.
             ssl_context: For certificates that are kept in another way than `certs` has them.
+            protocol: `auto` changes from HTTP to frames after a few calls, `frames` at once; both
+                stay with HTTP where frames do not get through. `http` never tries.
+            tracer: A tracer of OpenTelemetry: each call becomes a span.
         """
         if ssl_context is None and certs is not None:
             ssl_context = context_of_folder(certs)
+        nodes = Endpoints(endpoints, spread_reads=spread_reads)
+        is_secure = any(origin.startswith("https:") for origin in nodes.origins)
         caller = Caller(
-            endpoints=Endpoints(endpoints, spread_reads=spread_reads),
+            endpoints=nodes,
             retry=RetryPolicy(attempts_max=attempts_max),
             timeout=timeout,
             consistency=consistency,
             session=session,
-            connections_max=connections_max,
+            transport=Transport(protocol, connections_max, ssl_context or is_secure),
             headers={**_login(auth), **(headers or {})},
             token=token,
-            ssl_context=ssl_context,
+            renew_token=renew_token,
+            tracer=tracer,
         )
         super().__init__(Session(caller, namespace))
 

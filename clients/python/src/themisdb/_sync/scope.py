@@ -44,8 +44,11 @@ class Scope:
     ) -> Document | None:
         """The entity, or None if there is none."""
         path = _path(reference)
+        uuid = self._session.uuid_of(reference)
         try:
-            return self._session.read("GET", path, consistency=consistency, timeout=timeout)
+            return self._session.read(
+                "GET", path, uuid=uuid, consistency=consistency, timeout=timeout
+            )
         except EntityNotFound:
             return None
 
@@ -100,8 +103,11 @@ class Scope:
         self, references: Sequence[str], *, consistency: str | None = None
     ) -> list[Document | None]:
         """Reads many entities in one request; None for each that does not exist."""
-        items = {"items": list(references)}
-        answer = self._session.read("POST", "/batch/get", items, consistency=consistency)
+        items = list(references)
+        uuid = self._session.uuid_of(items[0]) if items else None
+        answer = self._session.read(
+            "POST", "/batch/get", {"items": items}, uuid=uuid, consistency=consistency
+        )
         return [
             result["entity"] if "entity" in result else _absent(result["error"])
             for result in answer["results"]
@@ -385,6 +391,7 @@ class Scope:
         call = Call(
             method=method,
             path=_path(reference),
+            uuid=self._session.uuid_of(reference),
             json=body,
             headers=headers,
             repeatable=True,

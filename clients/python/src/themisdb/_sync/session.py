@@ -28,6 +28,10 @@ class Session:
             )
         )
 
+    def uuid_of(self, reference: str) -> str | None:
+        """What a call about this entity is routed by. A transaction stays on its node."""
+        return None if self.transaction else self.caller.routes.uuid_of(self.namespace, reference)
+
     def read(self, method: str, path: str, json: object = None, **more: Any) -> Any:
         call = Call(method=method, path=path, json=json, repeatable=True, **more)
         return self.call(call)
@@ -39,6 +43,7 @@ class Session:
         """
         if self.transaction is not None:
             return self.call(replace(call, repeatable=False))
-        key = idempotency_key or str(uuid.uuid4())
+        # The server keeps the answer to a key that ends in a uuid on the shard of that entity.
+        key = idempotency_key or str(uuid.uuid4()) + (f"@{call.uuid}" if call.uuid else "")
         headers = {**call.headers, "idempotency-key": key}
         return self.call(replace(call, headers=headers, repeatable=True))

@@ -69,6 +69,7 @@ export const batchRoutes: readonly Route[] = [
     method: 'POST',
     path: '/batch/get',
     runs: fresh,
+    concerns: 'entity',
     tag: 'entities',
     permission: 'entity:read',
     summary: 'Read many entities.',

@@ -1,5 +1,6 @@
 import { runQuery } from '@themisdb/database';
 import { z } from 'zod';
+import { hearWhoOwnsWhat } from '../observing/topology.ts';
 import { textOrTooLong } from '../query/query-answer.ts';
 import { wholeForm } from '../query/query-form.ts';
 import { placementOfQuery } from '../query/query-placement.ts';
@@ -11,8 +12,9 @@ import {
   requestOf,
 } from '../query/query-request.ts';
 import { shardOfKey } from '../query/shards.ts';
+import { clientMap } from '../routing/client-map.ts';
 import { consistencyLevels } from '../routing/consistency.ts';
-import { fresh } from '../routing/placement.ts';
+import { fresh, here } from '../routing/placement.ts';
 import { defineRoute, type Route } from '../routing/route.ts';
 import { json } from '../wire/answer.ts';
 import { writtenAnswer } from '../wire/written-answer.ts';
@@ -111,5 +113,38 @@ export const shardKeyRoutes: readonly Route[] = [
     },
     errors: keyErrors,
     handle: async (exchange, { query }) => json(200, await shardOfKey(exchange, query.key)),
+  }),
+  defineRoute({
+    tag: 'entities',
+    permission: 'entity:read',
+    method: 'GET',
+    path: '/v1/shard-map',
+    runs: here,
+    summary: 'Tell which node leads the shard of each token.',
+    description:
+      'Any node answers any request; a client that asks the leader saves a hop. With several shards every answer has the header `X-Themis-Shard-Map`. When it differs from `version`, a range or a leader has moved.',
+    answers: {
+      200: {
+        description:
+          'Ranges in ascending order of their first tokens; each ends where the next begins.',
+        schema: z
+          .object({
+            version: z.string(),
+            ranges: z.array(
+              z.object({
+                first: z.string(),
+                shard_id: z.string(),
+                leader_url: z.string().optional(),
+              }),
+            ),
+          })
+          .meta({ id: 'ShardMap' }),
+      },
+    },
+    errors: [],
+    async handle({ services }) {
+      await hearWhoOwnsWhat(services);
+      return json(200, clientMap(services));
+    },
   }),
 ];

@@ -5,6 +5,7 @@ import { themisError } from '@themisdb/protocol';
 import { sendStream, sendWhole, type Answer } from '../wire/answer.ts';
 import type { Carrier } from '../wire/carrier.ts';
 import { countRefused } from './audited.ts';
+import { clientMap } from './client-map.ts';
 import { Exchange } from './exchange.ts';
 import type { HostGuard } from '../wire/host-guard.ts';
 import { problemType } from '../wire/media-type.ts';
@@ -171,6 +172,7 @@ export class Listener {
       requestId: exchange.requestId,
       closeConnection: stopping.aborted || carrier.isMuchLeft(config.limits.bodyBytesMax),
       leaderUrl: isDirect ? cluster.leaderUrl : undefined,
+      shardMap: isDirect && cluster.shards.size > 1 ? clientMap(this.#services).version : undefined,
     };
     if (answer.stream === undefined) sendWhole(carrier, answer, options);
     else {

@@ -51,7 +51,7 @@ export interface Route<
    * the route runs on the node that holds the transaction.
    */
   readonly runs: Placement | Runs<z.output<Query>, z.output<Body>>;
-  /** Set where the route reads or writes one entity: of several shards it asks that of the entity alone. */
+  /** Set where the route names its entities: if one of several shards has them all, it alone is asked. */
   readonly concerns?: 'entity';
   handle(
     exchange: Exchange,

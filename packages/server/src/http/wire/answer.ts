@@ -35,6 +35,8 @@ export function empty(status: number, headers?: Readonly<Record<string, string>>
 }
 
 export interface SendOptions {
+  /** The version of the shard map, where there are several shards. */
+  readonly shardMap?: string | undefined;
   readonly requestId: string;
   readonly closeConnection: boolean;
   /** The URL at which clients reach the leader. */
@@ -79,6 +81,7 @@ function headOf(answer: Answer, options: SendOptions): string[] {
     for (const name of Object.keys(headers)) head.push(name, headers[name]!);
   }
   if (options.leaderUrl !== undefined) head.push('x-themis-leader', options.leaderUrl);
+  if (options.shardMap !== undefined) head.push('x-themis-shard-map', options.shardMap);
   if (options.closeConnection) head.push('connection', 'close');
   return head;
 }

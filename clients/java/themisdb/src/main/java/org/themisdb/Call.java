@@ -18,6 +18,9 @@ final class Call {
   /** The call has to run on the leader; any node accepts it and forwards it. */
   boolean isWrite;
 
+  /** The entity that the call is about, where there are several shards: its leader is asked. */
+  String uuid;
+
   Duration timeout;
   String consistency;
 
@@ -60,6 +63,11 @@ final class Call {
 
   Call consistency(String value) {
     consistency = value;
+    return this;
+  }
+
+  Call about(String value) {
+    uuid = value;
     return this;
   }
 

@@ -4,30 +4,25 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.io.IOException;
-import java.net.ConnectException;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpConnectTimeoutException;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import javax.net.ssl.SSLException;
+import java.util.function.Supplier;
 
 /** Sends calls: picks a node, holds the deadline, and retries where that is safe. */
 final class Caller {
+  private static final Duration MAP_TIMEOUT = Duration.ofSeconds(2);
+
+  final ShardRoutes routes = new ShardRoutes();
   private final ThemisClient.Builder options;
   private final Endpoints endpoints;
   private final RetryPolicy retry;
-  private final HttpClient http;
+  private final Transport transport;
+  private final Object renewing = new Object();
+  private volatile Supplier<String> token;
   private volatile boolean isClosed;
 
   /** The newest commit that an answer told of. These tokens sort as strings. */
@@ -38,28 +33,61 @@ final class Caller {
     this.endpoints = new Endpoints(options.endpoints, options.spreadsReads);
     this.retry =
         new RetryPolicy(options.attemptsMax, () -> ThreadLocalRandom.current().nextDouble());
-    HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
-    if (options.sslContext != null) builder.sslContext(options.sslContext);
-    this.http = builder.build();
+    this.transport = new Transport(options.protocol, options.sslContext);
+    this.token = options.token;
   }
 
   void close() {
     isClosed = true;
+    transport.close();
   }
 
   JsonNode call(Call call, Session session) {
-    Duration timeout = call.timeout == null ? options.timeout : call.timeout;
-    long end = System.nanoTime() + timeout.toNanos();
+    if (options.tracing == null) return attempts(call, session);
+    return options.tracing.around(call, session.namespace(), () -> attempts(call, session));
+  }
+
+  private JsonNode attempts(Call call, Session session) {
+    Deadline deadline = Deadline.after(call.timeout == null ? options.timeout : call.timeout);
+    if (call.uuid != null && endpoints.areSeveral()) refreshRoutes(session, deadline);
+    boolean mayRenew = options.renewToken != null;
     for (int attempt = 1; ; attempt++) {
+      Supplier<String> used = token;
       try {
-        JsonNode answer = once(call, session, timeout, end);
+        String origin = endpoints.pick(call.isWrite, routes.leaderOf(call.uuid));
+        JsonNode answer = once(origin, call, session, deadline);
         retry.succeeded();
         return answer;
       } catch (ThemisException error) {
+        if (mayRenew && error.is(ErrorCode.UNAUTHENTICATED)) {
+          mayRenew = false;
+          renew(used);
+          continue;
+        }
         Optional<Duration> delay = delayAfter(error, attempt, call, session);
-        if (delay.isEmpty() || delay.get().toNanos() >= end - System.nanoTime()) throw error;
+        if (delay.isEmpty() || delay.get().toNanos() >= deadline.remainingNanos()) throw error;
         pause(delay.get());
       }
+    }
+  }
+
+  /** Calls that are refused together share one renewal. */
+  private void renew(Supplier<String> refused) {
+    synchronized (renewing) {
+      if (token != refused) return;
+      String next = options.renewToken.get();
+      token = () -> next;
+    }
+  }
+
+  private void refreshRoutes(Session session, Deadline deadline) {
+    String origin = routes.beginRefresh();
+    if (origin == null) return;
+    try {
+      Call call = Call.read("GET", "/v1/shard-map");
+      routes.keep(once(origin, call, session, deadline.share(MAP_TIMEOUT)));
+    } catch (ThemisException error) {
+      // The old map will do: any node answers.
     }
   }
 
@@ -72,65 +100,51 @@ final class Caller {
     return isFinal ? Optional.empty() : retry.delay(attempt, error, call.isRepeatable);
   }
 
-  private JsonNode once(Call call, Session session, Duration timeout, long end) {
+  private JsonNode once(String origin, Call call, Session session, Deadline deadline) {
     if (isClosed) {
       throw new ThemisException(ErrorCode.BAD_REQUEST, "the client was closed; make a new one");
     }
-    String origin = endpoints.pick(call.isWrite);
-    HttpResponse<String> response;
+    if (Thread.currentThread().isInterrupted()) throw interrupted();
+    Map<String, String> headers = headers(call, session, deadline);
+    Transport.Answer response;
     try {
-      response = exchange(origin, call, session, timeout, end);
+      var request = new Transport.Request(origin, call.method, call.path, headers, call.body);
+      response = transport.send(request, deadline);
     } catch (ThemisException error) {
       endpoints.failed(origin);
       throw error;
     }
-    response.headers().firstValue("x-themis-leader").ifPresent(endpoints::heard);
-    response.headers().firstValue("x-themis-token").ifPresent(this::saw);
+    endpoints.answered(origin);
+    endpoints.heard(response.headers().getOrDefault("x-themis-leader", ""));
+    routes.heard(origin, response.headers().get("x-themis-shard-map"));
+    saw(response.headers().getOrDefault("x-themis-token", ""));
     JsonNode body = parse(response);
-    if (response.statusCode() < 300) return body;
-    if (response.statusCode() == 503) endpoints.failed(origin);
+    if (response.status() < 300) return body;
+    if (response.status() == 503) endpoints.failed(origin);
     JsonNode error = body.path("error");
-    if (!error.path("code").isTextual()) throw foreignAnswer(response.statusCode());
-    throw ThemisException.of(error, response.statusCode(), body);
+    if (!error.path("code").isTextual()) throw foreignAnswer(response.status());
+    throw ThemisException.of(error, response.status(), body);
   }
 
-  private HttpResponse<String> exchange(
-      String origin, Call call, Session session, Duration timeout, long end) {
-    HttpRequest request = request(origin, call, session, end);
-    CompletableFuture<HttpResponse<String>> answer =
-        http.sendAsync(request, BodyHandlers.ofString());
-    try {
-      return answer.get(Math.max(0, end - System.nanoTime()), TimeUnit.NANOSECONDS);
-    } catch (TimeoutException error) {
-      answer.cancel(true);
-      throw new ThemisException(
-          ErrorCode.REQUEST_TIMEOUT,
-          "no answer within the deadline of " + timeout.toMillis() + " ms");
-    } catch (InterruptedException error) {
-      answer.cancel(true);
-      throw interrupted();
-    } catch (ExecutionException error) {
-      throw connectionFailed(origin, error.getCause());
-    }
-  }
-
-  private HttpRequest request(String origin, Call call, Session session, long end) {
-    HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(origin + call.path));
-    request.method(
-        call.method,
-        call.body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(call.body));
-    options.headers.forEach(request::setHeader);
-    if (options.token != null) request.setHeader("authorization", "Bearer " + options.token.get());
-    request.setHeader("x-themis-namespace", session.namespace());
-    if (session.transaction() != null) {
-      request.setHeader("x-themis-transaction", session.transaction());
-    }
+  private Map<String, String> headers(Call call, Session session, Deadline deadline) {
+    Map<String, String> headers = new HashMap<>(options.headers);
+    if (token != null) headers.put("authorization", "Bearer " + token.get());
+    headers.put("x-themis-namespace", session.namespace());
+    if (session.transaction() != null) headers.put("x-themis-transaction", session.transaction());
     String consistency = call.isWrite ? null : consistency(call);
-    if (consistency != null) request.setHeader("x-themis-consistency", consistency);
-    long remainingMs = Math.max(1, (end - System.nanoTime()) / 1_000_000);
-    request.setHeader("x-request-timeout", Long.toString(remainingMs));
-    call.headers.forEach(request::setHeader);
-    return request.build();
+    if (consistency != null) headers.put("x-themis-consistency", consistency);
+    long remainingMs = Math.max(1, deadline.remainingNanos() / 1_000_000);
+    headers.put("x-request-timeout", Long.toString(remainingMs));
+    headers.putAll(call.headers);
+    headers.forEach(Caller::checkHeader);
+    return headers;
+  }
+
+  private static void checkHeader(String name, String value) {
+    if (value.chars().allMatch(c -> c >= ' ' && c <= '~')) return;
+    throw new ThemisException(
+        ErrorCode.INVALID_FIELD,
+        "the header " + name + " may hold printable ASCII only, and no line break");
   }
 
   private synchronized void saw(String token) {
@@ -142,12 +156,12 @@ final class Caller {
     return options.readsOwnWrites && !seen.isEmpty() ? "at-least=" + seen : options.consistency;
   }
 
-  private static JsonNode parse(HttpResponse<String> response) {
+  private static JsonNode parse(Transport.Answer response) {
     if (response.body().isEmpty()) return MissingNode.getInstance();
     try {
       return Json.parse(response.body());
     } catch (JsonProcessingException error) {
-      throw foreignAnswer(response.statusCode());
+      throw foreignAnswer(response.status());
     }
   }
 
@@ -156,24 +170,6 @@ final class Caller {
     String message =
         "the answer with status %d did not come from ThemisDB; is there a proxy in between?";
     return new ThemisException(ErrorCode.CONNECTION_FAILED, message.formatted(status), details);
-  }
-
-  private static ThemisException connectionFailed(String origin, Throwable cause) {
-    if (!(cause instanceof IOException)) throw new IllegalStateException(cause);
-    boolean isUnsent =
-        cause instanceof ConnectException
-            || cause instanceof HttpConnectTimeoutException
-            || cause instanceof SSLException;
-    String reason =
-        cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
-    ObjectNode details =
-        Json.object().put("origin", origin).put("reason", reason).put("sent", !isUnsent);
-    boolean isDistrust = reason.contains("certification path");
-    String message =
-        isDistrust
-            ? "the certificate of " + origin + " is not trusted: give its authority by certs()"
-            : "no answer from " + origin + " (" + reason + "); is the server running there?";
-    return new ThemisException(ErrorCode.CONNECTION_FAILED, message, details);
   }
 
   static void pause(Duration delay) {
@@ -185,7 +181,7 @@ final class Caller {
   }
 
   /** The thread stays interrupted, so that its owner sees it. */
-  private static ThemisException interrupted() {
+  static ThemisException interrupted() {
     Thread.currentThread().interrupt();
     return new ThemisException(ErrorCode.REQUEST_CANCELLED, "the calling thread was interrupted");
   }

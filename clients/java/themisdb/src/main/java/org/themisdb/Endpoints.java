@@ -1,13 +1,20 @@
 package org.themisdb;
 
 import java.net.URI;
+import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Chooses the node for each call. One node is used until it fails, then the next. Writes go directly
  * to the leader if it is among them, which saves a hop; any other node forwards them.
  */
 final class Endpoints {
+  /** A node that failed is passed over for this long, even where it leads a shard. */
+  private static final Duration AVOID = Duration.ofSeconds(5);
+
+  private final Map<String, Deadline> avoided = new HashMap<>();
   private final List<String> origins;
   private final boolean spreadsReads;
   private int current;
@@ -23,7 +30,13 @@ final class Endpoints {
     }
   }
 
-  synchronized String pick(boolean isWrite) {
+  boolean areSeveral() {
+    return origins.size() > 1;
+  }
+
+  /** {@code shardLeader} leads the shard of the entity that the call is about; it may be null. */
+  synchronized String pick(boolean isWrite, String shardLeader) {
+    if (shardLeader != null && admits(shardLeader)) return shardLeader;
     if (isWrite && leader != null) return leader;
     int at = spreadsReads && !isWrite ? turn++ : current;
     return origins.get(Math.floorMod(at, origins.size()));
@@ -31,8 +44,22 @@ final class Endpoints {
 
   /** Reports that a node did not answer or cannot serve; others are tried first from now on. */
   synchronized void failed(String origin) {
+    avoided.put(origin, Deadline.after(AVOID));
     if (origin.equals(leader)) leader = null;
     if (origins.get(current).equals(origin)) current = (current + 1) % origins.size();
+  }
+
+  synchronized void answered(String origin) {
+    avoided.remove(origin);
+  }
+
+  /** Credentials go to given addresses only. After a failure single calls try the node. */
+  private boolean admits(String origin) {
+    Deadline until = avoided.get(origin);
+    if (until == null) return origins.contains(origin);
+    if (until.remainingNanos() > 0) return false;
+    avoided.put(origin, Deadline.after(AVOID));
+    return true;
   }
 
   /** Records the leader's address, which servers name in their answers. */

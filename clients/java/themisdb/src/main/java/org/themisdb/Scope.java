@@ -38,7 +38,8 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   /** The entity, if there is one. */
   public <T> Optional<T> get(String reference, Class<T> type) {
     try {
-      return Optional.of(Json.read(session.call(Call.read("GET", Paths.entity(reference))), type));
+      Call call = Call.read("GET", Paths.entity(reference)).about(session.uuidOf(reference));
+      return Optional.of(Json.read(session.call(call), type));
     } catch (ThemisException error) {
       if (error.is(ErrorCode.ENTITY_NOT_FOUND)) return Optional.empty();
       throw error;
@@ -80,7 +81,9 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   <T> List<Optional<T>> batchGet(List<String> references, Class<T> type) {
     JsonNode body = Json.object().set("items", Json.tree(references));
     List<Optional<T>> found = new ArrayList<>();
-    for (JsonNode each : session.call(Call.read("POST", "/batch/get").json(body)).path("results")) {
+    Call call = Call.read("POST", "/batch/get").json(body);
+    if (!references.isEmpty()) call.about(session.uuidOf(references.get(0)));
+    for (JsonNode each : session.call(call).path("results")) {
       JsonNode error = each.path("error");
       if (error.isMissingNode()) found.add(Optional.of(Json.read(each.path("entity"), type)));
       else if (error.path("code").asText().equals("ENTITY_NOT_FOUND")) found.add(Optional.empty());
@@ -262,7 +265,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
 
   private WriteResult write(
       String method, String reference, Object document, WriteOptions options) {
-    Call call = Call.write(method, Paths.entity(reference));
+    Call call = Call.write(method, Paths.entity(reference)).about(session.uuidOf(reference));
     if (document != null) call.json(Json.tree(document));
     return WriteResult.of(session.write(options.apply(call), options.idempotencyKey()));
   }

@@ -10,13 +10,20 @@ record Session(Caller caller, String namespace, String transaction) {
     return caller.call(call, this);
   }
 
+  /** What a call about this entity is routed by. A transaction stays on its node. */
+  String uuidOf(String reference) {
+    return transaction == null ? caller.routes.uuidOf(namespace, reference) : null;
+  }
+
   /**
    * Sends a write under an idempotency key. Inside a transaction only the commit needs protection, so
    * there is no key.
    */
   JsonNode write(Call call, String idempotencyKey) {
     if (transaction != null) return call(call);
-    String key = idempotencyKey == null ? UUID.randomUUID().toString() : idempotencyKey;
+    // The server keeps the answer to a key that ends in a uuid on the shard of that entity.
+    String place = call.uuid == null ? "" : "@" + call.uuid;
+    String key = idempotencyKey == null ? UUID.randomUUID() + place : idempotencyKey;
     return call(call.header("idempotency-key", key).repeatable());
   }
 }

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
@@ -29,6 +30,9 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     boolean spreadsReads;
     String consistency;
     Supplier<String> token;
+    Supplier<String> renewToken;
+    Protocol protocol = Protocol.AUTO;
+    Tracing tracing;
     SSLContext sslContext;
     final Map<String, String> headers = new HashMap<>();
 
@@ -85,6 +89,15 @@ public final class ThemisClient extends Scope implements AutoCloseable {
       return this;
     }
 
+    /**
+     * Called when the server refuses the token. The call is sent again with the new one, which holds
+     * from then on.
+     */
+    public Builder renewToken(Supplier<String> source) {
+      renewToken = source;
+      return this;
+    }
+
     /** A name and a password, instead of a token. */
     public Builder login(String user, String password) {
       byte[] both = (user + ":" + password).getBytes(StandardCharsets.UTF_8);
@@ -105,9 +118,21 @@ public final class ThemisClient extends Scope implements AutoCloseable {
       return this;
     }
 
+    /** How requests travel. Default {@link Protocol#AUTO}. */
+    public Builder protocol(Protocol value) {
+      protocol = value;
+      return this;
+    }
+
+    /** Each call becomes a span of OpenTelemetry. Default: none does. */
+    public Builder tracing(Tracing value) {
+      tracing = value;
+      return this;
+    }
+
     /** Sent with every request. */
     public Builder header(String name, String value) {
-      headers.put(name, value);
+      headers.put(name.toLowerCase(Locale.ROOT), value);
       return this;
     }
 
@@ -233,7 +258,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     return session.call(json == null ? call : call.json(Json.tree(json)));
   }
 
-  /** Calls after this fail with BAD_REQUEST. */
+  /** Closes the connections for frames. Calls after this fail with BAD_REQUEST. */
   @Override
   public void close() {
     session.caller().close();

@@ -12,6 +12,10 @@ final class Threads {
 
   private Threads() {}
 
+  static Future<?> start(Runnable work) {
+    return executor.submit(work);
+  }
+
   /** Cancelling the result interrupts the thread, which ends the call. */
   static <R> CompletableFuture<R> run(Supplier<R> work) {
     CompletableFuture<R> result = new CompletableFuture<>();

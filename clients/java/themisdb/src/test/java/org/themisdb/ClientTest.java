@@ -4,6 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.opentelemetry.api.common.AttributeKey;
+import io.opentelemetry.sdk.testing.exporter.InMemorySpanExporter;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.data.SpanData;
+import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -35,7 +40,12 @@ class ClientTest {
       ThemisClient.builder()
           .endpoints(System.getenv("THEMIS_URL"))
           .namespace("t" + UUID.randomUUID())
+          .protocol(protocol())
           .build();
+
+  Protocol protocol() {
+    return Protocol.HTTP;
+  }
 
   @AfterEach
   void close() {
@@ -104,6 +114,34 @@ class ClientTest {
     } catch (IOException | InterruptedException error) {
       // The client gave up, as it should.
     }
+  }
+
+  @Test
+  void longAnswersOfManyThreadsAreNotMixedUp() {
+    String query = "FOR i IN 1..30 RETURN REPEAT(TO_STRING(@n), 50000)";
+    client.collections();
+    var answers =
+        IntStream.range(0, 6)
+            .mapToObj(n -> client.async(c -> c.query(query, Map.of("n", n)).list()))
+            .toList();
+    for (int n = 0; n < answers.size(); n++) {
+      assertEquals(Integer.toString(n).repeat(50000), answers.get(n).join().get(29).asText());
+    }
+  }
+
+  @Test
+  void withATracerACallIsASpan() {
+    InMemorySpanExporter exporter = InMemorySpanExporter.create();
+    SdkTracerProvider provider =
+        SdkTracerProvider.builder().addSpanProcessor(SimpleSpanProcessor.create(exporter)).build();
+    ThemisClient.Builder builder = ThemisClient.builder().endpoints(System.getenv("THEMIS_URL"));
+    try (ThemisClient traced = builder.tracing(Tracing.of(provider.get("test"))).build()) {
+      assertThrows(ThemisException.class, () -> traced.put("nowhere/ada", Map.of()));
+    }
+    SpanData span = exporter.getFinishedSpanItems().get(0);
+    assertEquals("PUT /entity", span.getName());
+    assertEquals(
+        "COLLECTION_NOT_FOUND", span.getAttributes().get(AttributeKey.stringKey("error.type")));
   }
 
   @Test

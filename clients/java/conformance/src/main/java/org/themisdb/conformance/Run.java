@@ -8,12 +8,15 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.StreamSupport;
 import org.themisdb.Cursor;
 import org.themisdb.GraphOptions;
+import org.themisdb.Protocol;
 import org.themisdb.QueryOptions;
 import org.themisdb.Scope;
 import org.themisdb.SeriesRange;
@@ -48,6 +51,8 @@ final class Run implements AutoCloseable {
     ifGiven(options, "attempts_max", value -> builder.attemptsMax(value.asInt()));
     ifGiven(options, "consistency", value -> builder.consistency(value.asText()));
     ifGiven(options, "token", value -> builder.token(value::asText));
+    ifGiven(options, "renewed_token", value -> builder.renewToken(value::asText));
+    builder.protocol(Protocol.valueOf(options.path("protocol").asText().toUpperCase(Locale.ROOT)));
     ifGiven(options, "session", value -> builder.session());
     ifGiven(options, "spread_reads", value -> builder.spreadReads());
     ifGiven(options, "certs", value -> builder.certs(Path.of(value.asText())));
@@ -124,7 +129,10 @@ final class Run implements AutoCloseable {
       case "pages" -> {
         List<Integer> sizes = new ArrayList<>();
         Cursor<JsonNode> cursor = cursor(step, scope);
-        for (var page = cursor.page(); !page.isEmpty(); page = cursor.page()) sizes.add(page.size());
+        for (var page = cursor.page(); !page.isEmpty(); page = cursor.page()) {
+          sizes.add(page.size());
+          LockSupport.parkNanos(step.node("pause_ms").asLong() * 1_000_000);
+        }
         yield sizes;
       }
       case "take" -> {

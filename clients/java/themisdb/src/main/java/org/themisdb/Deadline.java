@@ -1,0 +1,38 @@
+package org.themisdb;
+
+import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** The end of a whole call, with its retries and pauses. */
+record Deadline(Duration timeout, long endNanos) {
+  static Deadline after(Duration timeout) {
+    return new Deadline(timeout, System.nanoTime() + timeout.toNanos());
+  }
+
+  long remainingNanos() {
+    return Math.max(0, endNanos - System.nanoTime());
+  }
+
+  /** For a step that must leave most of the time to others. */
+  Deadline share(Duration most) {
+    return after(Duration.ofNanos(Math.min(most.toNanos(), remainingNanos() / 4)));
+  }
+
+  /** Cancels the work when the time is over or the thread is interrupted. */
+  <T> T await(Future<T> work) throws ExecutionException {
+    try {
+      return work.get(remainingNanos(), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException error) {
+      work.cancel(true);
+      throw new ThemisException(
+          ErrorCode.REQUEST_TIMEOUT,
+          "no answer within the deadline of " + timeout.toMillis() + " ms");
+    } catch (InterruptedException error) {
+      work.cancel(true);
+      throw Caller.interrupted();
+    }
+  }
+}

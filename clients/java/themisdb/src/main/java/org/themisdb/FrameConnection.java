@@ -1,0 +1,230 @@
+package org.themisdb;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import org.themisdb.Frames.Frame;
+
+/**
+ * One connection that carries the calls of all threads to a node. A thread of its own reads and
+ * another writes, so a caller never blocks on the socket and can always be interrupted.
+ */
+final class FrameConnection {
+  private static final int OPENING_MS = 5_000;
+
+  /** A server that is silent for this long is pinged, and after as long again given up. */
+  private static final int SILENCE_MS = 15_000;
+
+  private static final int HEAD_BYTES_MAX = 16_384;
+
+  /** Completes with null when the connection has opened or has failed to. */
+  final CompletableFuture<Void> opening = new CompletableFuture<>();
+
+  private final Socket socket = new Socket();
+  private final Map<String, String> lasting;
+  private final BlockingQueue<Frame> outgoing = new LinkedBlockingQueue<>();
+  private final Map<Integer, CompletableFuture<Transport.Answer>> calls = new ConcurrentHashMap<>();
+  private int lastCall;
+
+  /** Null while the connection takes no calls. */
+  private volatile Frames.Peer peer;
+
+  /** When another connection may be tried; null until this one has ended. */
+  private volatile Deadline pause;
+
+  /** {@code lasting} are headers that hold for each request that has no others. */
+  FrameConnection(URI origin, SSLContext tls, Map<String, String> lasting) {
+    this.lasting = lasting;
+    Threads.start(() -> run(origin, tls));
+  }
+
+  boolean mayBeReplaced() {
+    return pause != null && pause.remainingNanos() == 0;
+  }
+
+  /** Null if the request has to go over HTTP. Cancelling the result cancels the call. */
+  CompletableFuture<Transport.Answer> send(Transport.Request request) {
+    Frames.Peer known = peer;
+    byte[] body = known == null ? null : Frames.encodeRequest(request, lasting, known);
+    return body == null ? null : enqueue(body);
+  }
+
+  void close() {
+    try {
+      socket.close();
+    } catch (IOException error) {
+      // The socket is of no more use either way.
+    }
+  }
+
+  private synchronized CompletableFuture<Transport.Answer> enqueue(byte[] body) {
+    if (peer == null || calls.size() >= peer.callsMax()) return null;
+    CompletableFuture<Transport.Answer> answer = new CompletableFuture<>();
+    do lastCall = lastCall % Integer.MAX_VALUE + 1;
+    while (calls.putIfAbsent(lastCall, answer) != null);
+    int call = lastCall;
+    outgoing.add(new Frame(Frames.REQUEST, Frames.END, call, body));
+    answer.whenComplete(
+        (value, error) -> {
+          if (answer.isCancelled()) outgoing.add(Frame.empty(Frames.CANCEL, call));
+        });
+    return answer;
+  }
+
+  private void run(URI origin, SSLContext tls) {
+    Duration wait = Duration.ofSeconds(1);
+    Future<?> writer = null;
+    Exception reason = null;
+    try {
+      Socket stream = connect(origin, tls);
+      DataInputStream in = new DataInputStream(new BufferedInputStream(stream.getInputStream()));
+      OutputStream out = new BufferedOutputStream(stream.getOutputStream());
+      if (!upgrade(origin, in, out)) {
+        wait = Duration.ofMinutes(1);
+        return;
+      }
+      outgoing.add(Frames.hello());
+      writer = Threads.start(() -> write(out));
+      peer = Frames.decodeHello(Frame.read(in).body());
+      opening.complete(null);
+      stream.setSoTimeout(SILENCE_MS);
+      read(in);
+    } catch (IOException | RuntimeException error) {
+      reason = error;
+    } finally {
+      if (writer != null) writer.cancel(true);
+      end(reason, wait);
+    }
+  }
+
+  private synchronized void end(Exception reason, Duration wait) {
+    peer = null;
+    pause = Deadline.after(wait);
+    close();
+    opening.complete(null);
+    IOException broken = new IOException("the connection broke: " + reason, reason);
+    calls.values().forEach(answer -> answer.completeExceptionally(broken));
+  }
+
+  private Socket connect(URI origin, SSLContext tls) throws IOException {
+    boolean isSecure = origin.getScheme().equals("https");
+    int port = origin.getPort() != -1 ? origin.getPort() : isSecure ? 443 : 80;
+    socket.connect(new InetSocketAddress(origin.getHost(), port), OPENING_MS);
+    socket.setTcpNoDelay(true);
+    socket.setSoTimeout(OPENING_MS);
+    if (!isSecure) return socket;
+    SSLSocket secure =
+        (SSLSocket) tls.getSocketFactory().createSocket(socket, origin.getHost(), port, true);
+    SSLParameters parameters = secure.getSSLParameters();
+    parameters.setEndpointIdentificationAlgorithm("HTTPS");
+    secure.setSSLParameters(parameters);
+    return secure;
+  }
+
+  /** {@code java.net.http} does not hand over an upgraded connection, so this asks by itself. */
+  private boolean upgrade(URI origin, DataInputStream in, OutputStream out) throws IOException {
+    StringBuilder request = new StringBuilder("GET /frames HTTP/1.1\r\n");
+    request.append("host: " + origin.getAuthority() + "\r\n");
+    lasting.forEach((name, value) -> request.append(name + ": " + value + "\r\n"));
+    request.append("connection: Upgrade\r\nupgrade: " + Frames.PROTOCOL + "\r\n\r\n");
+    out.write(Frames.latin1(request.toString()));
+    out.flush();
+    StringBuilder head = new StringBuilder();
+    while (head.indexOf("\r\n\r\n", head.length() - 4) < 0) {
+      if (head.length() > HEAD_BYTES_MAX) return false;
+      head.append((char) in.readUnsignedByte());
+    }
+    return head.indexOf("HTTP/1.1 101") == 0;
+  }
+
+  private void write(OutputStream out) {
+    try {
+      while (true) {
+        outgoing.take().write(out);
+        if (outgoing.isEmpty()) out.flush();
+      }
+    } catch (IOException | InterruptedException error) {
+      close();
+    }
+  }
+
+  private void read(DataInputStream in) throws IOException {
+    // One long message is under way at a time; other frames may stand between its parts.
+    int longType = 0;
+    ByteArrayOutputStream parts = new ByteArrayOutputStream();
+    while (true) {
+      pingIfSilent(in);
+      Frame frame = Frame.read(in);
+      boolean isContinued = frame.type() == Frames.CONTINUATION;
+      if ((frame.flags() & Frames.MORE) != 0) {
+        if (!isContinued) longType = frame.type();
+        parts.writeBytes(frame.body());
+      } else if (isContinued) {
+        parts.writeBytes(frame.body());
+        receive(longType, frame.call(), parts.toByteArray());
+        parts = new ByteArrayOutputStream();
+      } else {
+        receive(frame.type(), frame.call(), frame.body());
+      }
+    }
+  }
+
+  private void pingIfSilent(DataInputStream in) throws IOException {
+    in.mark(1);
+    try {
+      in.readByte();
+      in.reset();
+    } catch (SocketTimeoutException silence) {
+      outgoing.add(Frame.empty(Frames.PING, 0));
+    }
+  }
+
+  private void receive(int type, int call, byte[] body) throws IOException {
+    switch (type) {
+      case Frames.PING -> outgoing.add(Frame.empty(Frames.PONG, 0));
+      case Frames.PONG -> {}
+      case Frames.ANSWER -> {
+        Transport.Answer answer = Frames.decodeAnswer(body);
+        if ("close".equals(answer.headers().get("connection"))) leave();
+        finished(call).complete(answer);
+      }
+      case Frames.ERROR -> {
+        JsonNode error = Json.parse(new String(body, StandardCharsets.UTF_8));
+        finished(call).completeExceptionally(ThemisException.of(error, 503, error));
+      }
+      case Frames.GOODBYE -> throw new IOException("the server said goodbye");
+      default -> throw new ProtocolException("a frame of type " + type + " is out of place");
+    }
+  }
+
+  /** The server is about to end the connection; it still answers the calls under way. */
+  private synchronized void leave() {
+    peer = null;
+  }
+
+  private CompletableFuture<Transport.Answer> finished(int call) throws ProtocolException {
+    CompletableFuture<Transport.Answer> answer = calls.remove(call);
+    if (answer == null) throw new ProtocolException("an answer belongs to no call");
+    return answer;
+  }
+}

@@ -1,0 +1,170 @@
+# Made from _async by tools/make_sync.py.
+from __future__ import annotations
+
+import os
+import ssl
+import time
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Literal, cast, get_args
+
+import httpcore
+import httpx
+
+from .._call import Answer, Protocol, Request
+from .._deadline import Deadline, RemainingTime
+from .._error import ThemisError
+from ..errors import ConnectionFailed, InvalidField, RequestTimeout
+from .frame_connection import BROKEN, FrameConnection
+
+#: Programs that ask less than this are not worth a second connection.
+_REQUESTS_BEFORE_FRAMES = 8
+#: Seconds until a server is asked for frames again, and that asking may take.
+_AFTER_REFUSAL, _AFTER_FAILURE, _OPENING_MAX = 60, 1, 5
+
+#: While a transaction has right of way, others that wait for its end may occupy every
+#: connection, so it has some of its own.
+_Purpose = Literal["calls", "right of way", "frames"]
+
+
+class Transport:
+    """Frames where the server takes them, and HTTP for all else."""
+
+    def __init__(
+        self, protocol: Protocol, connections_max: int, verify: ssl.SSLContext | bool
+    ) -> None:
+        if protocol not in get_args(Protocol):
+            raise InvalidField(f"protocol is {protocol!r}; allowed: auto, frames, http")
+        self._protocol = protocol
+        self._connections_max = connections_max
+        self._verify = verify
+        self._requests = 0
+        self._no_frames_until: dict[str, float] = {}
+        self._forget_connections()
+
+    def send(self, request: Request, deadline: Deadline, *, others_wait: bool) -> Answer:
+        if self._process != os.getpid():
+            # Connections that a fork copied belong to the parent process.
+            self._forget_connections()
+        self._requests += 1
+        is_busy = self._protocol == "auto" and self._requests > _REQUESTS_BEFORE_FRAMES
+        try:
+            if is_busy or self._protocol == "frames":
+                answer = self._by_frames(request, deadline)
+                if answer is not None:
+                    return answer
+            return self._by_http(request, deadline, "right of way" if others_wait else "calls")
+        except (httpx.HTTPError, httpcore.TimeoutException, *BROKEN) as error:
+            # What httpx raised says no more, and its traceback is long.
+            raise _error_of(request.origin, error, deadline) from None
+
+    def close(self) -> None:
+        pools = list(self._pools.values()) if self._process == os.getpid() else []
+        self._forget_connections()
+        for pool in pools:
+            pool.close()
+
+    def _forget_connections(self) -> None:
+        self._process = os.getpid()
+        self._pools: dict[_Purpose, httpx.HTTPTransport] = {}
+        self._framed: set[FrameConnection] = set()
+        self._idle: dict[str, list[FrameConnection]] = defaultdict(list)
+
+    def _by_http(self, request: Request, deadline: Deadline, purpose: _Purpose) -> Answer:
+        sent = httpx.Request(
+            request.method,
+            request.origin + request.path,
+            headers=request.headers,
+            content=request.content,
+            extensions={"timeout": RemainingTime(deadline)},
+        )
+        response = self._pool(purpose).handle_request(sent)
+        try:
+            parts: list[bytes] = []
+            for part in cast("Iterable[bytes]", response.stream):
+                parts.append(part)
+                deadline.check()
+            return Answer(response.status_code, response.headers, b"".join(parts))
+        finally:
+            response.close()
+
+    def _by_frames(self, request: Request, deadline: Deadline) -> Answer | None:
+        connection = self._take_idle(request.origin) or self._open(request, deadline)
+        if connection is None:
+            return None
+        try:
+            answer = connection.exchange(request, deadline)
+        except BaseException:
+            self._discard(connection)
+            raise
+        if answer is not None and answer.headers.get("connection") == "close":
+            self._discard(connection)
+        else:
+            self._idle[request.origin].append(connection)
+        return answer
+
+    def _take_idle(self, origin: str) -> FrameConnection | None:
+        while True:
+            try:
+                connection = self._idle[origin].pop()
+            except IndexError:
+                return None
+            if not connection.is_stale:
+                return connection
+            self._discard(connection)
+
+    def _open(self, request: Request, deadline: Deadline) -> FrameConnection | None:
+        is_paused = time.monotonic() < self._no_frames_until.get(request.origin, 0)
+        if is_paused or len(self._framed) >= self._connections_max:
+            return None
+        connection = FrameConnection()
+        self._framed.add(connection)
+        try:
+            opening = Deadline(min(_OPENING_MAX, deadline.remaining / 2))
+            if connection.open(self._pool("frames"), request, opening):
+                return connection
+            pause = _AFTER_REFUSAL
+        except (httpx.TimeoutException, httpcore.TimeoutException, RequestTimeout):
+            pause = _AFTER_REFUSAL
+        except (httpx.HTTPError, *BROKEN):
+            # If the server is away, the attempt over HTTP says so.
+            pause = _AFTER_FAILURE
+        except BaseException:
+            self._discard(connection)
+            raise
+        self._no_frames_until[request.origin] = time.monotonic() + pause
+        self._discard(connection)
+        return None
+
+    def _discard(self, connection: FrameConnection) -> None:
+        self._framed.discard(connection)
+        connection.close()
+
+    def _pool(self, purpose: _Purpose) -> httpx.HTTPTransport:
+        if purpose in self._pools:
+            return self._pools[purpose]
+        count = None if purpose == "frames" else self._connections_max
+        limits = httpx.Limits(max_connections=count, keepalive_expiry=30)
+        pool = httpx.HTTPTransport(limits=limits, verify=self._verify, trust_env=False)
+        return self._pools.setdefault(purpose, pool)
+
+
+def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
+    if isinstance(error, httpx.PoolTimeout):
+        return RequestTimeout("all connections were in use until the deadline of the call")
+    if isinstance(error, (httpx.TimeoutException, httpcore.TimeoutException)):
+        return deadline.error()
+    reason = str(error) or type(error).__name__
+    message = (
+        f"the certificate of {origin} is not trusted ({reason}): give its authority by `certs`"
+        if "CERTIFICATE_VERIFY_FAILED" in reason
+        else f"no answer from {origin} ({reason}); is the server running there?"
+    )
+    return ConnectionFailed(
+        message,
+        details={
+            "origin": origin,
+            "reason": reason,
+            "sent": not isinstance(error, httpx.ConnectError),
+        },
+    )

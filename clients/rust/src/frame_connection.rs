@@ -1,0 +1,169 @@
+use std::collections::HashMap;
+use std::io;
+use std::pin::pin;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::future::select;
+use reqwest::Upgraded;
+use reqwest::header::{CONNECTION, HeaderMap};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, ReadHalf, WriteHalf};
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::AbortHandle;
+use tokio::time::timeout;
+
+use crate::frames::{self, Frame, Peer};
+use crate::transport::{Answer, Request, no_answer};
+use crate::{Error, Result, lock};
+
+/// A server that is silent for this long is pinged, and after as long again given up.
+const SILENCE: Duration = Duration::from_secs(15);
+
+/// One connection that carries the calls of all tasks to a node. Dropping it closes it.
+pub(crate) struct FrameConnection {
+    peer: Peer,
+    /// Headers that hold for each request that has no others.
+    lasting: HeaderMap,
+    shared: Arc<Shared>,
+    task: AbortHandle,
+}
+
+struct Shared {
+    outgoing: mpsc::UnboundedSender<Frame>,
+    calls: Mutex<Calls>,
+}
+
+#[derive(Default)]
+struct Calls {
+    waiting: HashMap<u32, oneshot::Sender<Result<Answer>>>,
+    last: u32,
+    is_closed: bool,
+}
+
+impl FrameConnection {
+    /// Says hello; `None` if the other side does not.
+    pub async fn open(stream: Upgraded, lasting: HeaderMap) -> Option<Self> {
+        let (input, output) = tokio::io::split(stream);
+        let mut input = BufReader::new(input);
+        let peer = frames::decode_hello(Frame::read(&mut input).await.ok()?.body.into())?;
+        let (outgoing, queue) = mpsc::unbounded_channel();
+        let shared = Arc::new(Shared { outgoing, calls: Mutex::default() });
+        shared.send(frames::hello());
+        let reader = Reader(shared.clone());
+        let task = tokio::spawn(async move {
+            select(pin!(reader.run(input)), pin!(write(output, queue))).await;
+        });
+        Some(Self { peer, lasting, shared, task: task.abort_handle() })
+    }
+
+    pub fn is_open(&self) -> bool {
+        !lock(&self.shared.calls).is_closed
+    }
+
+    /// `None` if the request has to go over HTTP. Dropping the future cancels the call.
+    pub async fn exchange(&self, request: &Request<'_>) -> Option<Result<Answer>> {
+        let body = frames::encode_request(request, &self.lasting, &self.peer)?;
+        let (sender, answer) = oneshot::channel();
+        let call = self.register(sender)?;
+        self.shared.send(Frame { kind: frames::REQUEST, flags: frames::END, call, body });
+        let _cancel = CancelOnDrop(&self.shared, call);
+        Some(answer.await.unwrap_or_else(|_| Err(no_answer(request.origin, "the connection broke", true))))
+    }
+
+    fn register(&self, sender: oneshot::Sender<Result<Answer>>) -> Option<u32> {
+        let mut calls = lock(&self.shared.calls);
+        let call = calls.last % u32::MAX + 1;
+        calls.last = call;
+        if calls.is_closed || calls.waiting.len() >= self.peer.calls_max || calls.waiting.contains_key(&call)
+        {
+            return None;
+        }
+        calls.waiting.insert(call, sender);
+        Some(call)
+    }
+}
+
+impl Drop for FrameConnection {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+impl Shared {
+    fn send(&self, frame: Frame) {
+        // If the connection has ended, its reader tells those who wait.
+        let _ = self.outgoing.send(frame);
+    }
+}
+
+struct CancelOnDrop<'a>(&'a Shared, u32);
+
+impl Drop for CancelOnDrop<'_> {
+    fn drop(&mut self) {
+        let Self(shared, call) = *self;
+        if lock(&shared.calls).waiting.contains_key(&call) {
+            shared.send(Frame::empty(frames::CANCEL, call));
+        }
+    }
+}
+
+/// Sends what has queued up in one write.
+async fn write(mut output: WriteHalf<Upgraded>, mut queue: mpsc::UnboundedReceiver<Frame>) -> io::Result<()> {
+    let mut frames = Vec::new();
+    while queue.recv_many(&mut frames, 16).await > 0 {
+        let mut bytes = Vec::new();
+        frames.drain(..).for_each(|frame| frame.write(&mut bytes));
+        output.write_all(&bytes).await?;
+        output.flush().await?;
+    }
+    Ok(())
+}
+
+/// Hands out answers. However it ends, even with its runtime, all calls that still wait fail.
+struct Reader(Arc<Shared>);
+
+impl Reader {
+    /// Returns when the connection is of no more use.
+    async fn run(&self, mut input: BufReader<ReadHalf<Upgraded>>) -> Option<()> {
+        // One long message is under way at a time; other frames may stand between its parts.
+        let mut long: Option<Frame> = None;
+        loop {
+            if timeout(SILENCE, input.fill_buf()).await.is_err() {
+                self.0.send(Frame::empty(frames::PING, 0));
+            }
+            let mut frame = timeout(SILENCE, Frame::read(&mut input)).await.ok()?.ok()?;
+            let has_more = frame.flags & frames::MORE != 0;
+            if frame.kind == frames::CONTINUATION {
+                let part = std::mem::replace(&mut frame, long.take()?);
+                frame.body.extend(part.body);
+            }
+            match frame.kind {
+                _ if has_more => long = Some(frame),
+                frames::PING => self.0.send(Frame::empty(frames::PONG, 0)),
+                frames::PONG => {}
+                frames::ANSWER => self.finish(frame.call, Ok(frames::decode_answer(frame.body.into())?))?,
+                frames::ERROR => {
+                    let error = Error::of_body(serde_json::from_slice(&frame.body).ok()?, 503);
+                    self.finish(frame.call, Err(error))?;
+                }
+                // A goodbye, or a frame that is out of place.
+                _ => return None,
+            }
+        }
+    }
+
+    fn finish(&self, call: u32, outcome: Result<Answer>) -> Option<()> {
+        let mut calls = lock(&self.0.calls);
+        // A server that stops says so, and still answers the calls under way.
+        calls.is_closed |= outcome.as_ref().is_ok_and(|answer| answer.headers.contains_key(CONNECTION));
+        // The caller may have given up.
+        let _ = calls.waiting.remove(&call)?.send(outcome);
+        Some(())
+    }
+}
+
+impl Drop for Reader {
+    fn drop(&mut self) {
+        *lock(&self.0.calls) = Calls { is_closed: true, ..Calls::default() };
+    }
+}

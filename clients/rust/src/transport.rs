@@ -1,0 +1,173 @@
+use std::collections::HashMap;
+use std::error::Error as _;
+use std::fmt::Write as _;
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Shared};
+use reqwest::header::{CONNECTION, HeaderMap, UPGRADE};
+use serde_json::json;
+use tokio::time::{Instant, timeout};
+
+use crate::caller::Call;
+use crate::client::ClientBuilder;
+use crate::frame_connection::FrameConnection;
+use crate::{Error, ErrorCode, Result, frames, lock};
+
+/// Programs that ask less than this are not worth a second connection.
+const REQUESTS_BEFORE_FRAMES: usize = 8;
+const OPENING_MAX: Duration = Duration::from_secs(5);
+const AFTER_REFUSAL: Duration = Duration::from_secs(60);
+const AFTER_FAILURE: Duration = Duration::from_secs(1);
+
+/// How requests travel. Where frames do not get through, a client stays with HTTP.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Protocol {
+    /// HTTP for the first few calls, then frames, which take less time.
+    Auto,
+    /// Frames from the first call on.
+    Frames,
+    /// Never frames.
+    Http,
+}
+
+/// One attempt of a call.
+pub(crate) struct Request<'a> {
+    pub origin: &'a str,
+    pub call: &'a Call,
+    pub headers: HeaderMap,
+}
+
+pub(crate) struct Answer {
+    pub status: u16,
+    pub headers: HeaderMap,
+    pub body: Bytes,
+}
+
+/// Gives a connection, or the time at which to try again.
+type Opening = Shared<BoxFuture<'static, Result<Arc<FrameConnection>, Instant>>>;
+
+/// Frames where the server takes them, and HTTP for all else.
+pub(crate) struct Transport {
+    http: reqwest::Client,
+    protocol: Protocol,
+    requests: AtomicUsize,
+    openings: Mutex<HashMap<String, Opening>>,
+}
+
+impl Transport {
+    pub fn new(options: &ClientBuilder) -> Result<Self> {
+        let http = match &options.http {
+            Some(http) => http.clone(),
+            None => default_http(options.certs.as_deref())?,
+        };
+        Ok(Self {
+            http,
+            protocol: options.protocol,
+            requests: AtomicUsize::new(0),
+            openings: Mutex::default(),
+        })
+    }
+
+    pub async fn send(&self, request: Request<'_>) -> Result<Answer> {
+        let connection = match self.protocol {
+            Protocol::Frames => self.opening(&request).await.ok(),
+            Protocol::Auto if self.requests.fetch_add(1, Ordering::Relaxed) >= REQUESTS_BEFORE_FRAMES => {
+                self.opening(&request).now_or_never().and_then(Result::ok)
+            }
+            _ => None,
+        };
+        if let Some(connection) = connection {
+            if let Some(outcome) = connection.exchange(&request).await {
+                return outcome;
+            }
+        }
+        let origin = request.origin;
+        self.by_http(request).await.map_err(|error| connection_failed(origin, &error))
+    }
+
+    async fn by_http(&self, Request { origin, call, headers }: Request<'_>) -> reqwest::Result<Answer> {
+        let mut request =
+            self.http.request(call.method.clone(), format!("{origin}{}", call.path)).headers(headers);
+        if let Some(body) = &call.body {
+            request = request.body(body.clone());
+        }
+        let mut response = request.send().await?;
+        let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
+        Ok(Answer { status, headers, body: response.bytes().await? })
+    }
+
+    fn opening(&self, request: &Request) -> Opening {
+        let mut openings = lock(&self.openings);
+        let current = openings.get(request.origin).filter(|opening| match opening.peek() {
+            Some(Ok(connection)) => connection.is_open(),
+            Some(Err(again)) => Instant::now() < *again,
+            None => true,
+        });
+        if let Some(opening) = current {
+            return opening.clone();
+        }
+        // Every later request has these too, with the same value or its own.
+        let lasting = request
+            .headers
+            .iter()
+            .filter(|(name, _)| matches!(name.as_str(), "authorization" | "x-themis-namespace"));
+        let lasting = lasting.map(|(name, value)| (name.clone(), value.clone())).collect();
+        let asking = upgrade(self.http.get(format!("{}/frames", request.origin)), lasting);
+        let task = tokio::spawn(async move {
+            let outcome = timeout(OPENING_MAX, asking).await.unwrap_or(Err(AFTER_REFUSAL));
+            outcome.map(Arc::new).map_err(|pause| Instant::now() + pause)
+        });
+        let opening = task.map(|joined| joined.unwrap_or_else(|_| Err(Instant::now()))).boxed().shared();
+        openings.insert(request.origin.to_owned(), opening.clone());
+        opening
+    }
+}
+
+/// Fails with the pause before the next attempt. If the server is away, the call over HTTP says so.
+async fn upgrade(request: reqwest::RequestBuilder, lasting: HeaderMap) -> Result<FrameConnection, Duration> {
+    let request =
+        request.headers(lasting.clone()).header(CONNECTION, "Upgrade").header(UPGRADE, frames::PROTOCOL);
+    let response = request.send().await.map_err(|_| AFTER_FAILURE)?;
+    let stream = response.upgrade().await.map_err(|_| AFTER_REFUSAL)?;
+    FrameConnection::open(stream, lasting).await.ok_or(AFTER_REFUSAL)
+}
+
+fn default_http(certs: Option<&Path>) -> Result<reqwest::Client> {
+    let mut builder = reqwest::Client::builder().no_proxy().http1_only();
+    #[cfg(feature = "tls")]
+    if let Some(folder) = certs {
+        builder = crate::certs::with_folder(builder, folder)?;
+    }
+    #[cfg(not(feature = "tls"))]
+    debug_assert!(certs.is_none());
+    builder.redirect(reqwest::redirect::Policy::none()).build().map_err(|error| {
+        Error::new(ErrorCode::ConfigInvalid, format!("no HTTP client could be made: {error}"))
+    })
+}
+
+fn connection_failed(origin: &str, error: &reqwest::Error) -> Error {
+    let mut reason = String::new();
+    let mut source = error.source();
+    while let Some(cause) = source {
+        reason.clear();
+        let _ = write!(reason, "{cause}");
+        source = cause.source();
+    }
+    no_answer(origin, &reason, !(error.is_connect() || error.is_builder()))
+}
+
+/// `sent`: the request may have reached the server.
+pub(crate) fn no_answer(origin: &str, reason: &str, sent: bool) -> Error {
+    let message = if reason.contains("invalid peer certificate") {
+        format!("the certificate of {origin} is not trusted ({reason}): give its authority by `certs`")
+    } else {
+        format!("no answer from {origin} ({reason}); is the server running there?")
+    };
+    let details = json!({ "origin": origin, "reason": reason, "sent": sent });
+    Error::new(ErrorCode::ConnectionFailed, message).with_details(details)
+}

@@ -1,0 +1,74 @@
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
+import { makeTransport, ThemisClient } from './index.ts';
+
+const keys = Array.from({ length: 24 }, (_, n) => `k${n}`);
+const transport = makeTransport({ connectionsMax: 4 });
+const send = vi.spyOn(transport, 'send');
+let server: RunningServer;
+let client: ThemisClient;
+
+beforeAll(async () => {
+  const config = { port: 0, engine: 'memory', 'log-level': 'error', 'cluster-shards': 3 };
+  server = await startServer(makeConfig(config));
+  // A client with one address has no use for the map.
+  const urls = [server.url, server.url.replace('127.0.0.1', 'localhost')];
+  client = new ThemisClient({ urls, transport });
+  const things = await client.createCollection({ name: 'things' });
+  for (const key of keys) await things.put(key, { key });
+});
+afterAll(async () => {
+  await client.close();
+  await server.stop();
+});
+
+async function shardOf(key: string): Promise<string> {
+  const answer = await client.request<{ shard_id: string }>('GET', `/v1/shard-for-key?key=${key}`);
+  return answer.shard_id;
+}
+
+/** Reads all keys at once; returns the shards that each request was about, as the server sees it. */
+async function shardsOfRequests(): Promise<string[]> {
+  send.mockClear();
+  const found = await Promise.all(keys.map((key) => client.get(`things/${key}`)));
+  expect(found).toMatchObject(keys.map((key) => ({ key })));
+  const shards = send.mock.calls
+    .filter(([{ path }]) => path === '/batch/get')
+    .map(async ([{ body }]) => {
+      const { items } = JSON.parse(body as string) as { items: string[] };
+      return [...new Set(await Promise.all(items.map(shardOf)))].join();
+    });
+  return (await Promise.all(shards)).sort();
+}
+
+const patiently = { timeout: 60_000, interval: 200 };
+
+test('a write and its idempotency key are committed by one shard', async () => {
+  const applied = async (): Promise<number[]> => {
+    type Nodes = { nodes: { shards: { applied_index: number }[] }[] };
+    const { nodes } = await client.request<Nodes>('GET', '/api/admin/topology');
+    return nodes[0]!.shards.map((shard) => shard.applied_index);
+  };
+  const before = await applied();
+  const writes = 100;
+  for (let n = 0; n < writes; n++) await client.patch('things/k0', { n });
+  const entries = (await applied()).map((index, n) => index - before[n]!);
+  // Shards write a few entries of their own accord.
+  expect(entries.filter((count) => count > writes / 4)).toHaveLength(1);
+});
+
+test('reads of one turn are grouped by shard, also after a move; answers move with their entity', async () => {
+  await expect.poll(shardsOfRequests, patiently).toEqual(['shard-001', 'shard-002', 'shard-003']);
+  const writeAll = async (): Promise<unknown> =>
+    Promise.all(
+      (await client.collection('things').batchGet(keys)).map((thing) => {
+        const idempotencyKey = `once@${thing!._urn.slice(-36)}`;
+        return client.patch(thing!._urn, { once: true }, { idempotencyKey });
+      }),
+    );
+  const written = await writeAll();
+  const json = { from: 'shard-002', to: 'shard-003' };
+  await client.request('POST', '/api/v1/reshard/merge', { json });
+  await expect.poll(shardsOfRequests, patiently).toEqual(['shard-001', 'shard-003']);
+  expect(await writeAll()).toEqual(written);
+});

@@ -55,6 +55,8 @@ class Run:
         if "renewed_token" in options:
             renewed = options.pop("renewed_token")
             options["renew_token"] = lambda: renewed
+        if "operator" in options:
+            options["operator"] = options["operator"]["folder"]
         self.client = ThemisClient(case["endpoints"], case["namespace"], **options)
         self.saved: dict[str, Any] = {}
         self.open: dict[str, Transaction] = {}

@@ -155,7 +155,7 @@ impl Caller {
             let token = lock(&self.renewed).clone();
             let leader = call.uuid.and_then(|uuid| self.routes.leader_of(uuid));
             let index = *asked.insert(self.endpoints.pick(call.is_write, leader.as_deref()));
-            let error = match self.once(index, call, scope, end).await {
+            let error = match self.signed_if_asked(index, call, scope, end).await {
                 Ok(answer) => {
                     self.retry.succeeded();
                     return Ok(answer);
@@ -200,6 +200,18 @@ impl Caller {
         let Ok(Ok(body)) = timeout_at(end, self.once(index, &call, scope, end)).await else { return };
         if let Ok(map) = serde_json::from_slice(&body) {
             self.routes.keep(map);
+        }
+    }
+
+    async fn signed_if_asked(&self, index: usize, call: &Call, scope: &Scope, end: Instant) -> Result<Bytes> {
+        match self.once(index, call, scope, end).await {
+            #[cfg(feature = "tls")]
+            Err(error) if error.code() == ErrorCode::SignatureRequired => {
+                let Some(signer) = &self.options.signer else { return Err(error) };
+                let order = signer.sign(call, error.details()["cluster"].as_str().unwrap_or_default())?;
+                self.once(index, &order, scope, end).await
+            }
+            outcome => outcome,
         }
     }
 

@@ -50,6 +50,8 @@ pub struct ClientBuilder {
     pub(crate) protocol: Protocol,
     #[cfg(feature = "opentelemetry")]
     pub(crate) tracer: Option<Arc<opentelemetry::global::BoxedTracer>>,
+    #[cfg(feature = "tls")]
+    pub(crate) signer: Option<Arc<crate::orders::OrderSigner>>,
     pub(crate) login: Option<(String, String)>,
     pub(crate) certs: Option<std::path::PathBuf>,
     pub(crate) headers: Vec<(String, String)>,
@@ -130,6 +132,13 @@ impl ClientBuilder {
         self
     }
 
+    /// A folder with the certificate and the key that sign the changes of a secured cluster.
+    #[cfg(feature = "tls")]
+    pub fn operator(mut self, folder: impl AsRef<std::path::Path>) -> Result<Self> {
+        self.signer = Some(Arc::new(crate::orders::OrderSigner::new(folder.as_ref())?));
+        Ok(self)
+    }
+
     /// How requests travel. Default [`Protocol::Auto`].
     pub fn protocol(mut self, value: Protocol) -> Self {
         self.protocol = value;
@@ -184,6 +193,8 @@ impl ThemisClient {
             protocol: Protocol::Auto,
             #[cfg(feature = "opentelemetry")]
             tracer: None,
+            #[cfg(feature = "tls")]
+            signer: None,
             login: None,
             certs: None,
             headers: Vec::new(),

@@ -26,6 +26,8 @@ mod frame_connection;
 mod frames;
 mod graph;
 mod keys;
+#[cfg(feature = "tls")]
+mod orders;
 mod query;
 mod retry;
 mod routes;

@@ -29,6 +29,11 @@ export class SecuredServer {
     const authorities = makeAuthorities(cluster, nowMs);
     const node = nodeFiles(authorities, { cluster, node: 1, hosts: ['127.0.0.1'], nowMs });
     const admin = clientFiles(authorities, { kind: 'operator', cluster, name: 'admin' }, nowMs);
+    const foreign = clientFiles(
+      makeAuthorities(cluster, nowMs),
+      { kind: 'operator', cluster, name: 'eve' },
+      nowMs,
+    );
     const operator = write(join(folder, 'admin'), admin);
     const stranger = write(join(folder, 'anybody'), { 'root.crt': admin['root.crt']! });
     const [port] = await freePorts(1);
@@ -49,6 +54,11 @@ export class SecuredServer {
       await untilRefused(new ThemisClient({ url, certs: stranger, auth: { token: expired } }));
       return new SecuredServer(server, url, {
         operator: { certs: operator },
+        'signing operator': { certs: operator, ...signer(operator, admin) },
+        'foreign signer': {
+          certs: operator,
+          ...signer(write(join(folder, 'foreign'), foreign), foreign),
+        },
         editor: { certs: stranger, user: 'anna', password: editor },
         viewer: { certs: stranger, token: await addKey(client, { user: 'tim' }) },
         'expired key': { certs: stranger, token: expired },
@@ -76,6 +86,11 @@ export class SecuredServer {
   stop(): Promise<void> {
     return this.#process.stop();
   }
+}
+
+/** TypeScript takes the texts, as it must in browsers; the others take the folder. */
+function signer(folder: string, files: Files): ValueObject {
+  return { operator: { folder, cert: files['client.crt']!, key: files['client.key']! } };
 }
 
 /** Writes the files into a new folder; returns its path. */

@@ -41,6 +41,7 @@ interface RunnerCase {
     readonly protocol?: ClientOptions['protocol'];
     readonly user?: string;
     readonly password?: string;
+    readonly operator?: ClientOptions['operator'];
     readonly certs?: string;
   };
   readonly steps: readonly Step[];
@@ -119,6 +120,7 @@ class Run {
       spreadReads,
       consistency,
       coalesceReads: false,
+      operator: client.operator,
       protocol: client.protocol,
       retry: attemptsMax === undefined ? {} : { attemptsMax },
       certs,

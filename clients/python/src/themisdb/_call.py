@@ -29,6 +29,8 @@ class Call:
     consistency: str | None = None
     #: The entity that the call is about, where there are several shards: its leader is asked.
     uuid: str | None = None
+    #: The cluster that has asked for the signature of an operator.
+    sign_for: str | None = None
 
 
 class Request(NamedTuple):

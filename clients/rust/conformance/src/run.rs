@@ -49,6 +49,9 @@ impl Run {
         }
         builder =
             builder.protocol(if options["protocol"] == "frames" { Protocol::Frames } else { Protocol::Http });
+        if let Some(folder) = options["operator"]["folder"].as_str() {
+            builder = builder.operator(folder)?;
+        }
         if options["certs"].is_string() {
             builder = builder.certs(text(&options["certs"]));
         }

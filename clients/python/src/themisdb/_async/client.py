@@ -15,6 +15,7 @@ from .._call import Call, Protocol
 from .._certs import context_of_folder
 from .._endpoints import Endpoints
 from .._error import ThemisError
+from .._orders import OrderSigner
 from .._retry import RetryPolicy
 from .._types import Change, Changes
 from ..errors import TransactionLost, WriteConflict
@@ -92,6 +93,7 @@ class AsyncThemisClient(AsyncScope):
         renew_token: Callable[[], Awaitable[str]] | None = None,
         auth: tuple[str, str] | None = None,
         certs: str | os.PathLike[str] | None = None,
+        operator: str | os.PathLike[str] | None = None,
         consistency: str | None = None,
         session: bool = False,
         spread_reads: bool = False,
@@ -115,6 +117,8 @@ class AsyncThemisClient(AsyncScope):
             auth: A name and a password, instead of a token.
             certs: A folder that `themis secure` made: the authority of the nodes and, if the client
                 logs in by certificate, its own.
+            operator: A folder with the certificate and the key of an operator, which sign the
+                changes of a secured cluster.
             consistency: How fresh reads have to be, unless a call says it: `strong` (default),
                 `bounded`, `bounded=<milliseconds>`, `eventual`.
             session: Reads at any node see what this client wrote or read before.
@@ -142,6 +146,7 @@ class AsyncThemisClient(AsyncScope):
             token=token,
             renew_token=renew_token,
             tracer=tracer,
+            signer=None if operator is None else OrderSigner(operator),
         )
         super().__init__(AsyncSession(caller, namespace))
 

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from .._answers import decode_answer, error_from_answer
@@ -11,6 +12,7 @@ from .._deadline import Deadline
 from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._json import encode
+from .._orders import OrderSigner
 from .._retry import RetryPolicy
 from .._routes import ShardRoutes
 from ..errors import BadRequest, InvalidField
@@ -40,6 +42,7 @@ class Caller:
         token: str | Callable[[], str] | None,
         renew_token: Callable[[], str] | None,
         tracer: Tracer | None,
+        signer: OrderSigner | None,
     ) -> None:
         self._endpoints = endpoints
         self._retry = retry
@@ -52,6 +55,7 @@ class Caller:
         self._renew_token = renew_token
         self._renewing = Lock()
         self._tracer = tracer
+        self._signer = signer
         #: The newest commit that an answer told of. These tokens sort as strings.
         self._seen = ""
         self._closed = False
@@ -88,6 +92,9 @@ class Caller:
                             self._token = renew()
                     renew = None
                     continue
+                if self._signer and call.sign_for is None and error.code == "SIGNATURE_REQUIRED":
+                    call = replace(call, sign_for=str(error.details["cluster"]))
+                    continue
                 delay = self._delay(call, attempt, error)
                 if delay is None or delay >= deadline.remaining:
                     raise
@@ -122,7 +129,10 @@ class Caller:
         if self._closed:
             raise BadRequest("the client was closed; make a new one")
         deadline.check()
-        request = Request(origin, call.method, call.path, self._headers_of(call, deadline), content)
+        sent = self._headers_of(call, deadline)
+        if self._signer is not None and call.sign_for is not None:
+            sent |= self._signer.headers(call, content, call.sign_for)
+        request = Request(origin, call.method, call.path, sent, content)
         try:
             status, headers, body = self._transport.send(
                 request, deadline, others_wait=call.others_wait

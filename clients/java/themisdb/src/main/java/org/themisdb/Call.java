@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/** One call of the HTTP API. Built step by step, then not changed. */
+/** One call of the HTTP API. It belongs to the thread that sends it. */
 final class Call {
   final String method;
   final String path;
@@ -20,6 +20,9 @@ final class Call {
 
   /** The entity that the call is about, where there are several shards: its leader is asked. */
   String uuid;
+
+  /** The cluster that has asked for the signature of an operator. */
+  String signFor;
 
   Duration timeout;
   String consistency;

@@ -64,6 +64,11 @@ final class Caller {
           renew(used);
           continue;
         }
+        boolean maySign = options.signer != null && call.signFor == null;
+        if (maySign && error.is(ErrorCode.SIGNATURE_REQUIRED)) {
+          call.signFor = error.details().path("cluster").asText();
+          continue;
+        }
         Optional<Duration> delay = delayAfter(error, attempt, call, session);
         if (delay.isEmpty() || delay.get().toNanos() >= deadline.remainingNanos()) throw error;
         pause(delay.get());
@@ -136,6 +141,7 @@ final class Caller {
     long remainingMs = Math.max(1, deadline.remainingNanos() / 1_000_000);
     headers.put("x-request-timeout", Long.toString(remainingMs));
     headers.putAll(call.headers);
+    if (call.signFor != null) headers.putAll(options.signer.headers(call));
     headers.forEach(Caller::checkHeader);
     return headers;
   }

@@ -65,14 +65,14 @@ final class Certificates {
     return store;
   }
 
-  private static List<? extends Certificate> read(Path path)
+  static List<? extends Certificate> read(Path path)
       throws GeneralSecurityException, IOException {
     try (InputStream in = Files.newInputStream(path)) {
       return List.copyOf(CertificateFactory.getInstance("X.509").generateCertificates(in));
     }
   }
 
-  private static PrivateKey readKey(Path path, String algorithm)
+  static PrivateKey readKey(Path path, String algorithm)
       throws GeneralSecurityException, IOException {
     String text = Files.readString(path).replaceAll("-----[A-Z ]+-----", "");
     byte[] bytes = Base64.getMimeDecoder().decode(text);

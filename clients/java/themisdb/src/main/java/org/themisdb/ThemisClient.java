@@ -33,6 +33,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     Supplier<String> renewToken;
     Protocol protocol = Protocol.AUTO;
     Tracing tracing;
+    OrderSigner signer;
     SSLContext sslContext;
     final Map<String, String> headers = new HashMap<>();
 
@@ -115,6 +116,12 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     /** For certificates that are kept in another way than {@link #certs} has them. */
     public Builder sslContext(SSLContext context) {
       sslContext = context;
+      return this;
+    }
+
+    /** A folder with the certificate and the key that sign the changes of a secured cluster. */
+    public Builder operator(Path folder) {
+      signer = new OrderSigner(folder);
       return this;
     }
 

@@ -55,6 +55,7 @@ final class Run implements AutoCloseable {
     builder.protocol(Protocol.valueOf(options.path("protocol").asText().toUpperCase(Locale.ROOT)));
     ifGiven(options, "session", value -> builder.session());
     ifGiven(options, "spread_reads", value -> builder.spreadReads());
+    ifGiven(options, "operator", value -> builder.operator(Path.of(value.path("folder").asText())));
     ifGiven(options, "certs", value -> builder.certs(Path.of(value.asText())));
     ifGiven(
         options,

@@ -31,14 +31,14 @@ export async function checkSettled(
   for (const { engine, keys } of nodes.flat().map(({ context }) => context))
     for await (const batch of engine.scan(rangeOf(keys.prefix()))) {
       const strays = batch.filter(({ key }) => {
-        const token = isExpiry(key) ? undefined : tokenOfKey(key);
+        const token = placingToken(key);
         return token !== undefined && map.shardOf(token) !== keys.shard;
       });
       expect(strays.length, `keys on shard ${keys.shard} whose tokens another one owns`).toBe(0);
     }
 }
 
-/** It is ordered by time. */
-function isExpiry(key: Uint8Array): boolean {
-  return spaceOf(key) === space.dedup && key[5] === 3;
+/** The token that says on which shard any stored key belongs. Expiries of answers are ordered by time, and have none. */
+export function placingToken(key: Uint8Array): bigint | undefined {
+  return spaceOf(key) === space.dedup && key[5] === 3 ? undefined : tokenOfKey(key);
 }

@@ -14,6 +14,7 @@ export { parseAttributePath } from './index/attribute-path.ts';
 export { isPersistent, persistentIndex } from './index/persistent.ts';
 export { PathReader, valueAt, valueOfPath } from './codec/path-reader.ts';
 export { openMachine, openStore, type OpenMachineOptions, type OpenStoreOptions } from './open.ts';
+export * as shardRules from './participant/rules.ts';
 export { recordKind, RecordReader } from './log/wal-records.ts';
 export type { Retention } from './context.ts';
 export type { StoreLimits } from './limits.ts';

@@ -4,6 +4,7 @@ import { bug, type PlantedBug } from './planted-bug.ts';
 const participant = 'storage/src/participant/participant.ts';
 const proposals = 'storage/src/participant/proposals.ts';
 const book = 'storage/src/participant/prepared-book.ts';
+const rules = 'storage/src/participant/rules.ts';
 const ledShard = 'cluster/src/shards/led-shard.ts';
 const transfer = 'storage/src/transfer/transfer.ts';
 
@@ -35,9 +36,9 @@ const spans = (
 /** Wrong changes to how transactions go over several shards, one for each rule that they rest on. */
 export const shardBugs: readonly PlantedBug[] = [
   spans(spanning, 'a shard is read at a moment that its log has passed', [
-    participant,
-    'if (views.current.timestamp > moment || prepared.all.some(({ stamp }) => stamp > moment))',
-    'if (views.current.timestamp < 0n)',
+    rules,
+    'return applied > moment || prepared.some(({ stamp }) => stamp > moment);',
+    'return false;',
   ]),
   spans(oldLeaders, 'a deposed leader shows what it has as the newest state', [
     ledShard,
@@ -75,9 +76,9 @@ export const shardBugs: readonly PlantedBug[] = [
     'new Set<KeyText>(part.guards)',
   ]),
   spans(spanning, 'who has read what is being written may commit', [
-    book,
-    'return (all ??= withDefinitions(effects, keys)).overlaps(written);',
-    'return false;',
+    rules,
+    ' || wanted.touches(held.written)',
+    '',
   ]),
   spans(newLeaders, 'a new leader does not know what is prepared', [
     'storage/src/log/foreign-effects.ts',
@@ -115,8 +116,8 @@ export const shardBugs: readonly PlantedBug[] = [
     'return this.#shard.outcome(id);',
   ]),
   spans({ ...spanning, stall: 10, cutNode: 15 }, 'a decision on its way counts as none', [
-    participant,
-    "{ type: this.#expected.has(id) ? 'open' : 'aborted' }",
+    rules,
+    "{ type: isExpected ? 'open' : 'aborted' }",
     "{ type: 'aborted' }",
   ]),
   spans(oldLeaders, 'a leader decides what an earlier term of its own has begun', [
@@ -125,7 +126,7 @@ export const shardBugs: readonly PlantedBug[] = [
     '',
   ]),
   spans(newLeaders, 'a decision of unknown outcome counts as refused', [
-    'storage/src/spanning/committer.ts',
+    rules,
     "return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL');",
     "return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL', 'UNKNOWN_OUTCOME');",
   ]),

@@ -5,6 +5,7 @@ import { metaName } from '../keys.ts';
 import { CommandWriter } from '../log/command.ts';
 import type { Formed } from '../log/pipeline.ts';
 import { timestampBytes, timestampOfMs } from '../timestamp.ts';
+import { isBeyondHorizon } from './rules.ts';
 
 /** How far ahead of the wall clock it is put, so that it is written once in a while only. */
 const aheadMs = 3000;
@@ -30,7 +31,10 @@ export class Horizon {
 
   /** Resolves when reads at `moment` may be served. NOT_LEADER, UNKNOWN_OUTCOME. */
   async reach(moment: Timestamp): Promise<void> {
-    while (moment > this.#context.pipeline.applied.timestamp && moment > this.#reached) {
+    const { pipeline } = this.#context;
+    while (
+      isBeyondHorizon(moment, { applied: pipeline.applied.timestamp, horizon: this.#reached })
+    ) {
       this.#underWay ??= this.#write(moment).finally(() => (this.#underWay = undefined));
       await this.#underWay;
     }

@@ -17,6 +17,7 @@ import { Horizon } from './horizon.ts';
 import { decodePart } from './part.ts';
 import { DecideProposal, EndProposal, PrepareProposal } from './proposals.ts';
 import { RecentStates, type StateAt } from './recent-states.ts';
+import { hasPassed, outcomeOf } from './rules.ts';
 import { StateReader } from './state-reader.ts';
 
 const lockWaitMsMax = 1000;
@@ -74,8 +75,7 @@ export class Participant implements Shard {
     }
     // The clock of whoever asks may be wrong.
     if (isFarAhead(moment, env.clock)) return undefined;
-    // Something may have been acknowledged with a version above the moment.
-    if (views.current.timestamp > moment || prepared.all.some(({ stamp }) => stamp > moment))
+    if (hasPassed(moment, { applied: views.current.timestamp, prepared: prepared.all }))
       return undefined;
     return this.open(moment);
   }
@@ -168,10 +168,8 @@ export class Participant implements Shard {
 
   outcome(id: string): Promise<Outcome> {
     this.#mustLead();
-    const decision = this.#context.prepared.decisions.get(id);
-    if (decision !== undefined)
-      return Promise.resolve({ type: 'committed', version: decision.version });
-    return Promise.resolve({ type: this.#expected.has(id) ? 'open' : 'aborted' });
+    const version = this.#context.prepared.decisions.get(id)?.version;
+    return Promise.resolve(outcomeOf({ version, isExpected: this.#expected.has(id) }));
   }
 
   async forget(ids: readonly string[]): Promise<void> {

@@ -7,6 +7,7 @@ import { Footprint, footprintOf, writesInto } from '../transaction/footprint.ts'
 import type { TextRange } from '../transaction/recent-writes.ts';
 import type { Effects } from '../transaction/validation.ts';
 import { decodePart, indexOfEntry, type Part } from './part.ts';
+import { isAwaited, isLockedOut } from './rules.ts';
 
 /** A transaction over several shards that is prepared on this one: it will be finished or aborted. */
 export class Prepared {
@@ -142,12 +143,15 @@ export class PreparedBook {
   /** Whether a commit writes what is locked here, or has read what is being written. */
   locksOut(effects: Effects, keys: KeySpace, catalog: CatalogView): boolean {
     let all: Footprint | undefined;
+    const wanted = {
+      writesInto: (locked: Footprint) => writesInto(effects, keys, locked),
+      touches: (locked: Footprint) => (all ??= withDefinitions(effects, keys)).overlaps(locked),
+    };
     return this.all.some((entry) => {
       if (!entry.isLocking) return false;
-      const { written, touched, appended } = entry.locks(keys, catalog, this.changeLocks);
-      if (writesInto(effects, keys, touched)) return true;
-      if (entry.part.points.length > 0 && hasScanned(effects, appended)) return true;
-      return (all ??= withDefinitions(effects, keys)).overlaps(written);
+      const held = entry.locks(keys, catalog, this.changeLocks);
+      if (entry.part.points.length > 0 && hasScanned(effects, held.appended)) return true;
+      return isLockedOut(wanted, held);
     });
   }
 
@@ -155,7 +159,7 @@ export class PreparedBook {
   ended(moment?: Timestamp): Promise<unknown> | undefined {
     const waits: Promise<void>[] = [];
     for (const entry of this.#entries.values())
-      if (moment === undefined || entry.stamp <= moment) waits.push(entry.ended);
+      if (moment === undefined || isAwaited(entry, moment)) waits.push(entry.ended);
     return waits.length === 0 ? undefined : Promise.all(waits);
   }
 }

@@ -3,6 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type { Shard } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { encodePart, writesAnything, type Part } from '../participant/part.ts';
+import { wasRefused } from '../participant/rules.ts';
 
 export interface CommitterParts {
   readonly env: Pick<Env, 'log' | 'timers'>;
@@ -131,10 +132,6 @@ function deciderOf(parts: ReadonlyMap<number, Part>): number {
     if (best === undefined || weight > best.weight) best = { shard, weight };
   }
   return best!.shard;
-}
-
-function wasRefused(error: unknown): boolean {
-  return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL');
 }
 
 /** What became of a prepare may be unknown; the transaction was not decided, and so not done. */

@@ -46,6 +46,10 @@ export function decodeOwnership(bytes: Uint8Array): Ownership {
   return { moved: moved!, owned: readOwned(from), addsOwner: from.u8() === 1 };
 }
 
+export function ownsStill(before: OwnedRanges, now: OwnedRanges): boolean {
+  return encodeOwned(before).join() === encodeOwned(now).join();
+}
+
 export function withRange(ranges: OwnedRanges, added: TokenRange): OwnedRanges {
   const out: TokenRange[] = [];
   for (const range of [...ranges, added].sort((a, b) => (a.start < b.start ? -1 : 1))) {

@@ -13,7 +13,7 @@ import type { Formed } from '../log/pipeline.ts';
 import { emptyPart, sinceNothing, type Part } from '../participant/part.ts';
 import type { TextRange } from '../transaction/recent-writes.ts';
 import type { Locks } from '../participant/prepared-book.ts';
-import { encodeOwned, encodeOwnership, readOwned, type OwnedRanges } from './owned.ts';
+import { encodeOwned, encodeOwnership, ownsStill, readOwned, type OwnedRanges } from './owned.ts';
 
 /**
  * A small range of tokens goes from one shard to another, with everything that stands under them: as one of the two sees
@@ -225,7 +225,7 @@ export function formTransfer(
 
 /** WRITE_CONFLICT where the shard has given or taken another range since. `now` is undefined where it never has. */
 export function mustOwnStill({ before }: Transfer, now: OwnedRanges | undefined): void {
-  if (now === undefined || encodeOwned(before).join() === encodeOwned(now).join()) return;
+  if (now === undefined || ownsStill(before, now)) return;
   throw themisError('WRITE_CONFLICT', {
     message: 'the shard owns other tokens than when the transfer began',
   });

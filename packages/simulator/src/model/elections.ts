@@ -1,0 +1,46 @@
+import { refused } from './committing.ts';
+import {
+  deposedOf,
+  excluding,
+  withLeader,
+  withRun,
+  type Model,
+  type State,
+  type Steps,
+} from './state.ts';
+
+/** A shard gets a new leader, which has any prefix of what was not committed, and whose clock is as slow as can be. */
+export function* electionSteps(model: Model, state: State): Steps {
+  if (state.deposed.length === model.elections) return;
+  for (const [shard, leader] of state.leaders.entries()) {
+    const lost = {
+      ...failRequests(model, state, shard),
+      deposed: [...state.deposed, { shard, leader }],
+    };
+    // The leader before the last may be the next.
+    const expected = model.rules.expectationsEndWithTerm
+      ? []
+      : (deposedOf(state, shard).at(-1)?.expected ?? []);
+    for (let applied = leader.applied; applied <= leader.log.length; applied++) {
+      const log = leader.log.slice(0, applied);
+      const clock = Math.max(leader.horizon, log.at(-1)?.stamp ?? 0);
+      yield [
+        `shard ${shard} gets a new leader, which has ${applied} of ${leader.log.length} commands`,
+        withLeader(lost, shard, { log, applied, clock, expected }),
+      ];
+    }
+  }
+}
+
+/** Reads are asked again at the next leader; of commands the outcome is unknown. */
+function failRequests({ rules }: Model, state: State, shard: number): State {
+  const { log, applied } = state.leaders[shard]!;
+  let next = state;
+  for (const [id, { phase, asked, views }] of state.runs.entries())
+    if ((phase === 'ahead' || phase === 'behind') && views[shard] === null)
+      next = withRun(next, id, { asked: excluding(asked, shard) });
+  for (const { type, id } of log.slice(applied))
+    if (type === 'prepare' || (type === 'decide' && rules.takesUnknownForRefused))
+      next = refused(next, id);
+  return next;
+}

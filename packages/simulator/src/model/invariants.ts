@@ -1,0 +1,84 @@
+import { settlingSteps } from './settling.ts';
+import { findApplied, firstValue, hasEffect, isQuiet, versionOf, viewOf } from './shard-log.ts';
+import { catalogKey, type Model, type Scene, type State, type View } from './state.ts';
+
+/** What is committed, which no node knows as a whole. */
+interface Truth {
+  readonly scene: Scene;
+  /** By transaction. */
+  readonly versions: readonly (number | undefined)[];
+}
+
+/** Says which promise a state breaks, if any. */
+export function brokenPromise(model: Model, state: State): string | undefined {
+  const truth = { scene: model.scene, versions: state.runs.map((_, id) => versionOf(state, id)) };
+  for (const id of state.runs.keys()) {
+    const wrong = checkCommit(truth, state, id) ?? checkReads(truth, state, id);
+    if (wrong !== undefined) return `T${id} ${wrong}`;
+  }
+  // Steps never lead back, so whatever is prepared ends if the shards can always do something about it.
+  if (!state.leaders.every(isQuiet))
+    return settlingSteps(model, state).next().done === true ? 'a lock never ends' : undefined;
+  const views = state.leaders.map(({ log }, shard) => viewOf(model.scene, shard, log));
+  const wrong = checkViews(truth, views, Infinity);
+  return wrong && `the shards come to rest with ${wrong}`;
+}
+
+function checkCommit({ versions }: Truth, state: State, id: number): string | undefined {
+  if (versions[id] === undefined) return undefined;
+  if (versions.indexOf(versions[id]) !== id) return 'has the version of another transaction';
+  if (state.runs[id]!.phase === 'refused')
+    return 'is committed, and its client was told that it is not';
+  if (state.leaders.some((leader) => findApplied(leader, 'abort', id)))
+    return 'is committed by half';
+  for (const { log } of state.leaders) {
+    const own = log.findIndex((command) => command.id === id && hasEffect(command));
+    const part = log[own]?.part;
+    if (part === undefined || part.transfer !== undefined || part.locks === '') continue;
+    if (
+      log
+        .slice(part.since, own)
+        .some((other) => hasEffect(other) && catalogKey in other.part.writes)
+    )
+      return 'writes by a definition that is gone';
+  }
+  return undefined;
+}
+
+/** What was read is checked in every later state, so nothing may come to stand below it afterwards. */
+function checkReads(truth: Truth, state: State, id: number): string | undefined {
+  const program = truth.scene.programs[id]!;
+  const { views, moment, floor } = state.runs[id]!;
+  if (program.type !== 'client' || views.includes(null)) return undefined;
+  if (moment < floor) return 'misses what was committed before it began';
+  const wrong = checkViews(truth, views as readonly View[], moment);
+  if (wrong !== undefined) return `has read ${wrong}`;
+  const version = truth.versions[id];
+  if (version === undefined) return undefined;
+  const isCurrent = (key: string): boolean =>
+    valueAt(truth, key, moment) === valueAt(truth, key, version - 1);
+  return program.reads.split('').every(isCurrent)
+    ? undefined
+    : 'is not serializable at its version';
+}
+
+function checkViews(truth: Truth, views: readonly View[], moment: number): string | undefined {
+  for (const key of truth.scene.shards.join('')) {
+    const owners = views.filter(({ owned }) => owned.includes(key));
+    if (owners.length !== 1) return `${owners.length} owners of ${key}`;
+    const value = valueAt(truth, key, moment);
+    if (views.some((view) => (view.values[key] ?? null) !== (view === owners[0] ? value : null)))
+      return `a wrong value of ${key}`;
+  }
+  return undefined;
+}
+
+function valueAt({ scene, versions }: Truth, key: string, moment: number): number | null {
+  let last = { version: 0, value: firstValue(scene, key) };
+  scene.programs.forEach((program, id) => {
+    const version = versions[id] ?? 0;
+    const isWriter = program.type === 'client' && program.writes.includes(key);
+    if (isWriter && version > last.version && version <= moment) last = { version, value: id };
+  });
+  return last.value;
+}

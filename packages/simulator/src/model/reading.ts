@@ -1,0 +1,148 @@
+import { appliedOf, isQuiet, lastStamp, preparedOf, versionOf, viewOf } from './shard-log.ts';
+import {
+  deposedOf,
+  including,
+  withLeader,
+  withRun,
+  type Leader,
+  type Model,
+  type State,
+  type Steps,
+  type View,
+} from './state.ts';
+
+// How a program comes to its views: `Moments`, and `openNow`, `latest` and `open` of `Participant`.
+
+export function* readingSteps(model: Model, state: State, id: number): Steps {
+  const { phase, views } = state.runs[id]!;
+  if (phase === 'idle') yield* begin(model, state, id);
+  for (const shard of views.keys()) {
+    if (phase === 'latest') yield* askLatest(model, state, { id, shard });
+    if ((phase !== 'ahead' && phase !== 'behind') || views[shard] !== null) continue;
+    yield* open(model, state, { id, shard });
+    yield* openAtDeposed(model, state, { id, shard });
+  }
+}
+
+interface Request {
+  readonly id: number;
+  readonly shard: number;
+}
+
+function* begin({ scene }: Model, state: State, id: number): Steps {
+  const program = scene.programs[id]!;
+  const viewNow = (shard: number): View => viewOf(scene, shard, appliedOf(state.leaders[shard]!));
+  if (program.type === 'schema') yield [`T${id} begins`, withRun(state, id, { phase: 'read' })];
+  else if (program.type === 'move') {
+    // The mover reads at no common moment: first the source, then the target.
+    const { views } = state.runs[id]!;
+    const shard = views[program.from] === null ? program.from : program.to;
+    const view = viewNow(shard);
+    if (shard === program.from && !view.owned.includes(program.entity)) return;
+    const phase = shard === program.to ? 'read' : 'idle';
+    yield [
+      `T${id} reads shard ${shard}`,
+      withRun(state, id, { phase, views: views.with(shard, view) }),
+    ];
+  } else if (program.moments !== undefined) {
+    const floor = Math.max(...state.runs.map((_, other) => versionOf(state, other) ?? 0));
+    for (const moment of program.moments)
+      yield [
+        `T${id} seeks moment ${moment}`,
+        withRun(state, id, { phase: 'ahead', floor, moment }),
+      ];
+  } else if (state.leaders.every(isQuiet)) {
+    const moment = Math.max(...state.leaders.map(lastStamp));
+    const views = state.leaders.map((_, shard) => viewNow(shard));
+    const leaders = state.leaders.map((leader) => {
+      return {
+        ...leader,
+        clock: Math.max(leader.clock, moment),
+        horizon: Math.max(leader.horizon, moment),
+      };
+    });
+    yield [
+      `T${id} reads at ${moment}`,
+      withRun({ ...state, leaders }, id, { phase: 'read', moment, views }),
+    ];
+  }
+}
+
+function* askLatest({ rules }: Model, state: State, { id, shard }: Request): Steps {
+  const run = state.runs[id]!;
+  if (run.asked.includes(shard)) return;
+  const asked = including(run.asked, shard);
+  const progress =
+    asked.length < state.leaders.length ? { asked } : ({ phase: 'behind', asked: [] } as const);
+  for (const leader of [
+    state.leaders[shard]!,
+    ...(rules.provesLatest ? [] : deposedOf(state, shard)),
+  ]) {
+    const moment = Math.max(run.moment, lastStamp(leader));
+    yield [
+      `T${id} hears that shard ${shard} is at ${lastStamp(leader)}`,
+      withRun(state, id, { ...progress, moment }),
+    ];
+  }
+}
+
+function* open(model: Model, state: State, { id, shard }: Request): Steps {
+  const { rules } = model;
+  const { phase, moment, asked, views } = state.runs[id]!;
+  const leader = state.leaders[shard]!;
+  if (asked.includes(shard)) yield* serve(model, state, { id, shard }, leader);
+  else if (phase === 'ahead' && rules.hasPassed(moment, leader)) {
+    const again = withRun(state, id, {
+      phase: 'latest',
+      moment: 0,
+      asked: [],
+      views: views.map(() => null),
+    });
+    yield [`shard ${shard} has passed the moment of T${id}`, again];
+  } else {
+    const next = withLeader(state, shard, {
+      clock: rules.observesMoments ? Math.max(leader.clock, moment) : leader.clock,
+      horizon: rules.isBeyondHorizon(moment, leader) ? moment : leader.horizon,
+    });
+    yield [
+      `shard ${shard} is asked for the moment of T${id}`,
+      withRun(next, id, { asked: including(asked, shard) }),
+    ];
+  }
+}
+
+/** A deposed leader can neither prove that it leads nor move its horizon, but serves what needs neither. */
+function* openAtDeposed(model: Model, state: State, request: Request): Steps {
+  const { rules } = model;
+  const { phase, moment } = state.runs[request.id]!;
+  for (const leader of deposedOf(state, request.shard)) {
+    if (phase === 'ahead' && (rules.provesOpenNow || rules.hasPassed(moment, leader))) continue;
+    if (!rules.isBeyondHorizon(moment, leader)) yield* serve(model, state, request, leader);
+  }
+}
+
+function* serve(
+  { scene, rules }: Model,
+  state: State,
+  { id, shard }: Request,
+  leader: Leader,
+): Steps {
+  const run = state.runs[id]!;
+  const { moment } = run;
+  if (rules.waitsForFormed && leader.log.slice(leader.applied).some(({ stamp }) => stamp <= moment))
+    return;
+  if (
+    preparedOf(leader, rules.readersWaitUntil).some(({ stamp }) => rules.isAwaited(stamp, moment))
+  )
+    return;
+  const views = run.views.with(shard, viewOf(scene, shard, appliedOf(leader), moment));
+  const next = withRun(
+    state,
+    id,
+    views.includes(null) ? { views } : { views, phase: 'read', asked: [] },
+  );
+  yield [
+    `T${id} reads shard ${shard}${leader === state.leaders[shard] ? '' : ' at a deposed leader'}`,
+    next,
+  ];
+}

@@ -1,0 +1,128 @@
+import type { Program, Scene } from './state.ts';
+
+/** The stamps of a shard are 1,024 apart: these lie below all of them, among them, and above them. */
+const moments = [0, 1024, 8192];
+const fast = 4096;
+
+const reader: Program = { type: 'client', reads: '', writes: '', moments };
+const schema: Program = { type: 'schema' };
+const writer = (writes: string, reads = writes): Program => ({ type: 'client', reads, writes });
+const move = (entity: string, from: number, to: number): Program => ({
+  type: 'move',
+  entity,
+  from,
+  to,
+});
+
+const two = ['x', 'y'];
+const three = ['x', 'y', 'z'];
+
+export interface BoundedScene extends Scene {
+  /** How many elections are searched in every test run, if it is searched there at all, and how many in the slow one. */
+  readonly quick?: number;
+  readonly slow: number;
+}
+
+export const scenes: Readonly<Record<string, BoundedScene>> = {
+  'one commit': { shards: two, programs: [writer('xy')], quick: 2, slow: 4 },
+  'one commit on three shards': { shards: three, programs: [writer('xyz')], quick: 1, slow: 3 },
+  'a reader and a local commit': {
+    shards: two,
+    programs: [writer('x'), reader],
+    quick: 1,
+    slow: 3,
+  },
+  'a reader and a commit': { shards: two, programs: [writer('xy'), reader], quick: 0, slow: 2 },
+  'two local commits': { shards: two, programs: [writer('x'), writer('y')], quick: 1, slow: 3 },
+  'crossing commits': { shards: two, programs: [writer('xy'), writer('yx')], quick: 0, slow: 2 },
+  'write skew': {
+    shards: two,
+    programs: [writer('x', 'xy'), writer('y', 'xy')],
+    quick: 0,
+    slow: 1,
+  },
+  'a fast clock decides': {
+    shards: two,
+    clocks: [fast, 0],
+    programs: [writer('x', 'xy'), writer('y')],
+    quick: 0,
+    slow: 2,
+  },
+  'a fast clock prepares': {
+    shards: ['x', 'yz'],
+    clocks: [0, fast],
+    programs: [writer('xy'), writer('z', 'yz')],
+    quick: 0,
+    slow: 2,
+  },
+  'a commit and a change of the catalogue': {
+    shards: two,
+    programs: [writer('xy'), schema],
+    quick: 0,
+    slow: 1,
+  },
+  'a move and a writer': {
+    shards: two,
+    programs: [move('x', 0, 1), writer('x')],
+    quick: 0,
+    slow: 2,
+  },
+  'a move and a reader': {
+    shards: two,
+    clocks: [fast, 0],
+    programs: [move('x', 0, 1), reader],
+    quick: 0,
+    slow: 1,
+  },
+  'a move and a commit across it': {
+    shards: two,
+    programs: [move('x', 0, 1), writer('yx')],
+    quick: 0,
+    slow: 1,
+  },
+  'two moves to one shard': {
+    shards: three,
+    programs: [move('x', 0, 2), move('y', 1, 2)],
+    quick: 0,
+    slow: 1,
+  },
+  'two moves from one shard': {
+    shards: ['xy', '', ''],
+    programs: [move('x', 0, 1), move('y', 0, 2)],
+    quick: 0,
+    slow: 1,
+  },
+  'two movers of one range': {
+    shards: three,
+    programs: [move('x', 0, 1), move('x', 0, 2)],
+    quick: 0,
+    slow: 1,
+  },
+  'a move and a new collection': {
+    shards: two,
+    unborn: 'x',
+    programs: [move('x', 0, 1), schema, writer('x')],
+    quick: 0,
+    slow: 1,
+  },
+  'a move there and back': {
+    shards: two,
+    programs: [move('x', 0, 1), move('x', 1, 0), writer('x')],
+    slow: 1,
+  },
+  'a reader and two commits': {
+    shards: two,
+    programs: [writer('x', 'xy'), writer('y'), reader],
+    slow: 0,
+  },
+  'a move, a writer and a reader': {
+    shards: two,
+    programs: [move('x', 0, 1), writer('x'), reader],
+    slow: 0,
+  },
+  'a writer that seeks its moment during a move': {
+    shards: two,
+    programs: [move('x', 0, 1), { type: 'client', reads: 'xy', writes: 'x', moments }],
+    slow: 0,
+  },
+};

@@ -1,0 +1,95 @@
+import type { Outcome } from '@themisdb/storage';
+import { findApplied, form, preparedOf } from './shard-log.ts';
+import {
+  deposedOf,
+  excluding,
+  including,
+  othersOf,
+  withLeader,
+  withRun,
+  type Command,
+  type Leader,
+  type Model,
+  type State,
+  type Steps,
+} from './state.ts';
+
+/** What the shards do by themselves, also when the node of a transaction is dead: their logs, `Expected` and `Resolver`. */
+export function* settlingSteps(model: Model, state: State): Steps {
+  for (const [shard, leader] of state.leaders.entries()) {
+    yield* apply(state, shard);
+    if (model.rules.expectationsRunOut) yield* runOut(model, state, shard);
+    for (const prepare of preparedOf(leader, 'formed')) yield* end(model, state, shard, prepare);
+  }
+  for (const id of state.runs.keys()) yield* forget(model, state, id);
+}
+
+function* apply(state: State, shard: number): Steps {
+  const { log, applied, expected } = state.leaders[shard]!;
+  if (applied === log.length) return;
+  const { type, id } = log[applied]!;
+  const next = withLeader(state, shard, {
+    applied: applied + 1,
+    expected: excluding(expected, id),
+  });
+  yield [`shard ${shard} applies "${type} T${id}"`, next];
+}
+
+function* runOut({ rules }: Model, state: State, shard: number): Steps {
+  const { log, expected } = state.leaders[shard]!;
+  for (const id of expected) {
+    if (rules.expectsUntilApplied && log.some((command) => command.id === id)) continue;
+    yield [
+      `shard ${shard} expects T${id} no more`,
+      withLeader(state, shard, { expected: excluding(expected, id) }),
+    ];
+  }
+}
+
+function* end(model: Model, state: State, shard: number, { id, part }: Command): Steps {
+  const { rules } = model;
+  const { decider, isAborted } = state.runs[id]!;
+  if (isAborted)
+    yield [`shard ${shard} aborts T${id}`, form(model, state, shard, { type: 'abort', id, part })];
+  for (const leader of [
+    state.leaders[decider]!,
+    ...(rules.provesOutcome ? [] : deposedOf(state, decider)),
+  ]) {
+    const outcome = outcomeAt(model, leader, id);
+    if (outcome.type === 'aborted' && !isAborted)
+      yield [
+        `shard ${decider} says that T${id} is aborted`,
+        withRun(state, id, { isAborted: true }),
+      ];
+    if (outcome.type !== 'committed') continue;
+    const version = rules.finishesAtVersion ? Number(outcome.version) : undefined;
+    const observed = rules.observesVersions ? Number(outcome.version) : 0;
+    yield [
+      `shard ${shard} finishes T${id}`,
+      form(model, state, shard, { type: 'finish', id, part, version, observed }),
+    ];
+  }
+}
+
+function outcomeAt({ rules }: Model, leader: Leader, id: number): Outcome {
+  const decision = leader.forgotten.includes(id) ? undefined : findApplied(leader, 'decide', id);
+  return rules.outcomeOf({
+    version: decision && BigInt(decision.version),
+    isExpected: leader.expected.includes(id),
+  });
+}
+
+function* forget(model: Model, state: State, id: number): Steps {
+  const { rules } = model;
+  const run = state.runs[id]!;
+  const decider = state.leaders[run.decider]!;
+  if (outcomeAt(model, decider, id).type !== 'committed') return;
+  const confirms = (shard: number): boolean =>
+    [state.leaders[shard]!, ...(rules.provesFinish ? [] : deposedOf(state, shard))].some((leader) =>
+      preparedOf(leader, rules.confirmsFinishWhen).every((prepare) => prepare.id !== id),
+    );
+  const others = othersOf(run);
+  if (others.length === 0 || !others.every(confirms)) return;
+  const forgotten = including(decider.forgotten, id);
+  yield [`shard ${run.decider} forgets T${id}`, withLeader(state, run.decider, { forgotten })];
+}

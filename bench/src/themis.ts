@@ -12,14 +12,17 @@ export interface ThemisServer {
   stop(): Promise<void>;
 }
 
-export async function startThemis(folder: string): Promise<ThemisServer> {
+export async function startThemis(
+  folder: string,
+  moreFlags: readonly string[] = [],
+): Promise<ThemisServer> {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const binary = fileURLToPath(new URL('../../packages/cli/dist/bin/themis.js', import.meta.url));
   const flags = ['start', '--port', String(port), '--data', folder, '--log-level', 'warn'];
   const child = spawn(
     process.execPath,
-    ['--disallow-code-generation-from-strings', binary, ...flags],
+    ['--disallow-code-generation-from-strings', binary, ...flags, ...moreFlags],
     {
       stdio: ['ignore', 'ignore', 'inherit'],
       env: { UV_THREADPOOL_SIZE: '8', ...process.env },

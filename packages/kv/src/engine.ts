@@ -102,6 +102,10 @@ export interface KvStats {
 export interface KvCacheStats {
   /** Keys looked up, and batches of scans, answered without the engine below. */
   readonly hits: number;
+  /** Those of the hits that said that a key is absent. */
+  readonly negativeHits: number;
   readonly misses: number;
+  /** Keys and runs of keys that were given up for lack of room. */
+  readonly evictions: number;
   readonly bytes: number;
 }

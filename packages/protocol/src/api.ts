@@ -119,6 +119,8 @@ export interface QueryOptionsBody {
   readonly failOnWarning?: boolean;
   readonly maxWarningCount?: number;
   readonly profile?: boolean;
+  /** Keep the result, and use a kept one while nothing that it was computed from has changed. */
+  readonly cache?: boolean;
   /** A version timestamp (16 hexadecimal digits), milliseconds since 1970, or an ISO 8601 date. */
   readonly asOf?: string | number;
   readonly isolation?: 'serializable' | 'snapshot';
@@ -151,6 +153,8 @@ export interface QueryStatsBody {
   readonly executionTimeMs: number;
   readonly peakMemoryUsage: number;
   readonly planCached: boolean;
+  /** Only where the option `cache` was given. `bypass`: this result cannot be kept. */
+  readonly resultCache?: 'hit' | 'miss' | 'bypass';
   readonly fullCount?: number;
 }
 

@@ -2,6 +2,7 @@ import { Cancellation, type Env, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   retryOnConflict,
+  waitUntil,
   type Beginner,
   type Store,
   type Timestamp,
@@ -26,6 +27,7 @@ import type {
   QueryWarning,
   RunningQuery,
 } from './query-engine.ts';
+import type { CachedRun } from './results/cached-run.ts';
 
 /** The options of a request, checked and joined with the engine's limits. */
 export interface QuerySettings {
@@ -54,6 +56,8 @@ export interface ActiveQueryParts {
   /** Plans anew for another attempt: the schema may have changed meanwhile. */
   prepareAgain(): Prepared;
   explain(prepared: Prepared): Explanation;
+  /** Given where the result cache was asked for and may be of use. */
+  readonly cached: CachedRun | undefined;
   onEnd(query: ActiveQuery): void;
   readonly planMs: number;
   /** Monotonic. */
@@ -127,7 +131,8 @@ export class ActiveQuery implements QueryRun {
   get stats(): QueryStats {
     const execution = this.#execution;
     const counters = execution?.counters;
-    return {
+    const { request, cached } = this.#parts;
+    const stats = {
       scannedFull: counters?.scannedFull ?? 0,
       scannedIndex: counters?.scannedIndex ?? 0,
       filtered: counters?.filtered ?? 0,
@@ -140,6 +145,9 @@ export class ActiveQuery implements QueryRun {
       peakMemoryUsage: execution?.memory.peak ?? 0,
       planCached: this.#parts.prepared.cached,
     };
+    return request.options?.cache === true
+      ? { ...stats, resultCache: cached?.use ?? 'bypass' }
+      : stats;
   }
 
   get warnings(): readonly QueryWarning[] {
@@ -211,7 +219,7 @@ export class ActiveQuery implements QueryRun {
     this.#profiler = profiled ? new Profiler(clock) : undefined;
     const execution = new Execution({
       ...settings,
-      transaction,
+      transaction: this.#parts.cached?.watch(transaction) ?? transaction,
       namespace: request.namespace,
       profiler: this.#profiler,
     });
@@ -273,6 +281,17 @@ export class ActiveQuery implements QueryRun {
     return this.#waiting.signal;
   }
 
+  async #waitFor(other: Promise<void>): Promise<void> {
+    const { turns, name } = this.#parts.settings;
+    turns.end();
+    try {
+      await waitUntil(() => this.#patience())(other);
+    } finally {
+      this.#waiting?.end();
+    }
+    turns.begin(name);
+  }
+
   async #modifyOnce(begin?: Store['begin']): Promise<readonly Value[]> {
     const execution = this.#newExecution(begin);
     const values: Value[] = [];
@@ -304,7 +323,11 @@ export class ActiveQuery implements QueryRun {
     const held = new HeldMemory(execution.memory);
     this.#busy = true;
     try {
-      for await (const batch of this.#values(execution)) {
+      const computed = this.#values(execution);
+      const cached = this.#parts.cached?.batches(execution, computed, (flight) =>
+        this.#waitFor(flight),
+      );
+      for await (const batch of cached ?? computed) {
         this.#checkRows(this.#rows + pending.length + batch.length);
         held.charge(batch.reduce((sum: number, value) => sum + 8 + valueBytes(value), 0));
         pending = pending.length === 0 ? batch : pending.concat(batch);

@@ -23,8 +23,12 @@ import type {
   QueryOptions,
   QueryRequest,
   QueryRun,
+  ResultCacheStats,
   RunningQuery,
 } from './query-engine.ts';
+import { CachedRun } from './results/cached-run.ts';
+import { ResultCache } from './results/result-cache.ts';
+import { catalogKey, requestKey } from './results/result-key.ts';
 
 export const defaultQueryLimits: QueryLimits = {
   memoryBytesMax: 512 * 1024 * 1024,
@@ -34,6 +38,7 @@ export const defaultQueryLimits: QueryLimits = {
   textLengthMax: 4 * 1024 * 1024,
   conflictRetriesMax: 20,
   cachedPlansMax: 500,
+  resultCacheBytes: 64 * 1024 * 1024,
 };
 
 /** How long planning may take before others have their turn. */
@@ -52,6 +57,7 @@ class Engine implements QueryEngine {
   readonly #running = new Map<string, ActiveQuery>();
   readonly #turns: Turns;
   readonly #pool: MemoryPool;
+  readonly #results: ResultCache;
   #lastId = 0;
 
   constructor(options: QueryEngineOptions) {
@@ -59,6 +65,7 @@ class Engine implements QueryEngine {
     this.#limits = { ...defaultQueryLimits, ...options.limits };
     this.#turns = new Turns(options.env.timers, options.onTurn);
     this.#pool = new MemoryPool(this.#limits.memoryBytesTotalMax);
+    this.#results = new ResultCache(this.#limits.resultCacheBytes);
     this.#trees = new SyntaxTrees(this.#limits.textLengthMax);
     this.#planner = new Planner(options.store, this.#limits, this.#trees);
     const { fragments } = options.store;
@@ -87,6 +94,8 @@ class Engine implements QueryEngine {
     const asked = { asOf: request.options?.asOf, sinceMs: request.arrivedMs ?? startMs };
     const moment = request.transaction === undefined ? store.refresh(asked) : undefined;
     if (moment !== undefined) await moment;
+    const cachedRunOf =
+      request.options?.cache === true ? this.#caching(request, settings) : undefined;
     const prepared = await this.#prepare(request, settings);
     const query = new ActiveQuery({
       request,
@@ -96,7 +105,11 @@ class Engine implements QueryEngine {
       begin: (planned, begin) => this.#begin(request, planned, begin),
       prepareAgain: () => this.#prepareAtOnce(request),
       explain: (done) => explainPlan(done, this.#planner.statistics),
-      onEnd: (ended) => this.#running.delete(ended.id),
+      cached: cachedRunOf?.(prepared),
+      onEnd: (ended) => {
+        this.#running.delete(ended.id);
+        if (cachedRunOf !== undefined) this.#results.count(ended.stats.resultCache!);
+      },
       planMs: clock.monotonicMs() - startMs,
       startMs,
     });
@@ -141,6 +154,26 @@ class Engine implements QueryEngine {
     throw themisError('QUERY_NOT_FOUND', {
       message: `No query with id ${id.slice(0, 40)} is under way.`,
     });
+  }
+
+  get resultCache(): ResultCacheStats {
+    return this.#results.stats;
+  }
+
+  /** Call this right before planning, to note the catalog that is planned with. */
+  #caching(
+    request: QueryRequest,
+    { memoryLimit }: QuerySettings,
+  ): (prepared: Prepared) => CachedRun | undefined {
+    const { store, env } = this.#options;
+    const catalog = catalogKey(request.see?.(store.catalog()) ?? store.catalog());
+    const parts = { cache: this.#results, clock: env.clock, catalog, memoryLimit };
+    return (prepared) => {
+      const key = this.#limits.resultCacheBytes > 0 ? requestKey(request, prepared) : undefined;
+      return key === undefined
+        ? undefined
+        : new CachedRun({ ...parts, request: key, reads: prepared.plan.reads });
+    };
   }
 
   #prepareAtOnce(request: QueryRequest): Prepared {

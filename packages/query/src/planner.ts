@@ -72,7 +72,7 @@ export class Planner {
     const params = engineParams(request.params);
     const all = this.#store.catalog();
     const catalog = request.transaction?.catalog ?? request.see?.(all) ?? all;
-    const key = cacheKey(request);
+    const key = planKey(request);
     const variants = catalog.isPartial === true ? undefined : this.#cache.get(key);
     const hit = variants?.find((entry) => this.#fits(entry, catalog, params));
     if (hit !== undefined) {
@@ -177,7 +177,7 @@ function withLiterals(params: Params, { literals }: CachedPlan): Params {
 /** Plans kept of one text, for different parameters. */
 const variantsMax = 4;
 
-function cacheKey(request: QueryRequest): string {
+export function planKey(request: QueryRequest): string {
   const { text, namespace, options } = request;
   const flags = `${options?.fullCount === true}/${indexesReadable(request)}/${canRunOnShards(request)}`;
   return `${namespace}\u0000${flags}\u0000${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;

@@ -40,6 +40,22 @@ export interface QueryEngine {
   running(): readonly RunningQuery[];
   /** QUERY_NOT_FOUND when no such query is under way. */
   kill(id: string): void;
+  readonly resultCache: ResultCacheStats;
+}
+
+/** A kept result was used; it was computed and is kept now; it was computed and cannot be kept. */
+export type ResultCacheUse = 'hit' | 'miss' | 'bypass';
+
+/** Counts the queries that asked for the result cache. */
+export interface ResultCacheStats {
+  readonly hits: number;
+  readonly misses: number;
+  readonly bypasses: number;
+  readonly evictions: number;
+  /** Queries that waited for an equal one, and for how long in all. */
+  readonly coalesced: number;
+  readonly coalescedMs: number;
+  readonly bytes: number;
 }
 
 export interface QueryEngineOptions {
@@ -75,6 +91,8 @@ export interface QueryLimits {
   readonly conflictRetriesMax: number;
   /** Plans kept for queries that come again. */
   readonly cachedPlansMax: number;
+  /** Results kept for queries that ask for it, as estimated; one takes a sixteenth at most. */
+  readonly resultCacheBytes: number;
 }
 
 export interface QueryRequest {
@@ -113,6 +131,8 @@ export interface QueryOptions {
   readonly batchSize?: number | undefined;
   /** Measure every operator; as the prefix PROFILE does. */
   readonly profile?: boolean | undefined;
+  /** Keep the result, and use a kept one while nothing that it was computed from has changed. */
+  readonly cache?: boolean | undefined;
   /** Read the state of this moment; not together with `transaction`. */
   readonly asOf?: Timestamp | undefined;
   /** Isolation of the query's own transaction. Default `serializable`. */
@@ -171,6 +191,8 @@ export interface QueryStats {
   readonly executionTimeMs: number;
   readonly peakMemoryUsage: number;
   readonly planCached: boolean;
+  /** Only where the option `cache` was given. */
+  readonly resultCache?: ResultCacheUse;
 }
 
 export interface QueryWarning {

@@ -1,6 +1,7 @@
 import type { Env, Value } from '@themisdb/base';
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
 import type { TokenHash } from '@themisdb/sharding';
+import type { Editions } from './cache/editions.ts';
 import type { PageCache } from './cache/page-cache.ts';
 import type { CatalogHistory } from './catalog/catalog-history.ts';
 import type { NextIds } from './catalog/stored-ids.ts';
@@ -49,6 +50,10 @@ export interface TransactionContext {
   readonly shard: StoreContext | undefined;
   /** Only where there are several shards: see `Transaction`. */
   readonly runOnShards?: (snapshot: KvSnapshot, fragment: Value) => readonly ShardRows[];
+  readonly editionOnShards?: (
+    snapshot: KvSnapshot,
+    collectionId: number,
+  ) => Promise<string | undefined>;
   /** STORE_FAILED. */
   mustBeAlive(): void;
   /** See `CommitPipeline.visibleUpTo`. */
@@ -67,6 +72,7 @@ export interface StoreContext extends TransactionContext {
   readonly statistics: IndexStatisticsBook;
   readonly retention: Retention;
   readonly pages: PageCache;
+  readonly editions: Editions;
   readonly memory: ForeignMemory;
   /** Conflicts refused so far, for `stats()`. */
   conflicts: number;

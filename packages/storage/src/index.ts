@@ -28,6 +28,7 @@ export {
   type RetryOptions,
   type RunOptions,
 } from './transaction/run.ts';
+export { waitUntil } from './transaction/right-of-way.ts';
 export { openLocalShards, type LocalShards } from './spanning/local-shards.ts';
 export {
   participantOf,

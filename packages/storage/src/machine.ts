@@ -136,13 +136,15 @@ export class ShardMachine implements StateMachine {
     statistics.replace(recovered.statistics);
     presence.clear();
     pages.clear();
+    this.#context.editions.clear();
     recent.restart(applied.index);
     this.#schema.setIds(recovered.ids);
     this.#checkpointer.setRetained(recovered.retained);
-    const version = views.current.catalog.version + 1;
+    // Plans and results are kept by the version of their catalog, so none may come twice.
+    const renumbered = catalog.asVersion(views.current.catalog.version + 1);
     const { index, timestamp } = applied;
-    this.#context.catalogs.restart(applied.index, catalog);
-    views.replace(new View(engine, { index, timestamp, catalog: catalog.asVersion(version) }));
+    this.#context.catalogs.restart(applied.index, renumbered);
+    views.replace(new View(engine, { index, timestamp, catalog: renumbered }));
     residents.restart();
     pipeline.restart(applied, recovered.membership);
     this.#changes.noteApplied(await lastChange(engine, keys));

@@ -2,6 +2,7 @@ import { MemoryBudget, type Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { loadTokenHash } from '@themisdb/sharding';
 import type { Wal } from '@themisdb/wal';
+import { Editions } from './cache/editions.ts';
 import { PageCache } from './cache/page-cache.ts';
 import { CatalogHistory } from './catalog/catalog-history.ts';
 import { cachedRules } from './catalog/rules.ts';
@@ -177,6 +178,7 @@ function makeContext(
     keyMaker: new KeyMaker(env.random),
     presence: presenceOf(recovered),
     pages: new PageCache(options.pageCacheBytes ?? 512 * 1024 * 1024),
+    editions: new Editions(),
     memory: { setIds() {}, setRetained() {} },
     conflicts: 0,
     prepared: new PreparedBook(),

@@ -155,6 +155,8 @@ class QueryOptions:
     fail_on_warning: bool | None = None
     #: Measure each operator, in `profile`.
     profile: bool | None = None
+    #: Keep the result, and use a kept one while nothing that it was computed from has changed.
+    cache: bool | None = None
     #: Read an earlier moment: a `_rev`, milliseconds since 1970, or an ISO 8601 date.
     as_of: str | int | None = None
     isolation: Literal["serializable", "snapshot"] | None = None
@@ -172,6 +174,7 @@ class QueryOptions:
             "maxRows": self.max_rows,
             "failOnWarning": self.fail_on_warning,
             "profile": self.profile,
+            "cache": self.cache,
             "asOf": self.as_of,
             "isolation": self.isolation,
         }

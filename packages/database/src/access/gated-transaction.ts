@@ -142,6 +142,11 @@ export class GatedTransaction implements Transaction {
     return this.inner.count(collection);
   }
 
+  edition(collection: CollectionInfo): Promise<string | undefined> {
+    this.#mayRead(collection);
+    return this.inner.edition(collection);
+  }
+
   insert(
     collection: CollectionInfo,
     document: ValueObject,

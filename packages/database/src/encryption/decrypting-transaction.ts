@@ -75,6 +75,11 @@ export class DecryptingTransaction extends GatedTransaction {
     }
   }
 
+  /** What was decrypted must not be kept: it would outlive its key. */
+  override async edition(collection: CollectionInfo): Promise<string | undefined> {
+    return collection.encryption === undefined ? super.edition(collection) : undefined;
+  }
+
   override async insert(
     collection: CollectionInfo,
     document: ValueObject,

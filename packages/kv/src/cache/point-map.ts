@@ -37,6 +37,7 @@ export class PointMap {
   #dropped: Dropped[] = [];
   #bytes = 0;
   #hand = 0;
+  evictions = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -76,13 +77,13 @@ export class PointMap {
     const bytes = key.length + (value?.length ?? 0) + bookkeepingBytes;
     if (bytes > this.#bytesMax / 16) return;
     let place = this.#placeOf(key, hash);
-    if (place < 0) place = this.#victim(hash & this.#mask);
-    this.#clearPlace(place);
+    if (place < 0) this.#evict((place = this.#victim(hash & this.#mask)));
+    else this.#clearPlace(place);
     // A copy: what comes from a native engine is costly to keep.
     this.#points[place] = { key, value: value?.slice(), validFrom, bytes };
     this.#hashes[place] = hash;
     this.#bytes += bytes;
-    while (this.#bytes > this.#bytesMax) this.#clearPlace(this.#hand++ & this.#mask);
+    while (this.#bytes > this.#bytesMax) this.#evict(this.#hand++ & this.#mask);
   }
 
   drop(key: Uint8Array, hash: number): void {
@@ -125,6 +126,11 @@ export class PointMap {
     if (this.#points[other] === undefined || this.#wasUsed[other] === 0) return other;
     this.#wasUsed[other] = 0;
     return place;
+  }
+
+  #evict(place: number): void {
+    if (this.#points[place] !== undefined) this.evictions++;
+    this.#clearPlace(place);
   }
 
   #clearPlace(place: number): void {

@@ -157,3 +157,15 @@ test('a long scan within the cache pauses for others', async () => {
   await count(engine);
   expect(pauses).toBe(4);
 });
+
+test('absent keys are remembered, and counted like those that have to make room', async () => {
+  const engine = withReadCache(makeMemoryEngine(), { bytesMax: 20_000 });
+  for (let n = 0; n < 100; n++) {
+    const key = utf8Encode(`absent ${n}`);
+    for (let again = 0; again < 3; again++) await engine.get(key);
+    await engine.multiGet([key]);
+  }
+  const { evictions, ...counts } = engine.stats().cache!;
+  expect(counts).toMatchObject({ misses: 200, hits: 200, negativeHits: 200 });
+  expect(evictions).toBeGreaterThan(50);
+});

@@ -83,6 +83,7 @@ class CachedEngine implements KvEngine {
   #gets = 0;
   #scans = 0;
   #hits = 0;
+  #negativeHits = 0;
   #misses = 0;
 
   constructor(engine: KvEngine, options: ReadCacheOptions) {
@@ -99,6 +100,7 @@ class CachedEngine implements KvEngine {
     const known = this.#lookUp(key, hash, view);
     if (known !== unknown) {
       this.#hits++;
+      if (known === undefined) this.#negativeHits++;
       return known;
     }
     this.#misses++;
@@ -120,6 +122,7 @@ class CachedEngine implements KvEngine {
       const key = keys[at]!;
       const known = this.#lookUp(key, hashKey(key), view);
       values.push(known === unknown ? undefined : known);
+      if (known === undefined) this.#negativeHits++;
       if (known !== unknown) continue;
       wanted.push(key);
       places.push(at);
@@ -214,7 +217,9 @@ class CachedEngine implements KvEngine {
       scans: this.#scans,
       cache: {
         hits: this.#hits,
+        negativeHits: this.#negativeHits,
         misses: this.#misses,
+        evictions: this.#runs.evictions + this.#points.evictions,
         bytes: this.#runs.bytes + this.#points.bytes,
       },
     };

@@ -14,6 +14,7 @@ export class RunMap {
   #newest: Run | undefined;
   #oldest: Run | undefined;
   #hand: Run | undefined;
+  evictions = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -92,6 +93,7 @@ export class RunMap {
       run = run.newer ?? this.#oldest!;
     }
     this.#hand = run;
+    this.evictions++;
     this.#remove(run);
   }
 

@@ -70,6 +70,27 @@ test('a hidden collection is not there, whichever way one asks', async () => {
     expect(text).not.toMatch(/"of":\s*"hidden"|"hidden"|did you mean/);
 });
 
+test('a cached result goes only to those who see the same collections', async () => {
+  for (const query of [
+    "RETURN DOCUMENT(CONCAT('hid', 'den/k'))",
+    'RETURN COLLECTIONS()',
+    "FOR v IN 1..1 OUTBOUND 'open/k' links RETURN v",
+  ]) {
+    const json = { query, options: { cache: true } };
+    for (const use of ['miss', 'hit'])
+      for (const headers of [root, anna]) {
+        const { results, stats } = (await server.send('POST', '/query/aql', { json, headers }))
+          .json;
+        expect([stats.resultCache, JSON.stringify(results).includes('hidden')], query).toEqual([
+          use,
+          headers === root,
+        ]);
+      }
+  }
+  const { text } = await server.send('GET', '/metrics', { headers: root });
+  expect(text).toContain('themis_cache_hits_total{cache="results"} 6');
+});
+
 test('a role in some collections gives nothing over the whole namespace', async () => {
   const json = { name: 'mine' };
   const create = await server.send('POST', '/collections', { json, headers: anna });

@@ -99,6 +99,28 @@ test('any node searches the vectors and texts of all shards', async () => {
   });
 });
 
+test('a result that one node has cached ends with a write at another', async () => {
+  const [reader, writer] = nodes as [TestNode, TestNode];
+  await atLeader(nodes, 1, async ({ data: { store } }) => {
+    await store.refresh();
+    await store.createCollection('default', { name: 'votes' });
+  });
+  const request = { text: 'RETURN COUNT(votes)', namespace: 'default', options: { cache: true } };
+  for (let count = 0; count < 4; count++) {
+    // A change of leader meanwhile costs a miss.
+    for (let isHit = false; !isHit;) {
+      const run = await reader.data.queries.execute(request);
+      expect(await run.all()).toEqual([count]);
+      isHit = run.stats.resultCache === 'hit';
+    }
+    await (await writer.data.queries.execute({ ...request, text: 'INSERT {} INTO votes' })).all();
+  }
+  await atLeader(nodes, 1, async ({ data: { store } }) => {
+    await store.refresh();
+    await store.dropCollection(store.catalog().find('default', 'votes')!);
+  });
+});
+
 test('parts of a query run on the nodes that lead the shards, and end when it is killed', async () => {
   const [{ data }, ...others] = nodes as [TestNode, ...TestNode[]];
   const ask = (text: string): Promise<QueryRun> =>
@@ -179,7 +201,7 @@ test('who followed the changes through all of this was told each once', async ()
   const [first, , third, fresh] = nodes as [TestNode, TestNode, TestNode, TestNode];
   await writeToAll([first, third, fresh], 'end');
   await follow(fresh);
-  const { points, cluster: _metadata, ...rest } = Object.fromEntries(told);
+  const { points, votes, cluster: _metadata, ...rest } = Object.fromEntries(told);
   expect(rest).toEqual({ before: 40, during: 40, after: 40, end: 40 });
-  expect(points, 'the inserts and the drop').toBe(61);
+  expect([points, votes], 'the inserts and the drop').toEqual([61, 5]);
 });

@@ -255,6 +255,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: Number.MAX_SAFE_INTEGER,
     summary: 'Rows one query may deliver.',
   },
+  'query.resultCacheBytes': {
+    type: 'bytes',
+    default: 64 * MiB,
+    min: 0,
+    max: GiB,
+    summary: 'Memory for the results of queries with the option `cache`; 0 keeps none.',
+  },
   'store.thread': {
     type: 'choice',
     default: 'main',

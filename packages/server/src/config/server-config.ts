@@ -86,4 +86,5 @@ export interface ServerQueryLimits {
   readonly memoryBytesMax: number;
   readonly runtimeMsMax: number;
   readonly rowsMax: number;
+  readonly resultCacheBytes: number;
 }

@@ -38,6 +38,22 @@ test.each(files)('%s gives the same where everything is encrypted', async (file)
   await encrypted.close();
 });
 
+test('what was decrypted is not kept in the cache of results', async () => {
+  const data = await openData('unused', { engine: 'memory', log: silentLog, rootKeys: () => keys });
+  const database = makeDatabase(embedded(data), 'default');
+  const encryption = { fields: { pin: ['equality'] as const } };
+  for (const spec of [{ name: 'plain' }, { name: 'secret', encryption }])
+    await (await database.createCollection(spec)).insertMany([{ _key: 'k', pin: 1234 }]);
+  const uses: unknown[] = [];
+  for (const id of ['plain/k', 'plain/k', 'secret/k', 'secret/k']) {
+    const run = await database.query('RETURN DOCUMENT(@id).pin', { id }, { cache: true }).run();
+    expect(await run.all()).toEqual([1234]);
+    uses.push(run.stats.resultCache);
+  }
+  expect(uses).toEqual(['miss', 'hit', 'bypass', 'bypass']);
+  await database.close();
+});
+
 async function run(
   { name, args, input }: ScriptCommand,
   database: Database,

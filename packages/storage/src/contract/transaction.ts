@@ -209,6 +209,11 @@ export interface Transaction {
   runOnShards(collection: CollectionInfo, fragment: Value): readonly ShardRows[];
   /** Exact within this snapshot. */
   count(collection: CollectionInfo): Promise<number>;
+  /**
+   * Two transactions that get the same edition of a collection see the same in it, so what one has computed holds for
+   * the other. Undefined where that cannot be promised, as for transactions that may write or read an earlier moment.
+   */
+  edition(collection: CollectionInfo): Promise<string | undefined>;
 
   /** `_key` is made when absent. KEY_EXISTS when taken. */
   insert(

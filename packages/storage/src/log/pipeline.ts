@@ -385,7 +385,7 @@ export class CommitPipeline {
   }
 
   async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<void> {
-    const { views, engine, recent, residents, catalogs } = this.#context;
+    const { views, engine, recent, residents, editions, catalogs } = this.#context;
     for (const entry of entries) step.add(entry, this.#proposals, this.#parts);
     step.finish();
     this.#ownUnderWay = step.own;
@@ -393,6 +393,7 @@ export class CommitPipeline {
     await this.#write(step);
     const { index, timestamp } = step.applied;
     residents.note(step.operations, index);
+    editions.note(step.operations, index);
     for (const each of step.catalogs) catalogs.note(each.index, each.catalog);
     views.publish(new View(engine, { index, timestamp, catalog: step.catalog }));
     residents.follow();

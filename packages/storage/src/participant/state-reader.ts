@@ -62,12 +62,15 @@ export class StateReader implements OpenState {
   }
 
   async get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    if (keys.length === 1 && isMeta(keys[0]!, metaName.edition))
+      return [this.#edition(idAtEnd(keys[0]!))];
     const { view, overlay, counts } = this.#state;
     const values = await this.#context.engine.multiGet(keys, { snapshot: view.snapshot() });
     if (overlay === undefined) return values;
     return values.map((value, i) => {
       const key = keys[i]!;
-      if (isCount(key)) return encodeCount(decodeCount(value) + (counts.get(idAtEnd(key)) ?? 0));
+      if (isMeta(key, metaName.count))
+        return encodeCount(decodeCount(value) + (counts.get(idAtEnd(key)) ?? 0));
       const there = overlay.get(keyText(key));
       return there === undefined ? value : there.value;
     });
@@ -129,6 +132,12 @@ export class StateReader implements OpenState {
     }
   }
 
+  #edition(collectionId: number): Uint8Array | undefined {
+    const { editions, views } = this.#context;
+    const edition = editions.of(collectionId, { index: this.index, current: views.current.index });
+    return edition === undefined ? undefined : encodeCount(edition);
+  }
+
   #mustHave(index: number): IndexInfo {
     const found = this.#state.view.catalog.indexById(index);
     if (found !== undefined) return found;
@@ -156,6 +165,6 @@ export class StateReader implements OpenState {
   }
 }
 
-function isCount(key: Uint8Array): boolean {
-  return spaceOf(key) === space.meta && key[5] === metaName.count.charCodeAt(0);
+function isMeta(key: Uint8Array, name: string): boolean {
+  return spaceOf(key) === space.meta && key[5] === name.charCodeAt(0);
 }

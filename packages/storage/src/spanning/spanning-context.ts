@@ -13,7 +13,7 @@ import { RightOfWay } from '../transaction/right-of-way.ts';
 import type { Views } from '../transaction/views.ts';
 import { runOnShards } from './fragments.ts';
 import { noShard } from './route.ts';
-import { SpanningEngine } from './spanning-engine.ts';
+import { editionOnShards, SpanningEngine } from './spanning-engine.ts';
 import { SpanningReader } from './spanning-reader.ts';
 
 /** What transactions over several shards work with: the same as on one, but for engine and commit. */
@@ -56,6 +56,7 @@ export function spanningContext(options: {
     // A moment is only given when all before it is visible.
     visibleUpTo: () => undefined,
     runOnShards,
+    editionOnShards,
     commit,
   };
 }

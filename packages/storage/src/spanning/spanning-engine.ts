@@ -10,7 +10,7 @@ import type {
 import { themisError } from '@themisdb/protocol';
 import type { ShardMap } from '@themisdb/sharding';
 import type { OpenState } from '../contract/shard.ts';
-import { space, spaceOf } from '../keys.ts';
+import { KeySpace, metaName, space, spaceOf } from '../keys.ts';
 import { decodeCount, encodeCount } from '../log/counters.ts';
 import { mergeSorted } from './merge-sorted.ts';
 import { noShard, onShard, partsOfRange, tokenOfKey } from './route.ts';
@@ -25,10 +25,7 @@ export class SpanningSnapshot implements KvSnapshot {
   /** Whether a shard was needed whose state is not there. */
   isTooNarrow = false;
 
-  constructor(
-    states: ReadonlyMap<number, OpenState>,
-    map: ShardMap,
-  ) {
+  constructor(states: ReadonlyMap<number, OpenState>, map: ShardMap) {
     this.states = states;
     this.map = map;
     this.shards = map.shards;
@@ -164,6 +161,22 @@ export class SpanningEngine implements Pick<KvEngine, 'get' | 'multiGet' | 'scan
     });
     yield* mergeSorted(shards, (a, b) => sign * compareBytes(a.key, b.key));
   }
+}
+
+/** The edition of a collection is that of its parts on all shards. */
+export async function editionOnShards(
+  snapshot: KvSnapshot,
+  collectionId: number,
+): Promise<string | undefined> {
+  const states = snapshotOf({ snapshot });
+  const answers = await Promise.all(
+    states.shards.map((shard) =>
+      states.at(shard).get([new KeySpace(shard).meta(metaName.edition, collectionId)]),
+    ),
+  );
+  const editions = answers.flat();
+  if (editions.includes(undefined)) return undefined;
+  return states.shards.map((shard, n) => `${shard}:${decodeCount(editions[n])}`).join(' ');
 }
 
 async function* ofNoShards(batches: AsyncIterable<KvEntry[]>): AsyncGenerator<KvEntry[], void> {

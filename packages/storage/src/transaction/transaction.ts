@@ -31,6 +31,7 @@ import type {
 } from '../contract/series.ts';
 import * as asOf from '../history/as-of.ts';
 import { checkAnswers, findAnswer } from './commit.ts';
+import { readEdition } from '../cache/editions.ts';
 import { footprintOf, writesInto, type Footprint } from './footprint.ts';
 import { readPoints, readTotals } from '../series/read-points.ts';
 import * as reader from './reader.ts';
@@ -142,6 +143,11 @@ export class StoreTransaction implements Transaction {
     return this.#state.asOf === undefined
       ? reader.countRecords(this.#state, collection)
       : asOf.countRecords(this.#state, collection);
+  }
+
+  async edition(collection: CollectionInfo): Promise<string | undefined> {
+    this.#state.mustBeOpen();
+    return readEdition(this.#state, collection);
   }
 
   insert(

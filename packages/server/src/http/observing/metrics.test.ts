@@ -31,7 +31,7 @@ function metricsOf(...given: readonly ReplicaStatus[]): Record<string, number> {
   const none = { count: 0 };
   const database = {
     store: { stats: () => stats },
-    queries: { running: () => [] },
+    queries: { running: () => [], resultCache: {} },
     cursors: none,
     transactions: none,
   } as unknown as OpenDatabase;

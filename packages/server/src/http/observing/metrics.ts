@@ -7,6 +7,7 @@ import { auditEvents, type AuditLog } from '../../audit/audit-log.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { NodeData } from '../../node-data/open.ts';
 import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-history.ts';
+import { watchCaches } from './cache-metrics.ts';
 import { MetricsRegistry, type HistogramSeries, type Reader } from './metrics-registry.ts';
 
 // In seconds, from a point read served from memory to a long query.
@@ -177,6 +178,10 @@ export class ServerMetrics {
       'Keys written or removed.',
       () => stats.engine().operations,
     );
+    watchCaches(registry, {
+      entities: () => stats.engine().cache,
+      results: () => queries.resultCache,
+    });
     this.#watchShards(parts.data.shards, parts.cluster);
     registry.gauge(
       'themis_process_start_time_seconds',

@@ -26,6 +26,11 @@ public final class QueryOptions {
     return with("batchSize", rows);
   }
 
+  /** Keep the result, and use a kept one while nothing that it was computed from has changed. */
+  public QueryOptions cache() {
+    return with("cache", true);
+  }
+
   /** Count the rows there would be without the last LIMIT, in {@code stats.fullCount}. */
   public QueryOptions fullCount() {
     return with("fullCount", true);

@@ -81,6 +81,8 @@ export const metaName = {
   horizon: 'h',
   /** Token ranges that this shard owns, once it has given or taken one (`transfer/owned.ts`). */
   ownedRanges: 'o',
+  /** `w` + version u64: keys of history that came with a range (`history/moved-history.ts`). */
+  movedHistory: 'w',
   /** `e` + collection u32: never stored; an open state answers it from memory (`cache/editions.ts`). */
   edition: 'e',
 } as const;

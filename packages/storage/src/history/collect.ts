@@ -10,6 +10,7 @@ import { encodeRetained, type Retained } from '../log/retained.ts';
 import type { Formed } from '../log/pipeline.ts';
 import { timestampOfMs } from '../timestamp.ts';
 import { ExpiredPoints } from '../series/expired-points.ts';
+import { movedHistoryUpTo } from './moved-history.ts';
 import { VoidClaims } from './void-claims.ts';
 
 /** Deletes of one command: small, so that writers never wait long for one. */
@@ -59,11 +60,25 @@ export class Collector {
 
   async #collectHistory(): Promise<void> {
     const horizon = this.#ago(this.#context.retention.historyMs);
+    // Older versions go first: left alone, one would count as current at all later moments.
+    if (this.#context.pipeline.catalog.owned !== undefined) await this.#collectMoved(horizon);
     for (;;) {
       const step = await this.#tooOldHistory(horizon);
       if (step === undefined) return;
       await this.#commit(step.next, (command) => step.keys.forEach((key) => command.delete(key)));
     }
+  }
+
+  async #collectMoved(horizon: Timestamp): Promise<void> {
+    for await (const { version, dead } of movedHistoryUpTo(this.#context, horizon))
+      await this.#commit(this.#withoutHistoryBefore(version), (command) =>
+        dead.forEach((key) => command.delete(key)),
+      );
+  }
+
+  #withoutHistoryBefore(historyStart: Timestamp): Retained {
+    const now = this.#retained;
+    return historyStart > now.historyStart ? { ...now, historyStart } : now;
   }
 
   /** Superseded versions of the next few commands that are past the horizon. */
@@ -84,7 +99,7 @@ export class Collector {
           found.push(keys.history(record, previousVersion));
           if (operation === 'remove') found.push(keys.history(record, version));
         }
-        next = { ...this.#retained, historyIndex: indexOf(key), historyStart: timestamp };
+        next = { ...this.#withoutHistoryBefore(timestamp), historyIndex: indexOf(key) };
       }
     }
     return next && { keys: found, next };

@@ -38,7 +38,7 @@ function writePart(
     return { ...schema.form(command, decodeStep(part.schema), at), version: at.version };
   if (part.transfer !== undefined)
     return {
-      ...formTransfer(context, command, decodeTransfer(part.transfer)),
+      ...formTransfer(context, command, decodeTransfer(part.transfer), at.version),
       version: at.version,
     };
   const writer = new EffectsWriter(context, effects);

@@ -6,6 +6,8 @@ import type { CatalogView } from '../catalog/catalog.ts';
 import { setU64 } from '../codec/integers.ts';
 import type { StoreContext } from '../context.ts';
 import { checkEnvelope } from '../envelope.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+import { listMovedHistory } from '../history/moved-history.ts';
 import { keyText, metaName, ownerOf, rangeOf, space, spaceOf, type KeySpace } from '../keys.ts';
 import type { CommandWriter } from '../log/command.ts';
 import { encodeCount } from '../log/counters.ts';
@@ -180,6 +182,7 @@ export function formTransfer(
   context: StoreContext,
   command: CommandWriter,
   transfer: Transfer,
+  version: Timestamp,
 ): Omit<Formed, 'command'> {
   const { range, after, operations, counts, addsOwner } = transfer;
   const { keys, pipeline, pages, presence, counters, statistics } = context;
@@ -197,6 +200,7 @@ export function formTransfer(
       if (where === space.record || where === space.placed) presence.add(key);
     }
   }
+  listMovedHistory(command, keys, { operations, version });
   const previous = new Map<number, number>();
   for (const [id, change] of counts) {
     previous.set(id, counters.get(id));

@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process';
 import { request } from 'node:http';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLog } from '@themisdb/base';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
@@ -54,6 +56,21 @@ test('everything but the opening travels in frames', async () => {
   expect(way.heads).toEqual(['GET /frames HTTP/1.1']);
   await client.close();
   way.server.close();
+});
+
+test('a program goes on after it has closed its client', async () => {
+  const program = `
+    import { ThemisClient } from '@themisdb/client';
+    const client = new ThemisClient({ url: '${server.url}', protocol: 'frames' });
+    await client.collections();
+    await client.close();
+    console.log('closed');`;
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    '--input-type=module',
+    '-e',
+    program,
+  ]);
+  expect(stdout).toBe('closed\n');
 });
 
 test('a proxy that lets no frames through costs one attempt', async () => {

@@ -178,3 +178,44 @@ test('what is damaged, missing or in the way is refused before anything is writt
   expect((await run('backup', file)).err).toContain(`cannot write ${file}: a file is in its place`);
   expect(readdirSync(folder)).not.toContain('never');
 });
+
+test('time series that began after the full backup come back', async () => {
+  await client.collection('users').truncate();
+  await client.collection('users').put('last', { email: 'last' });
+  await run('backup', target, '--full');
+  await client.createCollection({ name: 'disk', model: 'timeseries' });
+  await client.tsPut({ collection: 'disk', series: [{ tags: {}, times: [1000], values: [7] }] });
+  expect((await run('backup', target)).out).toContain('changes');
+  const database = await restored('series');
+  expect(await database.query('FOR p IN disk RETURN p.value').all()).toEqual([7]);
+  await database.close();
+});
+
+test('the moment before a collection was dropped has it, with its indexes', async () => {
+  await client.collection('later').put('y', {});
+  const moment = new Date().toISOString();
+  await new Promise((resolve) => setTimeout(resolve, 5));
+  await client.collection('users').drop();
+  // The documents of that moment do not fit this index.
+  await client.collection('later').put('y', { n: 1 });
+  await client.collection('later').createIndex({ fields: ['n'], unique: true });
+  await run('backup', target);
+  const database = await restored('undropped', '--to', moment);
+  await expect(database.collection('users').put('z', { email: 'last' })).rejects.toMatchObject({
+    code: 'UNIQUE_VIOLATION',
+  });
+  await database.close();
+});
+
+test('a moment that the backup does not reach is not claimed', async () => {
+  const { out, err } = await run(
+    'restore',
+    target,
+    '--data',
+    join(folder, 'far'),
+    '--to',
+    '2999-01-01',
+  );
+  expect(out).not.toContain('2999-');
+  expect(err).toContain('does not have the changes from 20');
+});

@@ -68,6 +68,15 @@ describe.skipIf(!isCommandBuilt())('an import of rows without keys', () => {
     ]);
   });
 
+  test('gives columns the types that flags name', async () => {
+    const file = join(folder, 'prices.csv');
+    writeFileSync(file, '_key,price,zip\na,3.10,10001\n');
+    expect(await once(startImport(file, '--create', '--number', 'prize'), 'exit')).toContain(1);
+    await once(startImport(file, '--number', 'price', '--text', 'zip'), 'exit');
+    const answer = await fetch(`${server.url}/entity/prices/a`);
+    expect(await answer.json()).toMatchObject({ price: 3.1, zip: '10001' });
+  });
+
   test('does not go on in another collection of the same name', async () => {
     const file = join(folder, 'again.csv');
     writeFileSync(file, `n\n${Array.from({ length: rowCount }, (_, i) => i).join('\n')}\n`);

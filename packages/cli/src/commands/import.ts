@@ -29,6 +29,8 @@ interface ImportFlags extends ConnectionFlags {
   readonly encoding?: string;
   readonly null: readonly string[];
   readonly strings: boolean;
+  readonly number: readonly string[];
+  readonly text: readonly string[];
   readonly resume: boolean;
   readonly restart: boolean;
   readonly errorsMax: number;
@@ -57,6 +59,13 @@ export const setupImport: Setup = (command, terminal, fail) => {
       'of the file, as windows-1252 (default: UTF-8 or UTF-16, by its first bytes)',
     )
     .option('--null <text>', 'CSV: a cell that means null, as NA; may be repeated', collect, [])
+    .option(
+      '--number <column>',
+      'CSV: a column of numbers, as prices like 3.10; may be repeated',
+      collect,
+      [],
+    )
+    .option('--text <column>', 'CSV: a column of text, as post codes; may be repeated', collect, [])
     .option('--strings', 'CSV: keep every cell as text', false)
     .option(
       '--delimiter <character>',
@@ -191,6 +200,7 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): Import
     delimiter: flags.delimiter,
     nulls: flags.null,
     strings: flags.strings,
+    columnTypes: { number: flags.number, text: flags.text },
     key: flags.key,
     chunkBytes: flags.chunk,
     onDuplicate: flags.onDuplicate,

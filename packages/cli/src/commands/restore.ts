@@ -54,6 +54,9 @@ Example:
         onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
       });
       progress.end();
+      const wanted = flags.to?.toISOString() ?? time;
+      if (wanted !== time)
+        terminal.stderr.write(`the backup does not have the changes from ${time} to ${wanted}\n`);
       const when = time === undefined ? '' : `, as of ${time}`;
       terminal.stdout.write(`${flags.data}: ${plural(count, 'record')}${when}\n`);
     });
@@ -69,10 +72,11 @@ interface Source {
 async function fromFolder(folder: string, to: Date | undefined): Promise<Source> {
   const parts = partsUpTo(folder, to);
   for (const part of parts) await check(folder, part);
+  const reached = parts.at(-1)!.time;
   return {
     streams: parts.map((part) => read(folder, part)),
     expected: parts.reduce((sum, { count }) => sum + count, 0),
-    time: to?.toISOString() ?? parts.at(-1)!.time,
+    time: to !== undefined && to < new Date(reached) ? to.toISOString() : reached,
   };
 }
 

@@ -56,7 +56,7 @@ export class CellRemarks {
       .filter(([column]) => this.#numbers[column]! > 0)
       .map(
         ([column, { first, count }]) =>
-          `column ${this.#columns[column]} holds numbers, and the text "${first}" or the like in ${plural(count, 'row')}; --strings loads every cell as text, and a type declared for the column holds for all its cells`,
+          `column ${this.#columns[column]} holds numbers, and the text "${first}" or the like in ${plural(count, 'row')}; --number ${this.#columns[column]} loads all of them as numbers, --text ${this.#columns[column]} as text`,
       );
     const missing = [...this.#counts.values()]
       .filter(({ column, count }) => this.#numbers[column]! > count)

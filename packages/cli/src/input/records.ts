@@ -19,6 +19,8 @@ export interface ReadChoices {
   /** Texts of CSV cells that stand for null. */
   readonly nulls: readonly string[];
   readonly strings: boolean;
+  /** Names of CSV columns, by the type that the user gave them. */
+  readonly columnTypes?: Readonly<Record<'number' | 'text', readonly string[]>>;
   /** Column or attribute that becomes the `_key`. */
   readonly key?: string | undefined;
   readonly chunkBytes: number;
@@ -118,7 +120,16 @@ async function openCsv(
   }
   const { columns, delimiter, quotedIsText, notes } = header;
   checkKey(source.path, columns, key);
-  const types = declaredTypes(collection);
+  const types = new Map(declaredTypes(collection));
+  for (const type of ['number', 'text'] as const) {
+    for (const name of choices.columnTypes?.[type] ?? []) {
+      if (!columns.includes(name))
+        throw themisError('INVALID_FIELD', {
+          message: `--${type} ${name}: ${source.path} has no such column; it has ${columns.join(', ')}`,
+        });
+      types.set(name, type);
+    }
+  }
   const nulls = new Set([...(strings ? [] : ['']), ...choices.nulls]);
   const cells = new CellRemarks(columns);
   const layout = { columns, delimiter, quotedIsText };

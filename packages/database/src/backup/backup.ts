@@ -29,6 +29,14 @@ export async function* backUp(
   session: Session,
   after: ChangeToken | undefined,
 ): AsyncGenerator<string> {
+  for await (const piece of piecesOf(session, after)) {
+    yield piece;
+    // With cached records and a fast reader nothing else would give other requests a turn.
+    await session.database.env.timers.yield();
+  }
+}
+
+async function* piecesOf(session: Session, after: ChangeToken | undefined): AsyncGenerator<string> {
   await session.refresh();
   // There is no `await` between the next statements, so the token belongs to the snapshot.
   session.database.mustBeOpen();

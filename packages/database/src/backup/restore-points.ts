@@ -5,10 +5,13 @@ import {
   type SeriesWrite,
   type Store,
 } from '@themisdb/storage';
-import type { BackedUpPoints } from './format.ts';
+import type { BackedUpCollection, BackedUpPoints } from './format.ts';
+
+/** Finds a collection, or creates it. */
+type Declare = (declared: BackedUpCollection) => Promise<CollectionInfo>;
 
 interface Section {
-  readonly collection: CollectionInfo;
+  readonly declared: BackedUpCollection;
   /** The collection is emptied first. */
   readonly isAgain: boolean;
   readonly series: SeriesWrite[];
@@ -17,20 +20,22 @@ interface Section {
 /** Collects the points of a backup as they are read, and writes them to their collections. */
 export class RestorePoints {
   readonly #store: Store;
+  readonly #declare: Declare;
   #sections: Section[] = [];
   #isSkipping = false;
 
-  constructor(store: Store) {
+  constructor(store: Store, declare: Declare) {
+    this.#declare = declare;
     this.#store = store;
   }
 
   /** `isLater`: the points are of a later moment than the one wanted, and are skipped. */
   begin(
-    collection: CollectionInfo,
+    declared: BackedUpCollection,
     { isAgain, isLater }: { readonly isAgain: boolean; readonly isLater: boolean },
   ): void {
     this.#isSkipping = isLater;
-    if (!isLater) this.#sections.push({ collection, isAgain, series: [] });
+    if (!isLater) this.#sections.push({ declared, isAgain, series: [] });
   }
 
   add({ tags, times, values }: BackedUpPoints): void {
@@ -41,7 +46,9 @@ export class RestorePoints {
   /** Returns the number of points written. */
   async write(): Promise<number> {
     let count = 0;
-    for (const { collection, isAgain, series } of this.#sections) {
+    for (const { declared, isAgain, series } of this.#sections) {
+      if (!isAgain && series.length === 0) continue;
+      const collection = await this.#declare(declared);
       if (isAgain) await this.#store.truncateCollection(collection);
       if (series.length === 0) continue;
       await runTransaction(this.#store, {}, (transaction) =>

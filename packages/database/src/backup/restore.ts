@@ -1,4 +1,4 @@
-import { utf8Decode } from '@themisdb/base';
+import { concatBytes, hasCode, utf8Decode } from '@themisdb/base';
 import {
   NdjsonReader,
   parseJson,
@@ -12,6 +12,7 @@ import {
   runTransaction,
   type AlterableSpec,
   type CollectionInfo,
+  type IndexSpec,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
@@ -51,6 +52,10 @@ export class Restore implements NdjsonSink {
   readonly #database: OpenDatabase;
   readonly #options: RestoreOptions;
   #head: BackupHead | undefined;
+  /** The head of the last part that ends before the moment to restore. */
+  #earlier: BackupHead | undefined;
+  /** Collections that were dropped after that moment, as `namespace/name`. */
+  readonly #droppedLater = new Set<string>();
   #end: BackupEnd | undefined;
   /** The importer of the collection whose documents are being read. */
   #importer: Importer | undefined;
@@ -62,7 +67,7 @@ export class Restore implements NdjsonSink {
   constructor(database: OpenDatabase, options: RestoreOptions = {}) {
     this.#database = database;
     this.#options = options;
-    this.#points = new RestorePoints(database.store);
+    this.#points = new RestorePoints(database.store, (declared) => this.#declare(declared));
   }
 
   /** Reads one part of the backup, from its first line to its last. */
@@ -71,6 +76,9 @@ export class Restore implements NdjsonSink {
     const { head, rest } = await readHead(chunks);
     this.#head = head;
     this.#end = undefined;
+    const { upTo = head.version } = this.#options;
+    const isWhole = head.kind === 'full' || head.version <= upTo;
+    if (isWhole) this.#earlier = head;
     if (head.kind === 'full')
       for (const declared of head.collections) await this.#declare(declared);
     const reader = new NdjsonReader({ lineBytesMax });
@@ -83,6 +91,8 @@ export class Restore implements NdjsonSink {
     this.#endCollection();
     await this.#write();
     if (this.#end === undefined) throw damaged('the last line is missing: it was cut off');
+    // New collections that are empty have left no changes.
+    if (isWhole) for (const declared of head.collections) await this.#declare(declared);
   }
 
   /**
@@ -91,19 +101,18 @@ export class Restore implements NdjsonSink {
    */
   async finish(onIndex?: (name: string) => void): Promise<number> {
     const { store } = this.#database;
-    const { collections, graphs, analyzers = [] } = this.#head ?? { collections: [], graphs: [] };
+    const { collections, graphs, analyzers = [] } = this.#declarations();
     for (const { namespace, name, definition } of analyzers)
       await store.createAnalyzer(namespace, name, definition);
     for (const declared of collections) {
       const { namespace, spec, indexes } = declared;
+      const found = this.#find(namespace, spec.name);
       // The collection was created after `upTo`.
-      const isLater = this.#options.upTo !== undefined && !this.#find(namespace, spec.name);
-      if (isLater) continue;
-      let collection = await this.#declare(declared);
-      collection = await bringUpToDate(store, collection, declared);
+      if (found === undefined) continue;
+      const collection = await bringUpToDate(store, found, declared);
       for (const index of indexes) {
         onIndex?.(`${spec.name}.${index.name}`);
-        await store.createIndex(collection, index);
+        await this.#createIndex(collection, index);
       }
     }
     for (const { namespace, ...spec } of graphs) {
@@ -112,6 +121,33 @@ export class Restore implements NdjsonSink {
         await store.createGraph(namespace, spec);
     }
     return this.#count;
+  }
+
+  /**
+   * The change log does not tell when declarations changed. For a moment between two backups those of the later one
+   * hold, and those of the earlier one for what was dropped.
+   */
+  #declarations(): Pick<BackupHead, 'collections' | 'graphs' | 'analyzers'> {
+    const [earlier, later] = [this.#earlier, this.#head];
+    if (earlier === undefined || later === undefined) return { collections: [], graphs: [] };
+    const idOf = ({ namespace, spec }: BackedUpCollection): string =>
+      nameOf({ namespace, ...spec });
+    const dropped = earlier.collections.filter((each) => this.#droppedLater.has(idOf(each)));
+    return {
+      collections: lastOfEach([...earlier.collections, ...later.collections, ...dropped], idOf),
+      graphs: lastOfEach([...earlier.graphs, ...later.graphs], nameOf),
+      analyzers: lastOfEach([...(earlier.analyzers ?? []), ...(later.analyzers ?? [])], nameOf),
+    };
+  }
+
+  async #createIndex(collection: CollectionInfo, index: IndexSpec): Promise<void> {
+    try {
+      await this.#database.store.createIndex(collection, index);
+    } catch (error) {
+      // An index that refuses the documents of a moment did not exist yet at that moment.
+      const isRefusal = hasCode(error, 'UNIQUE_VIOLATION', 'INVALID_VECTOR', 'INVALID_FIELD');
+      if (!isRefusal || this.#earlier === this.#head) throw error;
+    }
   }
 
   /** Passes documents to the importer as raw bytes. */
@@ -123,11 +159,11 @@ export class Restore implements NdjsonSink {
   add(entry: NdjsonLine): void {
     if ('error' in entry) throw damaged(`line ${entry.line} cannot be read`, entry.error);
     const value = entry.value as Record<string, unknown>;
-    if ('$change' in value) this.#changes.push(value['$change'] as BackedUpChange);
+    if ('_key' in value && this.#importer !== undefined) this.#importer.add(entry);
+    else if ('$change' in value) this.#changes.push(value['$change'] as BackedUpChange);
     else if ('$end' in value) this.#end = value['$end'] as BackupEnd;
     else if ('$points' in value) this.#points.add(value['$points'] as BackedUpPoints);
     else if ('$collection' in value) this.#beginCollection(value['$collection'] as number);
-    else if (this.#importer !== undefined) this.#importer.add(entry);
     else throw damaged(`line ${entry.line} does not belong to a collection`);
   }
 
@@ -135,17 +171,15 @@ export class Restore implements NdjsonSink {
     this.#endCollection();
     const { store, env } = this.#database;
     const declared = this.#head?.collections[n];
+    if (declared?.spec.model === 'timeseries') {
+      // A later part has all points again, as of its end.
+      const isAgain = this.#head!.kind === 'changes';
+      this.#points.begin(declared, { isAgain, isLater: this.#head !== this.#earlier });
+      return;
+    }
     const collection = declared && this.#find(declared.namespace, declared.spec.name);
     if (collection === undefined)
       throw damaged(`it refers to collection ${n}, which does not exist`);
-    if (collection.model === 'timeseries') {
-      // A later part has all points again, as of its end.
-      const { kind, version } = this.#head!;
-      const { upTo } = this.#options;
-      const isLater = upTo !== undefined && kind === 'changes' && version > upTo;
-      this.#points.begin(collection, { isAgain: kind === 'changes', isLater });
-      return;
-    }
     this.#importer = new Importer({ store, env, collection, onDuplicate: 'error', errorsMax: 1 });
   }
 
@@ -165,6 +199,10 @@ export class Restore implements NdjsonSink {
     const { upTo } = this.#options;
     const changes = this.#changes.splice(0);
     const wanted = upTo === undefined ? changes : changes.filter(({ version }) => version <= upTo);
+    for (const { namespace, collection: name, operation, version } of changes) {
+      if (operation === 'drop' && upTo !== undefined && version > upTo)
+        this.#droppedLater.add(nameOf({ namespace, name }));
+    }
     for (let i = 0; i < wanted.length; i += changesPerCommit) {
       await this.#apply(wanted.slice(i, i + changesPerCommit));
     }
@@ -217,21 +255,37 @@ export class Restore implements NdjsonSink {
 
   #addProgress(count: number): void {
     this.#count += count;
-    this.#options.onProgress?.(this.#count);
+    this.#options.onProgress?.(this.#count + (this.#importer?.counts.created ?? 0));
   }
+}
+
+function nameOf({
+  namespace,
+  name,
+}: {
+  readonly namespace: string;
+  readonly name: string;
+}): string {
+  return `${namespace}/${name}`;
+}
+
+function lastOfEach<T>(items: readonly T[], idOf: (item: T) => string): T[] {
+  return [...new Map(items.map((item) => [idOf(item), item])).values()];
 }
 
 async function readHead(
   chunks: AsyncIterator<Uint8Array>,
 ): Promise<{ readonly head: BackupHead; readonly rest: Uint8Array }> {
-  let text = '';
+  const pieces: Uint8Array[] = [];
   for (;;) {
     const next = await chunks.next();
     if (next.done === true) throw damaged('it has no first line');
     const end = next.value.indexOf(newline);
-    text += utf8Decode(end === -1 ? next.value : next.value.subarray(0, end));
+    pieces.push(end === -1 ? next.value : next.value.subarray(0, end));
     if (end === -1) continue;
-    const value = parseJson(text) as unknown as { readonly $backup?: BackupHead };
+    const value = parseJson(utf8Decode(concatBytes(...pieces))) as unknown as {
+      readonly $backup?: BackupHead;
+    };
     const head = value.$backup;
     if (head?.format !== backupFormat) {
       throw damaged(

@@ -3,9 +3,16 @@ export { compileDocumentSchema, type ValidateDocument } from './document/schema-
 export { indexKinds } from './index-kinds.ts';
 export { collectionRules } from './rules/collection-rules.ts';
 export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
-export { area, centroid, distance, type Ellipsoid } from './geo/measure.ts';
+export { area, centroid, distance, isMostOfEarth, type Ellipsoid } from './geo/measure.ts';
 export { contains, equals, intersects, isInside } from './geo/relate.ts';
-export { NotAShape, pointShape, polygonOf, shapeOf, type GeoShape } from './geo/geo-shape.ts';
+export {
+  NotAShape,
+  pointShape,
+  polygonOf,
+  positionCount,
+  shapeOf,
+  type GeoShape,
+} from './geo/geo-shape.ts';
 export {
   levelMax as cellLevelMax,
   positionOf,
@@ -21,7 +28,8 @@ export { metricOf, metrics, type Metric } from './vector/metric.ts';
 export { searchOptionsOf } from './vector/search-options.ts';
 export { vectorIndex } from './vector/vector-index.ts';
 export { mustVector } from './vector/vector-value.ts';
-export { analyseValue, type AnalysedValue, type Meter } from './text/analysed-value.ts';
+export { analyseValue, type AnalysedValue } from './text/analysed-value.ts';
+export { finished, unmetered, type Meter } from './meter.ts';
 export type { Analyzer, Token } from './text/analyzer.ts';
 export { analyzerNames, analyzerOf, defaultTextAnalyzer } from './text/analyzers.ts';
 export { marked, placesOf } from './text/highlight.ts';

@@ -1,29 +1,71 @@
-import { angle, cross, dot, normalized, sumOf, type Vector } from './vector.ts';
-
-// An arc is the shorter piece of the great circle through two points.
+import { between, chord, cross, dot, normalized, type Vector } from './vector.ts';
 
 /** Points closer than this (in radians, less than a millimetre) count as the same. */
 export const tolerance = 1e-10;
 
-/** Whether two arcs cross at a point that is not an end of either. */
-export function crosses(a0: Vector, a1: Vector, b0: Vector, b1: Vector): boolean {
-  const [a, b] = [cross(a0, a1), cross(b0, b1)];
-  const sides = [dot(b, a0), -dot(b, a1), -dot(a, b0), dot(a, b1)];
-  const certain = 1e-14;
-  return sides.every((side) => side > certain) || sides.every((side) => side < -certain);
+export interface Ball {
+  readonly centre: Vector;
+  readonly radius: number;
 }
 
-/** The distance from a point to an arc, in radians. */
-export function distanceToArc(point: Vector, start: Vector, end: Vector): number {
-  const normal = normalized(cross(start, end));
-  const nearest = Math.min(angle(point, start), angle(point, end));
-  if (normal === undefined) return nearest;
-  // If the nearest point of the great circle is not between the ends, one of the ends is the nearest
-  // point of the arc.
-  const isBetween = dot(cross(normal, start), point) >= 0 && dot(cross(normal, end), point) <= 0;
-  return isBetween ? Math.abs(Math.asin(Math.max(-1, Math.min(1, dot(normal, point))))) : nearest;
+/** The shorter piece of the great circle through two points, with a ball that encloses it. */
+export interface Arc extends Ball {
+  readonly start: Vector;
+  readonly end: Vector;
+  /** Points to the left and has length 1; it is zero if the arc is a single point. */
+  readonly normal: Vector;
+}
+
+const zero: Vector = [0, 0, 0];
+
+export function arcOf(start: Vector, end: Vector = start): Arc {
+  // The product of the ends themselves would lose most digits for a short arc.
+  const step: Vector = [end[0] - start[0], end[1] - start[1], end[2] - start[2]];
+  const normal = normalized(cross(start, step)) ?? zero;
+  return { start, end, normal, centre: between(start, end, 0.5), radius: chord(start, end) / 2 };
+}
+
+/** Whether two arcs cross at a point that is not an end of either. */
+export function crosses(a: Arc, b: Arc): boolean {
+  const side = dot(b.normal, a.start);
+  const sign = Math.sign(side);
+  return (
+    sign * side > tolerance &&
+    -sign * dot(b.normal, a.end) > tolerance &&
+    -sign * dot(a.normal, b.start) > tolerance &&
+    sign * dot(a.normal, b.end) > tolerance
+  );
+}
+
+/** Whether two arcs have a point in common. */
+export function meets(a: Arc, b: Arc): boolean {
+  return crosses(a, b) || isOn(a, b.start) || isOn(a, b.end) || isOn(b, a.start) || isOn(b, a.end);
+}
+
+export function isOn(arc: Arc, point: Vector): boolean {
+  return mayEnter(arc, { centre: point, radius: 0 });
+}
+
+/** False if the arc certainly stays outside of the ball. */
+export function mayEnter(arc: Arc, { centre, radius }: Ball): boolean {
+  const reach = radius + tolerance;
+  return (
+    Math.abs(dot(arc.normal, centre)) <= reach && chord(arc.centre, centre) <= arc.radius + reach
+  );
+}
+
+/**
+ * Whether `way` changes sides of the border that `edge` belongs to. A vertex on the way counts as being to its right,
+ * so that the two edges at it give the right parity.
+ */
+export function passes(way: Arc, edge: Arc): boolean {
+  const from = dot(way.normal, edge.start);
+  const to = dot(way.normal, edge.end);
+  if (from > 0 === to > 0) return false;
+  const along = cross(between(edge.start, edge.end, from / (from - to)), way.normal);
+  return dot(along, way.start) >= 0 && dot(along, way.end) < 0;
 }
 
 export function middle(a: Vector, b: Vector): Vector {
-  return normalized(sumOf([a, b])) ?? a;
+  return normalized(between(a, b, 0.5)) ?? a;
 }

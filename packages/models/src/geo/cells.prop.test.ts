@@ -1,5 +1,6 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { expect, test } from 'vitest';
+import { finished, unmetered } from '../meter.ts';
 import { numbersOf, rangesAround, rangesTouching, type NumberRange } from './cells.ts';
 import { tryShape } from './geo-index.ts';
 import type { GeoShape } from './geo-shape.ts';
@@ -24,7 +25,7 @@ test.each([1, 2, 3])('no place is missed (seed %i)', (seed) => {
         found++;
         expect(isIn(numbers, around)).toBe(true);
       }
-      if (intersects(shape, target)) {
+      if (finished(intersects(shape, target, unmetered))) {
         found++;
         expect(isIn(numbers, touching)).toBe(true);
       }
@@ -53,6 +54,7 @@ function randomShape(prng: Prng): GeoShape {
     MultiPoint: [corner(0, 0), corner(1, 0), corner(0, 1)],
     LineString: [corner(0, 0), corner(1, 1)],
     Polygon: [[corner(0, 0), corner(1, 0), corner(1, 1), corner(0, 1), corner(0, 0)]],
+    MultiLineString: [Array.from({ length: 210 }, (_, i) => corner(Math.cos(i / 40), i / 200))],
   };
   const type = prng.pick(Object.keys(coordinates));
   return tryShape(objectFrom({ type, coordinates: coordinates[type]! })) ?? randomShape(prng);

@@ -1,5 +1,5 @@
 import { s2 } from './s2.ts';
-import type { GeoShape } from './geo-shape.ts';
+import { positionCount, type GeoShape } from './geo-shape.ts';
 import { centroid } from './measure.ts';
 import { earthRadius, type Vector } from './vector.ts';
 
@@ -23,6 +23,8 @@ const coveringCells = 8;
 const regionCells = 16;
 /** A MultiPoint with more points than this is covered as a whole. */
 const pointsMax = 32;
+/** Lines and polygons with more positions are covered by their bounding rectangle, which is much faster. */
+const positionsMax = 200;
 
 function numberOf(cell: bigint): number {
   return Number(cell >> unusedBits);
@@ -87,7 +89,8 @@ export function rangesTouching(shape: GeoShape): NumberRange[] {
 }
 
 /** The cells that cover a shape, without duplicates. */
-function coverOf({ points, lines, polygons }: GeoShape, cellsMax: number): bigint[] {
+function coverOf(shape: GeoShape, cellsMax: number): bigint[] {
+  const { points, lines, polygons } = shape;
   if (points.length > pointsMax) {
     const bound = s2.Cap.emptyCap();
     return coverer(cellsMax).covering(
@@ -95,10 +98,15 @@ function coverOf({ points, lines, polygons }: GeoShape, cellsMax: number): bigin
     );
   }
   const each = Math.max(4, Math.floor(cellsMax / Math.max(1, lines.length + polygons.length)));
-  const covers = [
+  const regions = [
     ...lines.map((line) => new s2.Polyline(line.map((vertex) => s2.Point.fromCoords(...vertex)))),
     ...polygons.map(({ outer }) => outer.loop),
-  ].flatMap((region) => [...coverer(each).covering(region)]);
+  ];
+  if (positionCount(shape) > positionsMax) {
+    const bounds = regions.map((region) => region.rectBound());
+    return coverer(cellsMax).covering(bounds.reduce((all, bound) => all.union(bound)));
+  }
+  const covers = regions.flatMap((region) => [...coverer(each).covering(region)]);
   return [...new Set([...points.map(cellOf), ...covers])];
 }
 

@@ -6,7 +6,7 @@ import { NotAShape, shapeOf, type GeoShape } from './geo-shape.ts';
 
 /**
  * A geo index over one attribute with GeoJSON or `[longitude, latitude]`, or over two with latitude and
- * longitude. Entities without a valid place are indexed under null, so that none is missing.
+ * longitude. Entities without a place are indexed under null, so that none is missing.
  */
 export const geoIndex: IndexKind = {
   type: 'geo',
@@ -28,18 +28,28 @@ export const geoIndex: IndexKind = {
     return { fields, ...plain, params: objectFrom({ geoJson }) };
   },
   tuplesOf: (index) => (document) => {
-    const shape = placeOf(index, document);
+    const shape = tryShape(placeOf(index, document));
     return shape === undefined ? [[null]] : numbersOf(shape).map((number) => [number]);
+  },
+  check: (index) => (document) => {
+    const place = placeOf(index, document);
+    try {
+      if (place !== null) shapeOf(place);
+    } catch (error) {
+      if (!(error instanceof NotAShape)) throw error;
+      throw themisError('INVALID_FIELD', {
+        message: `geo index "${index.name}" needs a place or null in ${index.fields.join(' and ')}: ${error.message}`,
+        details: { index: index.name, fields: index.fields },
+      });
+    }
   },
 };
 
-/** The place of a document, or undefined if it has no valid one. */
-export function placeOf(
-  { paths }: Pick<IndexInfo, 'paths'>,
-  document: Value,
-): GeoShape | undefined {
+/** What a document gives as its place; null if it has none. */
+function placeOf({ paths }: IndexInfo, document: Value): Value {
   const values = paths.map(({ steps }) => valueAt(document, steps));
-  return tryShape(values.length === 1 ? values[0]! : [values[1]!, values[0]!]);
+  if (values.includes(null)) return null;
+  return values.length === 1 ? values[0]! : [values[1]!, values[0]!];
 }
 
 export function tryShape(value: Value): GeoShape | undefined {

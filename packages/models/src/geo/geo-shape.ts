@@ -1,6 +1,8 @@
 import { isArray, isObject, type Value } from '@themisdb/base';
 import { s2 } from './s2.ts';
-import { crosses } from './arc.ts';
+import { unmetered, type Meter } from '../meter.ts';
+import { ArcTree } from './arc-tree.ts';
+import { arcOf, crosses } from './arc.ts';
 import { fromDegrees, samePoint, type Vector } from './vector.ts';
 
 /**
@@ -20,6 +22,8 @@ export type GeoType =
 /** A ring without its closing position. The inside is to the left of its edges. */
 export interface GeoRing {
   readonly vertices: readonly Vector[];
+  readonly edges: ArcTree;
+  readonly isMostOfEarth: boolean;
   readonly loop: InstanceType<typeof s2.Loop>;
 }
 
@@ -41,13 +45,33 @@ const known = new WeakMap<object, GeoShape>();
  * Converts GeoJSON or `[longitude, latitude]` to a shape, and caches it by the value. Throws
  * `NotAShape`.
  */
-export function shapeOf(value: Value): GeoShape {
+export function shapeOf(value: Value, meter: Meter = unmetered): GeoShape {
   if (typeof value !== 'object' || value === null) {
     throw new NotAShape('expected GeoJSON, or [longitude, latitude]');
   }
+  // A point is read faster than it is cached.
+  if (isArray(value) || value['type'] === 'Point') return readShape(value);
   let shape = known.get(value);
-  if (shape === undefined) known.set(value, (shape = readShape(value)));
+  if (shape !== undefined) return shape;
+  admit(value['coordinates'] ?? null, meter);
+  known.set(value, (shape = readShape(value)));
   return shape;
+}
+
+/** A shape is read without a pause, in about 5 µs a position. */
+const positionsMax = 100_000;
+
+/** Accounts for reading a shape, or refuses it as too large. */
+function admit(coordinates: Value, meter: Meter): void {
+  let count = 0;
+  const visit = (value: Value): void => {
+    if (isArray(value) && isArray(value[0])) value.forEach(visit);
+    else if (++count > positionsMax)
+      throw new NotAShape(`a shape may have ${positionsMax} positions; simplify or split it`);
+  };
+  visit(coordinates);
+  meter.charge(count * 800);
+  meter.work(count * 250);
 }
 
 const nothing = { points: [], lines: [], polygons: [] };
@@ -110,19 +134,18 @@ function ring(value: Value): GeoRing {
   const [first, last] = [positions[0]!, positions.at(-1)!];
   if (!samePoint(first, last)) throw new NotAShape('a ring must end where it begins');
   const found = ringOf(positions.slice(0, -1));
-  if (crossesItself(found.vertices)) throw new NotAShape('a ring must not cross itself');
+  if (crossesItself(found.edges)) throw new NotAShape('a ring must not cross itself');
   return found;
 }
 
-/** Every edge is compared with every other, so rings with more vertices than this are not checked. */
-const comparedMax = 1000;
+/** Real borders need a third of it. Where most edges are near each other, the check ends early. */
+const checkUnitsPerEdge = 200;
 
-function crossesItself(vertices: readonly Vector[]): boolean {
-  const count = vertices.length;
-  if (count > comparedMax) return false;
-  const end = (i: number): Vector => vertices[(i + 1) % count]!;
-  return vertices.some((start, i) =>
-    vertices.slice(i + 2).some((other, j) => crosses(start, end(i), other, end(i + 2 + j))),
+function crossesItself(edges: ArcTree): boolean {
+  let left = edges.arcs.length * checkUnitsPerEdge;
+  const budget = { work: (units: number) => (left -= units) < 0 };
+  return edges.arcs.some(
+    (edge) => left > 0 && edges.near(edge, budget).some((other) => crosses(edge, other)),
   );
 }
 
@@ -131,18 +154,29 @@ export function ringOf(positions: readonly Vector[]): GeoRing {
   const vertices = positions.filter((each, i) => !samePoint(each, positions.at(i - 1)!));
   if (vertices.length < 3) throw new NotAShape('a ring needs three different positions');
   const points = vertices.map(([x, y, z]) => s2.Point.fromCoords(x, y, z));
-  return { vertices, loop: new s2.Loop(points) };
+  const arcs = vertices.map((start, i) => arcOf(start, vertices[(i + 1) % vertices.length]));
+  const loop = new s2.Loop(points);
+  return { vertices, edges: new ArcTree(arcs), isMostOfEarth: !loop.isNormalized(), loop };
 }
 
 /** The ring turned so that it encloses less than half of the earth. */
 export function enclosingLess(given: GeoRing): GeoRing {
-  return given.loop.area() <= 2 * Math.PI ? given : ringOf(given.vertices.toReversed());
+  return given.isMostOfEarth ? ringOf(given.vertices.toReversed()) : given;
 }
 
 /** The polygon of one ring, closed or not, that encloses less than half of the earth. */
-export function polygonOf(positions: Value): GeoShape {
+export function polygonOf(positions: Value, meter: Meter): GeoShape {
+  admit(positions, meter);
   const vertices = list(positions, 3).map(position);
   const isClosed = samePoint(vertices[0]!, vertices.at(-1)!);
   const outer = enclosingLess(ringOf(isClosed ? vertices.slice(0, -1) : vertices));
   return { ...nothing, type: 'Polygon', polygons: [{ outer, holes: [] }] };
+}
+
+export function positionCount({ points, lines, polygons }: GeoShape): number {
+  let count = points.length;
+  for (const each of lines) count += each.length;
+  for (const { outer, holes } of polygons)
+    count += holes.reduce((sum, hole) => sum + hole.vertices.length, outer.vertices.length);
+  return count;
 }

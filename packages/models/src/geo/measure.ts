@@ -57,6 +57,11 @@ export function area({ polygons }: GeoShape, ellipsoid: Ellipsoid = 'sphere'): n
   );
 }
 
+/** Whether a ring encloses more than a hemisphere, as one does that was written clockwise by mistake. */
+export function isMostOfEarth({ polygons }: GeoShape): boolean {
+  return polygons.some(({ outer }) => outer.isMostOfEarth);
+}
+
 function areaOnSphere({ loop }: GeoRing): number {
   return loop.area() * earthRadius ** 2;
 }

@@ -1,45 +1,71 @@
-import { s2 } from './s2.ts';
+import type { Meter, Steps } from '../meter.ts';
+import { ArcTree } from './arc-tree.ts';
+import { arcOf, crosses, isOn, meets, middle, passes, tolerance, type Arc } from './arc.ts';
 import type { GeoPolygon, GeoRing, GeoShape } from './geo-shape.ts';
-import { crosses, distanceToArc, middle, tolerance } from './arc.ts';
-import { angle, samePoint, type Vector } from './vector.ts';
+import { s2 } from './s2.ts';
+import { between, chord, normalized, samePoint, type Vector } from './vector.ts';
 
 /** Whether `a` contains every point of `b`. Lines and points contain nothing. */
-export function contains(a: GeoShape, b: GeoShape): boolean {
+export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
   if (a.polygons.length === 0) return false;
-  const boundary = edgesOf(a);
-  const isIn = (point: Vector): boolean => isInside(a, point) || isOnEdges(boundary, point);
-  if (!b.points.every(isIn)) return false;
-  const edges = edgesOf(b);
-  const holds = edges.every(
-    ([start, end]) =>
-      isIn(start) &&
-      isIn(middle(start, end)) &&
-      !boundary.some(([from, to]) => crosses(start, end, from, to)),
-  );
-  // No boundaries cross, so the only part of `b` outside `a` could be a hole of `a` within `b`.
+  const isOutside = (point: Vector): boolean =>
+    !isInside(a, point, meter) && !isOnOutline(a, point, meter);
+  if (b.points.length > 0) return !(yield* some(b.points, isOutside, meter));
+  for (const edge of outlineOf(b).arcs) {
+    const border = outlineOf(a).near(edge, meter);
+    if (border.some((other) => crosses(edge, other))) return false;
+    if (yield* some(samplesOf(edge, border), isOutside, meter)) return false;
+  }
+  if (b.polygons.length === 0) return true;
+  // The outline of `b` is in `a`, but `b` may still fill or surround a hole of `a`.
+  const isWithinB = (point: Vector): boolean =>
+    isInside(b, point, meter) && !isOnOutline(b, point, meter);
+  const inner = b.polygons.map(({ outer }) => justLeftOf(outer.edges.arcs[0]!));
+  if (yield* some(inner, (point) => isWithinB(point) && isOutside(point), meter)) return false;
+  const holes = a.polygons
+    .flatMap(ringsOf)
+    .map(({ vertices }) => middle(vertices[0]!, vertices[1]!));
+  return !(yield* some(holes, isWithinB, meter));
+}
+
+/** A point of each piece into which the vertices of a border cut an edge. */
+function samplesOf(edge: Arc, border: readonly Arc[]): readonly Vector[] {
+  const cuts = border
+    .map(({ start }) => start)
+    .filter((vertex) => isOn(edge, vertex))
+    .sort((x, y) => chord(edge.start, x) - chord(edge.start, y));
+  return [...cuts, edge.end].map((end, i) => middle(cuts[i - 1] ?? edge.start, end));
+}
+
+function justLeftOf({ start, end, normal }: Arc): Vector {
+  return normalized(between(middle(start, end), normal, 10 * tolerance))!;
+}
+
+/** Whether two shapes have a point in common. */
+export function* intersects(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
+  const [few, many] = [outlineOf(a), outlineOf(b)].sort((x, y) => x.arcs.length - y.arcs.length);
+  const isMet = (arc: Arc): boolean => many!.near(arc, meter).some((other) => meets(arc, other));
   return (
-    holds && !holesOf(a).some((hole) => hole.vertices.some((vertex) => isDeepInside(b, vertex)))
+    (yield* hasPartIn(a, b, meter)) ||
+    (yield* hasPartIn(b, a, meter)) ||
+    (yield* some(few!.arcs, isMet, meter))
   );
 }
 
-function isDeepInside(shape: GeoShape, point: Vector): boolean {
-  return isInside(shape, point) && !isOnEdges(edgesOf(shape), point);
+/** Unless outlines meet, each part of a shape is on the side where its first point is. */
+function* hasPartIn(shape: GeoShape, area: GeoShape, meter: Meter): Steps<boolean> {
+  if (area.polygons.length === 0) return false;
+  const parts = [...shape.lines, ...shape.polygons.flatMap(ringsOf).map((ring) => ring.vertices)];
+  const firsts = [...shape.points, ...parts.map((part) => part[0]!)];
+  return yield* some(firsts, (point) => isInside(area, point, meter), meter);
 }
 
-export function intersects(a: GeoShape, b: GeoShape): boolean {
-  const [edgesA, edgesB] = [edgesOf(a), edgesOf(b)];
-  const touches = (shape: GeoShape, edges: readonly Edge[], other: GeoShape): boolean =>
-    [...other.points, ...edgesOf(other).map(([start]) => start)].some(
-      (point) =>
-        isInside(shape, point) ||
-        isOnEdges(edges, point) ||
-        shape.points.some((each) => angle(each, point) < tolerance),
-    );
-  return (
-    touches(a, edgesA, b) ||
-    touches(b, edgesB, a) ||
-    edgesA.some(([a0, a1]) => edgesB.some(([b0, b1]) => crosses(a0, a1, b0, b1)))
-  );
+function* some<T>(items: readonly T[], test: (item: T) => boolean, meter: Meter): Steps<boolean> {
+  for (const item of items) {
+    if (test(item)) return true;
+    if (meter.work(10)) yield;
+  }
+  return false;
 }
 
 /** Whether two shapes have the same coordinates; rings may begin at different positions. */
@@ -67,44 +93,48 @@ function sameRing({ vertices: a }: GeoRing, { vertices: b }: GeoRing): boolean {
 }
 
 /** Whether the point is inside an odd number of polygons: a polygon within another counts as a hole. */
-export function isInside({ polygons }: GeoShape, point: Vector): boolean {
-  let inside = false;
-  if (polygons.length === 0) return inside;
-  const s2Point = s2.Point.fromCoords(...point);
-  for (const { outer, holes } of polygons) {
-    const isIn =
-      outer.loop.containsPoint(s2Point) && !holes.some(({ loop }) => loop.containsPoint(s2Point));
-    if (isIn) inside = !inside;
-  }
-  return inside;
+export function isInside({ polygons }: GeoShape, point: Vector, meter: Meter): boolean {
+  const way = arcOf(point, origin);
+  const hasDirection = way.radius > 1e-6 && way.radius < 1 - 1e-6;
+  const encloses = ({ loop, edges }: GeoRing): boolean => {
+    if (hasDirection)
+      return edges
+        .near(way, meter)
+        .reduce((is, edge) => is !== passes(way, edge), loop.originInside);
+    meter.work(10 * edges.arcs.length);
+    return loop.bruteForceContainsPoint(s2.Point.fromCoords(...point));
+  };
+  return polygons.reduce(
+    (is, { outer, holes }) => is !== (encloses(outer) && !holes.some(encloses)),
+    false,
+  );
 }
 
-type Edge = readonly [Vector, Vector];
+/** Every loop of S2 knows whether it encloses this point. */
+const { vector: s2Origin } = s2.Point.originPoint();
+const origin: Vector = [s2Origin.x, s2Origin.y, s2Origin.z];
 
-const knownEdges = new WeakMap<GeoShape, readonly Edge[]>();
+const outlines = new WeakMap<GeoShape, ArcTree>();
 
-/** The edges of lines and boundaries. */
-function edgesOf(shape: GeoShape): readonly Edge[] {
-  let edges = knownEdges.get(shape);
-  if (edges !== undefined) return edges;
-  const open = shape.lines.flatMap((line) => line.slice(1).map((end, i): Edge => [line[i]!, end]));
-  const closed = shape.polygons
-    .flatMap(ringsOf)
-    .flatMap(({ vertices }) =>
-      vertices.map((start, i): Edge => [start, vertices[(i + 1) % vertices.length]!]),
-    );
-  knownEdges.set(shape, (edges = [...open, ...closed]));
-  return edges;
+/** The points, the lines and the borders of a shape. */
+function outlineOf(shape: GeoShape): ArcTree {
+  const known = outlines.get(shape);
+  if (known !== undefined) return known;
+  const outline = new ArcTree([
+    ...shape.points.map((point) => arcOf(point)),
+    ...shape.lines.flatMap((line) => line.slice(1).map((end, i) => arcOf(line[i]!, end))),
+    ...shape.polygons.flatMap(ringsOf).flatMap(({ edges }) => edges.arcs),
+  ]);
+  if (shape.type !== 'Point') outlines.set(shape, outline);
+  return outline;
 }
 
 function ringsOf({ outer, holes }: GeoPolygon): readonly GeoRing[] {
   return [outer, ...holes];
 }
 
-function holesOf({ polygons }: GeoShape): readonly GeoRing[] {
-  return polygons.flatMap(({ holes }) => holes);
-}
-
-function isOnEdges(edges: readonly Edge[], point: Vector): boolean {
-  return edges.some(([start, end]) => distanceToArc(point, start, end) < tolerance);
+function isOnOutline(shape: GeoShape, point: Vector, meter: Meter): boolean {
+  return outlineOf(shape)
+    .near(arcOf(point), meter)
+    .some((arc) => isOn(arc, point));
 }

@@ -39,13 +39,23 @@ export function scaled([x, y, z]: Vector, factor: number): Vector {
 
 /** The vector scaled to length 1; undefined if it is too short to have a direction. */
 export function normalized(vector: Vector): Vector | undefined {
-  const length = Math.hypot(...vector);
+  const length = Math.sqrt(dot(vector, vector));
   return length < 1e-15 ? undefined : scaled(vector, 1 / length);
 }
 
 /** The angle between two vectors in radians, accurate for small angles too. */
 export function angle(a: Vector, b: Vector): number {
   return Math.atan2(Math.hypot(...cross(a, b)), dot(a, b));
+}
+
+/** The straight distance between two points, through the earth. */
+export function chord(a: Vector, b: Vector): number {
+  return Math.sqrt((a[0] - b[0]) ** 2 + (a[1] - b[1]) ** 2 + (a[2] - b[2]) ** 2);
+}
+
+/** The point at a share of the straight way from `a` to `b`. */
+export function between(a: Vector, b: Vector, share: number): Vector {
+  return [a[0] + (b[0] - a[0]) * share, a[1] + (b[1] - a[1]) * share, a[2] + (b[2] - a[2]) * share];
 }
 
 export function samePoint(a: Vector, b: Vector): boolean {

@@ -1,16 +1,6 @@
 import { isArray, type Value } from '@themisdb/base';
+import type { Meter, Steps } from '../meter.ts';
 import type { Analyzer } from './analyzer.ts';
-
-/** What long computations report to, so that others get their turn; AQL's context of expressions is one. */
-export interface Meter {
-  /** Counts work in units of about 20 ns. True when it is time for a pause. */
-  work(units: number): boolean;
-  /** Charges transient memory, in bytes. */
-  charge(bytes: number): void;
-}
-
-/** A computation that yields when its turn is over. */
-export type Steps<T> = Generator<void, T, void>;
 
 /** An attribute of a document as a search sees it. */
 export interface AnalysedValue {

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from './analysed-value.ts';
+import type { Meter, Steps } from '../meter.ts';
 import type { Analyzer, Token } from './analyzer.ts';
 import { phraseStarts } from './occurrences.ts';
 import type { Pattern, PatternLeaf, PhrasePart } from './pattern.ts';

@@ -1,4 +1,5 @@
-import type { AnalysedValue, Meter, Steps } from './analysed-value.ts';
+import type { Meter, Steps } from '../meter.ts';
+import type { AnalysedValue } from './analysed-value.ts';
 import type { Pattern, PatternLeaf, PhrasePart } from './pattern.ts';
 import type { TermTest } from './term-test.ts';
 

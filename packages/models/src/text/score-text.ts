@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
-import { analyseValue, type Meter, type Steps } from './analysed-value.ts';
+import type { Meter, Steps } from '../meter.ts';
+import { analyseValue } from './analysed-value.ts';
 import { analyzerOf } from './analyzers.ts';
 import { isMatch, occurrencesOf } from './occurrences.ts';
 import { patternOf, type PatternLeaf } from './pattern.ts';

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from './analysed-value.ts';
+import type { Meter, Steps } from '../meter.ts';
 import { codePointsOf, isWithinEdits } from './edit-distance.ts';
 import { likeParts, matchLikeParts } from './wildcard.ts';
 

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from './analysed-value.ts';
+import type { Meter, Steps } from '../meter.ts';
 
 /** A part of a LIKE pattern. */
 export type LikePart = string | typeof oneCharacter | typeof anyCharacters;

@@ -72,7 +72,7 @@ function randomPlace(prng: Prng): unknown {
       ],
     },
     null,
-    'Bonn',
+    null,
   ]);
 }
 

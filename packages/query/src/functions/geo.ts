@@ -6,16 +6,19 @@ import {
   equals,
   intersects,
   isInside,
+  isMostOfEarth,
   NotAShape,
   pointShape,
   polygonOf,
+  positionCount,
   shapeOf,
   type Ellipsoid,
   type GeoShape,
 } from '@themisdb/models';
 import type { EvaluationContext } from '../expression/contract.ts';
+import { settle } from '../expression/steps.ts';
 import type { AqlFunction } from './contract.ts';
-import { alias, define, finite, wrongType } from './define.ts';
+import { alias, define, finite, warned, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
@@ -29,15 +32,34 @@ function withShapes(name: string, context: Context, work: () => Value): Value {
   }
 }
 
+function shapeArgument(name: string, value: Value, context: Context): GeoShape {
+  const shape = shapeOf(value, context);
+  context.work(shape.polygons.length);
+  if (isMostOfEarth(shape)) {
+    const what =
+      'a polygon covers more than half of the earth; if that is not meant, write its ring counterclockwise.';
+    warned(context, name, 'AQL_INVALID_ARGUMENT', what);
+  }
+  return shape;
+}
+
+/** Counts the work of going through all positions of a shape. */
+function walked(shape: GeoShape, context: Context): GeoShape {
+  context.work(50 * positionCount(shape));
+  return shape;
+}
+
 /** A function of two shapes. */
 function relation(
   signature: string,
   summary: string,
-  relate: (a: GeoShape, b: GeoShape, more: readonly Value[]) => Value,
+  relate: (a: GeoShape, b: GeoShape, more: readonly Value[], context: Context) => Value,
 ): AqlFunction {
   const name = signature.slice(0, signature.indexOf('('));
   return define(signature, summary, ([a, b, ...more], context) =>
-    withShapes(name, context, () => relate(shapeOf(a!), shapeOf(b!), more)),
+    withShapes(name, context, () =>
+      relate(shapeArgument(name, a!, context), shapeArgument(name, b!, context), more, context),
+    ),
   );
 }
 
@@ -53,7 +75,7 @@ function maker(type: GeoShape['type'], parameter: string, summary: string): AqlF
   return define(`${name}(${parameter}) → object`, summary, ([coordinates], context) =>
     withShapes(name, context, () => {
       const value = objectFrom({ type, coordinates: coordinates! });
-      shapeOf(value);
+      shapeOf(value, context);
       return value;
     }),
   );
@@ -67,22 +89,30 @@ const geoDistance = relation(
 const geoContains = relation(
   'GEO_CONTAINS(area, shape) → bool',
   'Whether a polygon contains all of another shape.',
-  (a, b) => {
-    if (a.polygons.length > 0) return contains(a, b);
+  (a, b, _, context) => {
+    if (a.polygons.length > 0) return settle(contains(a, b, context), context);
     throw new NotAShape('only a Polygon or MultiPolygon can contain something');
   },
 );
 const geoIntersects = relation(
   'GEO_INTERSECTS(a, b) → bool',
   'Whether two shapes have a point in common.',
-  intersects,
+  (a, b, _, context) => settle(intersects(a, b, context), context),
 );
-const geoEquals = relation('GEO_EQUALS(a, b) → bool', 'Whether two shapes are the same.', equals);
+const geoEquals = relation(
+  'GEO_EQUALS(a, b) → bool',
+  'Whether two shapes are the same.',
+  (a, b, _, context) => equals(walked(a, context), b),
+);
 const geoArea = define(
   'GEO_AREA(shape, ellipsoid?) → number',
   'Square metres of a polygon, on a sphere or on "wgs84".',
   ([shape, ellipsoid], context) =>
-    withShapes('GEO_AREA', context, () => finite(area(shapeOf(shape!), ellipsoidOf(ellipsoid)))),
+    withShapes('GEO_AREA', context, () =>
+      finite(
+        area(walked(shapeArgument('GEO_AREA', shape!, context), context), ellipsoidOf(ellipsoid)),
+      ),
+    ),
 );
 const geoPoint = define(
   'GEO_POINT(longitude, latitude) → object',
@@ -90,7 +120,7 @@ const geoPoint = define(
   ([longitude, latitude], context) =>
     withShapes('GEO_POINT', context, () => {
       const value = objectFrom({ type: 'Point', coordinates: [longitude!, latitude!] });
-      shapeOf(value);
+      shapeOf(value, context);
       return value;
     }),
 );
@@ -139,8 +169,9 @@ export const geoFunctions: readonly AqlFunction[] = [
           isArray(pair) && !isLongitudeFirst ? pair.toReversed() : pair;
         const point = shapeOf(ordered(isPair ? second : [second!, third]) as readonly Value[]);
         return isInside(
-          polygonOf(isArray(polygon) ? polygon.map(ordered) : null),
+          polygonOf(isArray(polygon) ? polygon.map(ordered) : null, context),
           point.points[0]!,
+          context,
         );
       }),
   ),
@@ -156,7 +187,7 @@ export const geoFunctions: readonly AqlFunction[] = [
         const first = isArray(rings) && isArray(rings[0]) ? rings[0][0] : undefined;
         const coordinates = typeof first === 'number' ? [rings!] : rings!;
         const value = objectFrom({ type: 'Polygon', coordinates });
-        shapeOf(value);
+        shapeOf(value, context);
         return value;
       }),
   ),
@@ -167,7 +198,7 @@ export const geoFunctions: readonly AqlFunction[] = [
   relation(
     'ST_WITHIN(shape, area) → bool',
     'Whether a polygon contains all of a shape: GEO_CONTAINS() with its arguments exchanged.',
-    (a, b) => contains(b, a),
+    (a, b, _, context) => settle(contains(b, a, context), context),
   ),
   relation(
     'ST_DWITHIN(a, b, metres) → bool',

@@ -21,6 +21,11 @@ const texts = numbers.map((number) => `t${number}`);
 const objects = numbers.map((number) => objectFrom({ [`a${number % 50}`]: number }));
 const arrays = numbers.map((number) => [number, 1]);
 const text = 'ab'.repeat(size / 2);
+const zigzag = (lift: number): Value =>
+  objectFrom({
+    type: 'LineString',
+    coordinates: numbers.map((_, i) => [i / size, (i % 2) + lift]),
+  });
 const date = '2024-02-29T12:00:00Z';
 
 /** First arguments, filled up with small ones. */
@@ -41,6 +46,7 @@ const argumentLists: readonly (readonly Value[])[] = [
   [objects[3]!, objects],
   [arrays, arrays],
   [arrays, [1, 2]],
+  [zigzag(0), zigzag(0.01)],
   [[numbers, numbers]],
   [objectFrom(Object.fromEntries(texts.map((name) => [name, 1]))), texts],
   [texts, numbers],

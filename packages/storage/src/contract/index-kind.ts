@@ -36,7 +36,7 @@ export interface IndexKind {
   /** Makes an empty resident index. */
   open?(index: IndexInfo): ResidentIndex;
   /**
-   * For resident indexes that cannot hold every document. Called once per index; the function it returns gets each
+   * For indexes that cannot hold every document. Called once per index; the function it returns gets each
    * document before it is written, and throws to refuse it. Pure. Bulk imports are slower with it.
    */
   check?(index: IndexInfo): (document: Value) => void;

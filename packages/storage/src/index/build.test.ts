@@ -46,6 +46,7 @@ test('equal values stop a unique index, which is gone then', () =>
     );
     await expect(store.createIndex(made, uniqueN)).rejects.toMatchObject({
       code: 'UNIQUE_VIOLATION',
+      message: expect.stringMatching(/with the key ".+" shares its n \(\d+\)/) as string,
     });
     expect(store.catalog().byId(made.id)!.indexes).toEqual([]);
     await write(store, (t) => t.insert(made, doc({ n: 1 })));

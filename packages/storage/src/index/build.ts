@@ -1,15 +1,16 @@
-import { equalBytes, hasCode } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { equalBytes, hasCode, isThemisError, type Value } from '@themisdb/base';
+import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import type { KvEntry } from '@themisdb/kv';
 import { decodeValue } from '../codec/decode.ts';
+import { valueAt } from '../codec/path-reader.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { TransactionContext } from '../context.ts';
 import { checkEnvelope, envelopeBytes } from '../envelope.ts';
-import { keyText, rangeOf, space, spaceOf } from '../keys.ts';
+import { keyText, rangeOf, space } from '../keys.ts';
 import { PendingEntry } from '../transaction/overlay.ts';
 import { after } from '../transaction/read-set.ts';
 import { TransactionState } from '../transaction/state.ts';
-import { ownerOfEntry, type RawEntry } from './entries.ts';
+import { ownerOfEntry, type EntryEncoder, type RawEntry } from './entries.ts';
 
 /** Called with the number of records done, and of all as far as known. */
 export type IndexProgress = (done: number, total: number) => void;
@@ -112,29 +113,55 @@ async function bufferEntries(
   records: readonly KvEntry[],
 ): Promise<void> {
   const encoder = state.context.encoderOf(index);
-  const entries: RawEntry[] = [];
+  const entries: (RawEntry & { readonly claimant?: Value })[] = [];
   for (const { key, value } of records) {
     const document = decodeValue(value, envelopeBytes);
+    mustFit(encoder, document);
     for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
       entries.push(entry);
-      if (index.unique) entries.push(encoder.claimOf(entry.key));
+      if (index.unique) entries.push({ ...encoder.claimOf(entry.key), claimant: document });
     }
   }
   const stored = await state.context.engine.multiGet(
     entries.map(({ key }) => key),
     { snapshot: state.snapshot() },
   );
-  entries.forEach(({ key, value }, i) => {
+  entries.forEach(({ key, value, claimant }, i) => {
     const text = keyText(key);
     const there = stored[i] ?? state.overlay.entries.get(text)?.value;
-    const isClaim = spaceOf(key) === space.placed;
-    if (isClaim && there !== undefined && !equalBytes(there, value))
-      throw themisError('UNIQUE_VIOLATION', {
-        message: `two entities have the same value of ${index.fields.join(', ')}; unique index "${index.name}" cannot be built`,
-        details: { index: index.name, fields: index.fields },
-      });
+    if (claimant !== undefined && there !== undefined && !equalBytes(there, value))
+      throw notUnique(index, claimant);
     if (stored[i] !== undefined) return;
     state.overlay.entries.set(new PendingEntry(key, { index, existed: false, value }));
     state.overlay.bytes += key.length + value.length + 8;
   });
+}
+
+function mustFit({ check }: EntryEncoder, document: Value): void {
+  try {
+    check?.(document);
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    throw themisError(error.code as ErrorCode, {
+      message: `the entity with the key ${shown(document, ['_key'])} cannot be indexed: ${error.message}`,
+      cause: error,
+    });
+  }
+}
+
+function notUnique({ name, fields, paths }: IndexInfo, document: Value): Error {
+  const values = paths.map(({ steps, expandAfter }) =>
+    shown(document, steps.slice(0, expandAfter)),
+  );
+  const hint = values.includes('null')
+    ? '; a sparse index leaves out entities without a value'
+    : '';
+  return themisError('UNIQUE_VIOLATION', {
+    message: `unique index "${name}" cannot be built: the entity with the key ${shown(document, ['_key'])} shares its ${fields.join(', ')} (${values.join(', ')}) with another${hint}`,
+    details: { index: name, fields },
+  });
+}
+
+function shown(document: Value, steps: readonly string[]): string {
+  return stringifyJson(valueAt(document, steps)).slice(0, 300);
 }

@@ -35,6 +35,8 @@ const limits = { ...defaultLimits, depthMax: 1000 };
 /** Makes the entries of one index for documents of one shard. */
 export class EntryEncoder {
   readonly index: IndexInfo;
+  /** See `IndexKind.check`. */
+  readonly check: ((document: Value) => void) | undefined;
   readonly #keys: KeySpace;
   readonly #writer = new TupleWriter();
   readonly #tuplesOf: (document: Value) => readonly (readonly Value[])[];
@@ -43,7 +45,8 @@ export class EntryEncoder {
     assert(kind.type === index.type, 'an index is read and written by its own kind');
     this.#keys = keys;
     this.index = index;
-    this.#tuplesOf = kind.tuplesOf?.(index) ?? withoutEntries(kind.check?.(index));
+    this.#tuplesOf = kind.tuplesOf?.(index) ?? (() => []);
+    this.check = kind.check?.(index);
   }
 
   /** `owner` is token and uuid as they stand in the record key. */
@@ -90,16 +93,6 @@ export class EntryEncoder {
     if (!isExact) encodeValue(writer, values, limits);
     return writer.subarray();
   }
-}
-
-/** Resident indexes have no entries, but may refuse a document. */
-function withoutEntries(
-  check: ((document: Value) => void) | undefined,
-): (document: Value) => readonly [] {
-  return (document) => {
-    check?.(document);
-    return [];
-  };
 }
 
 function keptByKey(value: Value): boolean {

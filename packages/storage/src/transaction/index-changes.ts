@@ -31,6 +31,7 @@ export function entryChanges(
   const { before, after } = documents;
   for (const index of collection.indexes) {
     const encoder = state.context.encoderOf(index);
+    if (after !== undefined) encoder.check?.(after);
     const old = before === undefined ? none : encoder.entriesOf(before, owner);
     const now = after === undefined ? none : encoder.entriesOf(after, owner);
     if (old.length === 0) for (const entry of now) add(encoder, entry, changes);

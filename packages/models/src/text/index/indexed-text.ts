@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
-import { eachWord, type Meter, type Steps } from '../analysed-value.ts';
+import type { Meter, Steps } from '../../meter.ts';
+import { eachWord } from '../analysed-value.ts';
 import type { Analyzer } from '../analyzer.ts';
 import { Dictionary } from './dictionary.ts';
 import { countMax, Postings } from './postings.ts';

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../analysed-value.ts';
+import type { Meter, Steps } from '../../meter.ts';
 import { hasSequence, phraseStarts } from '../occurrences.ts';
 import type { PatternLeaf, PhrasePart } from '../pattern.ts';
 import type { TermTest } from '../term-test.ts';

@@ -1,6 +1,6 @@
 import { stringifyJson } from '@themisdb/protocol';
 import type { SlotSet } from '@themisdb/storage';
-import type { Meter, Steps } from '../analysed-value.ts';
+import type { Meter, Steps } from '../../meter.ts';
 import { patternOf, type Pattern, type PatternLeaf } from '../pattern.ts';
 import type { TermTest } from '../term-test.ts';
 import type { IndexedText } from './indexed-text.ts';

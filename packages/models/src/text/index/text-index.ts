@@ -10,7 +10,7 @@ import {
   type SlotSet,
   type StoredRecord,
 } from '@themisdb/storage';
-import type { Meter, Steps } from '../analysed-value.ts';
+import type { Meter, Steps } from '../../meter.ts';
 import { analyzerOf, defaultTextAnalyzer } from '../analyzers.ts';
 import { countsOf, scoreText } from '../score-text.ts';
 import { IndexedText } from './indexed-text.ts';

@@ -1,5 +1,5 @@
 import type { SlotHit, SlotSet } from '@themisdb/storage';
-import type { Meter } from '../analysed-value.ts';
+import type { Meter } from '../../meter.ts';
 import type { PatternLeaf } from '../pattern.ts';
 import type { Scorer } from '../score.ts';
 import { scorersOf } from '../score-text.ts';

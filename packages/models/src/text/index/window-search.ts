@@ -1,5 +1,5 @@
 import type { SlotSet } from '@themisdb/storage';
-import type { Meter } from '../analysed-value.ts';
+import type { Meter } from '../../meter.ts';
 import type { Scorer } from '../score.ts';
 import type { BestHits } from './best-hits.ts';
 import type { Cursor } from './cursor.ts';

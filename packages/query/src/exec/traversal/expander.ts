@@ -114,7 +114,11 @@ export class Expander {
     }
     return parents.map((parent, i) =>
       pages[i]!.edges.filter(({ target }) => isVisited(target)).map((edge) =>
-        nextStep(parent, edge, this.#parts.isWeighted ? weightOf(edge, weight) : weight.otherwise),
+        nextStep(
+          parent,
+          edge,
+          this.#parts.isWeighted ? weightOf(edge, parent.vertex, weight) : weight.otherwise,
+        ),
       ),
     );
   }

@@ -1,0 +1,75 @@
+import { objectFrom, Prng, type Value } from '@themisdb/base';
+import { expect, test } from 'vitest';
+import { finished, unmetered } from '../meter.ts';
+import { shapeOf, type GeoShape } from './geo-shape.ts';
+import { contains, intersects, isInside } from './relate.ts';
+import { s2 } from './s2.ts';
+import { fromDegrees } from './vector.ts';
+
+const shape = (type: string, coordinates: Value): GeoShape =>
+  shapeOf(objectFrom({ type, coordinates }));
+const positions = (text: string): Value =>
+  text.split(', ').map((pair) => pair.split(' ').map(Number));
+const line = (text: string): GeoShape => shape('LineString', positions(text));
+const polygon = (...rings: readonly string[]): GeoShape => shape('Polygon', rings.map(positions));
+
+/** A ring around a centre whose distance from it is given by `radius`. */
+function star(count: number, radius: () => number, [x, y] = [0, 0]): Value[] {
+  const ring = Array.from({ length: count }, (_, i) => {
+    const [turn, far] = [(2 * Math.PI * i) / count, radius()];
+    return [((x + far * Math.cos(turn) + 540) % 360) - 180, y + far * Math.sin(turn)];
+  });
+  return [...ring, ring[0]!];
+}
+
+test.each([
+  ['the last point of a line', line('0 0, 1 1'), shapeOf([1, 1])],
+  ['lines that end in one point', line('0 0, 1 1'), line('2 0, 1 1')],
+  ['lines of 10 cm that cross', line('7 50, 7.000001 50.000001'), line('7 50.000001, 7.000001 50')],
+])('%s: they intersect', (_, a, b) => {
+  expect(finished(intersects(a, b, unmetered))).toBe(true);
+});
+
+const hole = '3 3, 6 3, 6 6, 3 6, 3 3';
+
+test.each([
+  ['its own hole', polygon('0 0, 9 0, 9 9, 0 9, 0 0', hole), polygon(hole)],
+  ['a line over a bay', polygon('0 0, 1 0, 1 1, 2 0, 9 0, 0 9, 0 0'), line('0 0, 9 0')],
+  ['a line that leaves at a corner', polygon('0 -1, 5 0, 0 1, 0 -1'), line('1 0, 6 0')],
+])('a polygon does not contain %s', (_, a, b) => {
+  expect(finished(contains(a, b, unmetered))).toBe(false);
+});
+
+test('points are inside where S2 says so', () => {
+  const prng = new Prng(1);
+  for (let round = 0; round < 30; round++) {
+    const [x, y, size] = [prng.pick([0, 77, 180]), prng.between(-70, 70), prng.pick([1e-4, 1])];
+    const ring = star(prng.between(5, 60), () => size * (0.3 + prng.float()), [x, y]);
+    const area = shape('Polygon', [round % 2 === 0 ? ring : ring.toReversed()]);
+    for (let i = 0; i < 50; i++) {
+      const point = fromDegrees(
+        x + size * (2 * prng.float() - 1),
+        y + size * (2 * prng.float() - 1),
+      );
+      const expected = area.polygons[0]!.outer.loop.bruteForceContainsPoint(
+        s2.Point.fromCoords(...point),
+      );
+      expect(isInside(area, point, unmetered)).toBe(expected);
+    }
+  }
+});
+
+test('long borders are not compared edge by edge', () => {
+  const count = 3000;
+  const [outer, inner] = [1, 0.99].map((radius) => shape('Polygon', [star(count, () => radius)]));
+  let units = 0;
+  expect(
+    finished(contains(outer!, inner!, { ...unmetered, work: (more) => (units += more) < 0 })),
+  ).toBe(true);
+  expect(units).toBeLessThan(count * 300);
+});
+
+test('a long ring that crosses itself is refused, and so is one that is too long', () => {
+  expect(() => shape('Polygon', [star(3000, () => 1).with(2000, [2, 2])])).toThrow('cross itself');
+  expect(() => shape('Polygon', [star(100_000, () => 1)])).toThrow('100000 positions');
+});

@@ -14,11 +14,11 @@ export {
   type GeoShape,
 } from './geo/geo-shape.ts';
 export {
-  levelMax as cellLevelMax,
+  numberAt,
   positionOf,
-  rangeOfCell,
   rangesAround,
   rangesTouching,
+  squareMetresPerNumber,
   type NumberRange,
 } from './geo/cells.ts';
 export { geoIndex, tryShape } from './geo/geo-index.ts';

@@ -34,6 +34,20 @@ test.each([1, 2, 3])('no place is missed (seed %i)', (seed) => {
   expect(found).toBeGreaterThan(50);
 });
 
+test('the rim of a circle is within its ranges, anywhere on earth', () => {
+  const prng = new Prng(4);
+  for (let i = 0; i < 1500; i++) {
+    const [x, y, size] = [
+      prng.float() * 350 - 175,
+      prng.float() * 170 - 85,
+      10 ** (1 - 7 * prng.float()),
+    ];
+    const centre = tryShape([x, y])!;
+    const rim = tryShape([x + size * (prng.float() - 0.5), y + size * (prng.float() - 0.5)])!;
+    expect(isIn(numbersOf(rim), rangesAround(centroid(centre), distance(centre, rim)))).toBe(true);
+  }
+});
+
 function isIn(numbers: readonly number[], ranges: readonly NumberRange[]): boolean {
   return numbers.some((number) => ranges.some(({ from, to }) => from <= number && number <= to));
 }

@@ -14,7 +14,7 @@ const { cellid } = s2;
  * An entity is indexed under the cell of its centroid. An entity that is not a point is also indexed
  * under the cells that cover it, as negative numbers.
  */
-export const levelMax = 24;
+const levelMax = 24;
 const unusedBits = 12n;
 
 /** The most cells that cover a line or polygon of an entity. */
@@ -36,7 +36,7 @@ function cellOf([x, y, z]: Vector): bigint {
 
 /** All numbers under which a shape is indexed; see above. */
 export function numbersOf(shape: GeoShape): number[] {
-  const own = numberOf(cellOf(centroid(shape)));
+  const own = numberAt(centroid(shape));
   if (shape.type === 'Point') return [own];
   return [own, ...coverOf(shape, coveringCells).map((cell) => -numberOf(cell))];
 }
@@ -47,13 +47,13 @@ export interface NumberRange {
   readonly to: number;
 }
 
-/**
- * The range of the cell that contains a point. Level 0 cells cover a sixth of the earth, level 24 cells
- * half a metre.
- */
-export function rangeOfCell(point: Vector, level: number): NumberRange {
-  return rangeOf(cellid.parent(cellOf(point), level));
+export function numberAt(point: Vector): number {
+  return numberOf(cellOf(point));
 }
+
+/** About the area that a range has for each of its numbers. */
+export const squareMetresPerNumber: number =
+  (4 * Math.PI * earthRadius ** 2) / (6 * 2 * 4 ** levelMax);
 
 /**
  * The centre of the smallest cell with that number, which is within a metre of every centroid indexed
@@ -69,8 +69,52 @@ export function rangesAround(centre: Vector, metres: number): NumberRange[] {
   // The radius is slightly enlarged to make up for rounding.
   const radius = (metres / earthRadius) * (1 + 1e-9) + 1e-12;
   if (radius >= Math.PI) return [{ from: 0, to: Number.MAX_SAFE_INTEGER }];
+  const block = blockAround(centre, radius);
+  if (block !== undefined) return joined(block.map(rangeOf));
   const cap = s2.Cap.fromCenterAngle(s2.Point.fromCoords(...centre), radius);
   return joined([...coverer(regionCells).covering(cap)].map(rangeOf));
+}
+
+/**
+ * Up to 4 × 4 cells of one level that cover a small circle, in a fraction of the time that S2's general search takes.
+ * Undefined unless the circle lies on one face of S2's cube.
+ */
+function blockAround(centre: Vector, radius: number): bigint[] | undefined {
+  if (radius > 0.1) return undefined;
+  const sizes = centre.map(Math.abs);
+  const depth = Math.max(...sizes);
+  const axis = sizes.indexOf(depth);
+  const extent = (along: number): NumberRange => {
+    const middle = Math.atan2(along, depth);
+    const half = Math.asin(Math.sin(radius) / Math.hypot(along, depth));
+    return { from: toGrid(Math.tan(middle - half)), to: toGrid(Math.tan(middle + half)) };
+  };
+  const [s, t] = [extent(centre[(axis + 1) % 3]!), extent(centre[(axis + 2) % 3]!)];
+  if (Math.min(s.from, t.from) <= 0 || Math.max(s.to, t.to) >= 1) return undefined;
+  const width = Math.max(s.to - s.from, t.to - t.from);
+  if (!(width > 0)) return undefined;
+  const level = Math.min(levelMax, Math.floor(Math.log2(3 / width)));
+  const count = 2 ** level;
+  const cells: bigint[] = [];
+  const point: [number, number, number] = [0, 0, 0];
+  point[axis] = Math.sign(centre[axis]!);
+  for (let i = Math.floor(s.from * count); i <= s.to * count; i++) {
+    for (let j = Math.floor(t.from * count); j <= t.to * count; j++) {
+      point[(axis + 1) % 3] = fromGrid((i + 0.5) / count);
+      point[(axis + 2) % 3] = fromGrid((j + 0.5) / count);
+      cells.push(cellid.parent(cellOf(point), level));
+    }
+  }
+  return cells;
+}
+
+/** S2's quadratic projection, from -1…1 on a face of the cube to 0…1 on its grid. */
+function toGrid(u: number): number {
+  return 0.5 + (Math.sign(u) * (Math.sqrt(1 + 3 * Math.abs(u)) - 1)) / 2;
+}
+
+function fromGrid(s: number): number {
+  return (Math.sign(s - 0.5) * ((2 * Math.abs(s - 0.5) + 1) ** 2 - 1)) / 3;
 }
 
 /** The ranges that contain everything that may touch a shape. */

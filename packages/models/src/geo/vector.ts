@@ -45,7 +45,8 @@ export function normalized(vector: Vector): Vector | undefined {
 
 /** The angle between two vectors in radians, accurate for small angles too. */
 export function angle(a: Vector, b: Vector): number {
-  return Math.atan2(Math.hypot(...cross(a, b)), dot(a, b));
+  const normal = cross(a, b);
+  return Math.atan2(Math.sqrt(dot(normal, normal)), dot(a, b));
 }
 
 /** The straight distance between two points, through the earth. */

@@ -1,21 +1,27 @@
 import type { Value } from '@themisdb/base';
 import {
   angle,
-  cellLevelMax,
   centroid,
   distance,
   earthRadius,
+  numberAt,
   positionOf,
-  rangeOfCell,
   rangesAround,
   rangesTouching,
+  squareMetresPerNumber,
   tryShape,
   type GeoShape,
   type NumberRange,
   type Vector,
 } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
-import type { CollectionInfo, IndexInfo, IndexRange, StoredRecord } from '@themisdb/storage';
+import type {
+  CollectionInfo,
+  IndexEntry,
+  IndexInfo,
+  IndexRange,
+  StoredRecord,
+} from '@themisdb/storage';
 import type { Evaluate } from '../expression/contract.ts';
 import type { Run } from './operator.ts';
 import { fullScan, type Source } from './scan.ts';
@@ -59,11 +65,15 @@ export function geoScan(parts: GeoParts): Source<StoredRecord> {
         return;
       }
       if (region?.withNull === true) yield* withoutPlace(parts, run);
-      const ranges =
-        metres === undefined
-          ? rangesTouching(shape)
-          : rangesAround(centroid(shape), metres as number);
-      yield* recordsIn(ranges, parts, run);
+      if (metres === undefined)
+        yield* recordsIn(rangesTouching(shape).map(indexRangeOf), parts, run);
+      else
+        for await (const found of candidatesAround(centroid(shape), metres as number, parts, run))
+          yield await recordsOf(
+            found.map(({ entry }) => entry),
+            parts,
+            run,
+          );
     },
   };
 }
@@ -76,43 +86,97 @@ type Records = AsyncGenerator<readonly StoredRecord[], void>;
 
 /** Their distance is null, which comes before every number. */
 function withoutPlace(parts: GeoParts, run: Run): Records {
-  return fetch([{ equal: [null] }], parts, run);
+  return recordsIn([{ equal: [null] }], parts, run);
 }
 
-function recordsIn(ranges: readonly NumberRange[], parts: GeoParts, run: Run): Records {
-  const bound = (value: number): { value: number; inclusive: true } => ({ value, inclusive: true });
-  const found = ranges.map(({ from, to }) => ({ equal: [], lower: bound(from), upper: bound(to) }));
-  return fetch(found, parts, run);
+function indexRangeOf({ from, to }: NumberRange): IndexRange {
+  return {
+    equal: [],
+    lower: { value: from, inclusive: true },
+    upper: { value: to, inclusive: true },
+  };
 }
 
-async function* fetch(
+async function* recordsIn(ranges: readonly IndexRange[], parts: GeoParts, run: Run): Records {
+  const seen = new Set<Uuid>();
+  for await (const entries of entriesIn(ranges, parts, run)) {
+    const fresh = entries.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid));
+    if (fresh.length > 0) yield await recordsOf(fresh, parts, run);
+  }
+}
+
+/** Entries of several short ranges are given together, so that their records are read together. */
+const entriesAtOnce = 200;
+
+async function* entriesIn(
   ranges: readonly IndexRange[],
   { collection, index }: GeoParts,
   run: Run,
-): Records {
-  const { transaction, counters } = run;
-  const seen = new Set<Uuid>();
+): AsyncGenerator<readonly IndexEntry[], void> {
+  let found: readonly IndexEntry[] = [];
   for (const range of ranges) {
-    for await (const entries of transaction.scanIndex(collection, index, range)) {
-      counters.scannedIndex += entries.length;
-      const uuids = entries
-        .map(({ uuid }) => uuid)
-        .filter((uuid) => !seen.has(uuid) && seen.add(uuid));
-      const records = await transaction.getMany(collection, uuids);
-      counters.documentLookups += uuids.length;
-      if (uuids.length > 0) yield records.filter((record) => record !== undefined);
+    for await (const entries of run.transaction.scanIndex(collection, index, range)) {
+      run.counters.scannedIndex += entries.length;
+      found = found.concat(entries);
+      if (found.length < entriesAtOnce) continue;
+      yield found;
+      found = [];
       if (run.checkpoint()) await run.pause();
     }
+  }
+  yield found;
+}
+
+async function recordsOf(
+  entries: readonly IndexEntry[],
+  { collection }: GeoParts,
+  run: Run,
+): Promise<readonly StoredRecord[]> {
+  run.counters.documentLookups += entries.length;
+  const records = await run.transaction.getMany(
+    collection,
+    entries.map(({ uuid }) => uuid),
+  );
+  return records.filter((record) => record !== undefined);
+}
+
+interface Candidate {
+  readonly entry: IndexEntry;
+  /** The distance as far as the index knows it. */
+  readonly metres: number;
+}
+
+/** How far the distance of a candidate may be from the true one. */
+const errorMetres = 1;
+
+async function* candidatesAround(
+  centre: Vector,
+  radius: number,
+  parts: GeoParts,
+  run: Run,
+): AsyncGenerator<readonly Candidate[], void> {
+  for await (const entries of entriesIn(
+    rangesAround(centre, radius).map(indexRangeOf),
+    parts,
+    run,
+  )) {
+    const found = entries
+      .map((entry) => ({
+        entry,
+        metres: angle(centre, positionOf(entry.values[0] as number)) * earthRadius,
+      }))
+      .filter(({ metres }) => metres <= radius + errorMetres);
+    if (found.length > 0) yield found;
   }
 }
 
 const halfWayRound = Math.PI * earthRadius;
 /** How many times as wide the next circle is. */
-const growth = 3;
+const growth = 2;
 /** Looked for where conditions decide how many have to be read. */
 const wantedDefault = 20;
 
-/** Circles around the centre, each read whole and given from where the one before ended. */
+/** Circles around the centre, each given from where the one before ended. */
 async function* nearestFirst(
   centre: GeoShape,
   metresMax: number | undefined,
@@ -125,17 +189,31 @@ async function* nearestFirst(
   let inner = -1;
   let outer = Math.min(end, await radiusOf(wanted, centroid(centre), parts, run));
   while (inner < end) {
-    const found: { readonly record: StoredRecord; readonly metres: number }[] = [];
-    for await (const records of recordsIn(rangesAround(centroid(centre), outer), parts, run)) {
-      for (const record of records) {
+    const ring: Candidate[] = [];
+    for await (const found of candidatesAround(centroid(centre), outer, parts, run))
+      for (const each of found) if (each.metres >= inner - errorMetres) ring.push(each);
+    ring.sort((a, b) => a.metres - b.metres);
+    let held: { readonly record: StoredRecord; readonly metres: number }[] = [];
+    for (let at = 0; at < ring.length;) {
+      const next = ring.slice(at, at + Math.min(run.batchRows, Math.max(1, wanted, at)));
+      at += next.length;
+      for (const record of await recordsOf(
+        next.map(({ entry }) => entry),
+        parts,
+        run,
+      )) {
         const place = tryShape(placeIn(record, parts.index));
         const metres = place === undefined ? NaN : distance(centre, place);
-        if (metres > inner && metres <= outer) found.push({ record, metres });
+        if (metres > inner && metres <= outer) held.push({ record, metres });
       }
-    }
-    found.sort((a, b) => a.metres - b.metres);
-    for (let at = 0; at < found.length; at += run.batchRows) {
-      yield found.slice(at, at + run.batchRows).map(({ record }) => record);
+      // A record is given when none that is still unread can be nearer.
+      const certain = (ring[at]?.metres ?? Infinity) - errorMetres;
+      const ready = held
+        .filter(({ metres }) => metres < certain)
+        .sort((a, b) => a.metres - b.metres);
+      held = held.filter(({ metres }) => metres >= certain);
+      while (ready.length > 0) yield ready.splice(0, run.batchRows).map(({ record }) => record);
+      if (run.checkpoint()) await run.pause();
     }
     if (outer >= end) return;
     inner = outer;
@@ -143,46 +221,30 @@ async function* nearestFirst(
   }
 }
 
-/**
- * A circle in which there are surely as many entities as wanted: the smallest cell around its centre that
- * has them tells how far it must reach.
- */
+/** A circle that probably has as many entities as wanted, judging by the entries before and after its centre. */
 async function radiusOf(
   wanted: number,
   centre: Vector,
-  parts: GeoParts,
-  run: Run,
-): Promise<number> {
-  let found: readonly number[] = [];
-  let [low, high] = [0, cellLevelMax];
-  while (low <= high) {
-    const level = (low + high) >> 1;
-    const numbers = await numbersIn(rangeOfCell(centre, level), wanted, parts, run);
-    if (numbers.length < wanted) high = level - 1;
-    else {
-      found = numbers;
-      low = level + 1;
-    }
-  }
-  if (found.length === 0) return halfWayRound;
-  const distances = found.map((number) => angle(centre, positionOf(number)) * earthRadius);
-  return Math.max(...distances) + 1;
-}
-
-async function numbersIn(
-  { from, to }: NumberRange,
-  limit: number,
   { collection, index }: GeoParts,
   run: Run,
-): Promise<readonly number[]> {
-  const lower = { value: from, inclusive: true };
-  const range = { equal: [], lower, upper: { value: to, inclusive: true } };
-  const numbers: number[] = [];
-  for await (const entries of run.transaction.scanIndex(collection, index, range, { limit })) {
-    run.counters.scannedIndex += entries.length;
-    for (const { values } of entries) numbers.push(values[0] as number);
-  }
-  return numbers;
+): Promise<number> {
+  const own = numberAt(centre);
+  const limit = Math.max(4, Math.min(wanted, entriesAtOnce));
+  const spans = [false, true].map(async (reverse) => {
+    const range = indexRangeOf(
+      reverse ? { from: 0, to: own } : { from: own, to: Number.MAX_SAFE_INTEGER },
+    );
+    const found: IndexEntry[] = [];
+    for await (const entries of run.transaction.scanIndex(collection, index, range, {
+      limit,
+      reverse,
+    }))
+      found.push(...entries);
+    run.counters.scannedIndex += found.length;
+    return found.length < limit ? Infinity : Math.abs((found.at(-1)!.values[0] as number) - own);
+  });
+  const area = Math.min(...(await Promise.all(spans))) * squareMetresPerNumber;
+  return errorMetres + Math.sqrt((2 * area) / Math.PI);
 }
 
 function placeIn(record: StoredRecord, { paths }: IndexInfo): Value {

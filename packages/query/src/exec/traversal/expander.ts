@@ -88,10 +88,14 @@ export class Expander {
     pages: readonly EdgePage[],
   ): Promise<readonly Children[]> {
     const candidates = await this.#candidates(parents, pages);
-    const allowed = new Set(await this.#tests.passable(await this.#unique(candidates.flat())));
-    const kept = candidates.map((steps) => steps.filter((step) => allowed.has(step)));
+    const allowed = await this.#tests.passable(await this.#unique(joined(candidates)));
+    // Those that are allowed keep their order.
+    let at = 0;
+    const kept = candidates.map((steps) =>
+      steps.filter((step) => step === allowed[at] && ++at > 0),
+    );
     if (this.#parts.uniqueVertices === 'global' && !this.#parts.isWeighted) this.#meet(kept);
-    await this.#prune(kept.flat());
+    await this.#prune(joined(kept));
     return kept.map((steps, i): Children => {
       const { next } = pages[i]!;
       const bytes = steps.reduce((sum, step) => sum + bytesOf(step), 0);
@@ -196,4 +200,11 @@ function bytesOf({ edge, record }: Step): number {
 
 function collectionOf(id: string): string {
   return id.slice(0, id.indexOf('/'));
+}
+
+/** Many times as fast as `flat()`. */
+function joined(groups: readonly (readonly Step[])[]): Step[] {
+  const all: Step[] = [];
+  for (const steps of groups) for (const step of steps) all.push(step);
+  return all;
 }

@@ -1,5 +1,6 @@
 import { equalValues, isArray, type Value } from '@themisdb/base';
-import type { IndexEntry } from '@themisdb/storage';
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo, IndexEntry, StoredRecord } from '@themisdb/storage';
 import { edgeSides, type EdgeSide } from '../../plan/graph/edge-access.ts';
 import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
 import type { Run } from '../operator.ts';
@@ -71,7 +72,7 @@ export class IndexNeighbours implements Neighbours {
       return entries.map((entry) => {
         const target = entry[part][position] as string;
         const weight = weightInEntry && entry[weightInEntry.part][weightInEntry.position];
-        return { collection, uuid: entry.uuid, target, weight, record: undefined };
+        return new IndexedEdge(collection, entry, target, weight);
       });
     }
     const uuids = entries.map(({ uuid }) => uuid);
@@ -83,6 +84,31 @@ export class IndexNeighbours implements Neighbours {
       const target = record.read(path) as string;
       return [{ collection, uuid: record.uuid, target, weight: undefined, record }];
     });
+  }
+}
+
+/** Most walks never ask for the uuid of most edges, so it is decoded on demand. */
+class IndexedEdge implements Edge {
+  readonly collection: CollectionInfo;
+  readonly target: string;
+  readonly weight: Value | undefined;
+  record: StoredRecord | undefined;
+  readonly #entry: IndexEntry;
+
+  constructor(
+    collection: CollectionInfo,
+    entry: IndexEntry,
+    target: string,
+    weight: Value | undefined,
+  ) {
+    this.collection = collection;
+    this.target = target;
+    this.weight = weight;
+    this.#entry = entry;
+  }
+
+  get uuid(): Uuid {
+    return this.#entry.uuid;
   }
 }
 

@@ -5,6 +5,7 @@ import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
 /** An edge as seen from one of its ends. */
 export interface Edge {
   readonly collection: CollectionInfo;
+  /** May be a getter, which a spread does not copy. */
   readonly uuid: Uuid;
   /** `_id` of the vertex at the other end. */
   readonly target: string;

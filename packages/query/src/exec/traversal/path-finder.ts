@@ -59,7 +59,11 @@ async function fewestEdges(ends: PathEnds, mayStep: MayStep): Promise<Step | und
 function joined(there: Step, back: Step, { weight }: GraphPlan): Step {
   let path = there;
   for (let at = back; at.edge !== undefined; at = at.parent!) {
-    path = nextStep(path, { ...at.edge, target: at.parent!.vertex }, weight.otherwise);
+    path = nextStep(
+      path,
+      { ...at.edge, uuid: at.edge.uuid, target: at.parent!.vertex },
+      weight.otherwise,
+    );
   }
   return path;
 }

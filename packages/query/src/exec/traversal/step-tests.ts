@@ -50,6 +50,7 @@ export class StepTests {
     steps: readonly Step[],
     applies: (test: StepTestCode, step: Step) => boolean,
   ): Promise<readonly Step[]> {
+    if (this.#tests.length === 0) return steps;
     let kept = steps;
     for (const part of ['edge', 'vertex'] as const) {
       const tests = this.#tests.filter((test) => test.part === part);

@@ -35,9 +35,13 @@ describe('one expression does not keep everybody else waiting', () => {
     'FOR i IN 1..10 COLLECT x = MAX(i..10000000) RETURN x',
     'FOR i IN 1..1000 LET a = (1..100000)[* RETURN [CURRENT]] FILTER a == [i] RETURN i',
     'FOR d IN docs FILTER d.n IN (1..3000000)[* RETURN CURRENT % 7 == 8 ? 1 : 2] RETURN 1',
+    'FOR n IN notes SEARCH ANALYZER(n.text IN TOKENS(REPEAT("a b ", 500000), "text_en"), "text_en") RETURN 1',
+    'FOR p IN points FILTER p.time > LENGTH(UNIQUE(1..5000000)) RETURN 1',
   ])('%s', async (text) => {
     await TestDatabase.with(async (database) => {
       await database.load('docs', rows);
+      await database.load('notes', [{ text: 'c' }], [{ type: 'text', fields: ['text'] }]);
+      await database.load('points', [], [], 'timeseries');
       const run = await database.start(text);
       const reading = codeOf(run.all());
       // Others get their turn, and can end the query in the middle of the expression.

@@ -10,11 +10,14 @@ export interface TextRange {
   readonly end: number;
 }
 
-/** Where what a search looks for stands in a text, in order and without overlaps. */
+/** Where what a search looks for stands in a text, in order and without overlaps. A phrase is a place for each word, unless it is joined. */
 export function* placesOf(
   text: string,
   pattern: Pattern,
-  analyzer: Analyzer,
+  {
+    analyzer,
+    joinsPhrases = false,
+  }: { readonly analyzer: Analyzer; readonly joinsPhrases?: boolean },
   meter: Meter,
 ): Steps<readonly TextRange[]> {
   const tokens: Token[] = [];
@@ -25,7 +28,13 @@ export function* placesOf(
   }
   const found = new Set<Token>();
   for (const leaf of pattern.leaves) {
-    if (leaf.isExcluded !== true) yield* addTokens(leaf, tokens, found, meter);
+    if (leaf.isExcluded === true) continue;
+    if (leaf.type !== 'phrase') yield* addTokens(leaf, tokens, found, meter);
+    else
+      for (const words of yield* phrasesIn(leaf.parts, tokens, meter)) {
+        if (joinsPhrases) found.add({ ...words[0]!, end: words.at(-1)!.end });
+        else for (const word of words) found.add(word);
+      }
   }
   return merged([...found].sort((a, b) => a.start - b.start));
 }
@@ -38,27 +47,28 @@ function* addTokens(
 ): Steps<void> {
   if (leaf.type === 'terms') {
     for (const token of yield* accepted(leaf.test, tokens, meter)) found.add(token);
-  } else if (leaf.type === 'phrase') yield* addPhrases(leaf.parts, tokens, found, meter);
-  else if (leaf.type === 'sequence') {
+  } else if (leaf.type === 'sequence') {
     for (const token of tokens) if (leaf.terms.includes(token.term)) found.add(token);
   }
 }
 
-/** Words of a phrase count only where all of it stands. */
-function* addPhrases(
+/** The words of each occurrence of a phrase. */
+function* phrasesIn(
   parts: readonly PhrasePart[],
   tokens: readonly Token[],
-  found: Set<Token>,
   meter: Meter,
-): Steps<void> {
+): Steps<Iterable<readonly Token[]>> {
   const ofParts: (readonly Token[])[] = [];
   for (const { test } of parts) ofParts.push(yield* accepted(test, tokens, meter));
   const positions = ofParts.map((list) => list.map(({ position }) => position));
-  const starts = new Set(phraseStarts(parts, positions));
+  const starts = new Map(
+    Array.from(phraseStarts(parts, positions), (start) => [start, [] as Token[]]),
+  );
   for (const [i, list] of ofParts.entries()) {
     const distance = parts[i]!.offset - parts[0]!.offset;
-    for (const token of list) if (starts.has(token.position - distance)) found.add(token);
+    for (const token of list) starts.get(token.position - distance)?.push(token);
   }
+  return starts.values();
 }
 
 function* accepted(test: TermTest, tokens: readonly Token[], meter: Meter): Steps<Token[]> {

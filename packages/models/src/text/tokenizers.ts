@@ -6,7 +6,7 @@ import { normaliserOf, type LetterCase } from './normalise.ts';
 import { AnalyzerOptions, invalidAnalyzer } from './options.ts';
 import { remembering } from './remembering.ts';
 import { stemmedLanguages, stemmerOf, type Stemmer } from './stem.ts';
-import { wordsOf } from './words.ts';
+import { segmentsOf, wordsOf } from './words.ts';
 
 /** A type of analyzer: makes the tokenizer that some properties ask for. INVALID_ANALYZER. */
 type Maker = (options: AnalyzerOptions) => Tokenizer;
@@ -53,11 +53,13 @@ const makers: Readonly<Record<string, Maker>> = {
   },
   text: textTokenizer,
   segmentation(options) {
-    options.oneOf('break', ['alpha'], 'alpha');
+    const kept = options.oneOf('break', ['alpha', 'graphic', 'all'], 'alpha');
     const letterCase = options.oneOf('case', letterCases, 'lower');
     return words(
       normaliserOf({ locale: '', letterCase, accent: true, expandUmlauts: false }),
       new Set(),
+      undefined,
+      kept === 'alpha' ? wordsOf : (text) => segmentsOf(text, kept === 'all' ? /./gsu : /\S/gu),
     );
   },
   stopwords(options) {
@@ -82,6 +84,15 @@ const makers: Readonly<Record<string, Maker>> = {
   },
 };
 
+/** What to use in place of the other types of ArangoDB. */
+const alternatives: ReadonlyMap<string, string> = new Map([
+  ...['geojson', 'geo_s2', 'geopoint'].map(
+    (type) => [type, 'places are found by an index of type "geo"'] as const,
+  ),
+  ['wildcard', 'LIKE searches the words of any analyzer'],
+  ['aql', 'store the computed value in an attribute, and index that'],
+]);
+
 /** The tokenizer of `{type, properties}`. INVALID_ANALYZER. */
 export function tokenizerOf(definition: Value): Tokenizer {
   const { type, properties, features, ...others } = isObject(definition) ? definition : {};
@@ -95,7 +106,8 @@ export function tokenizerOf(definition: Value): Tokenizer {
   const make = Object.hasOwn(makers, type) ? makers[type] : undefined;
   if (make === undefined) {
     const known = Object.keys(makers).join(', ');
-    throw invalidAnalyzer(`There is no analyzer type "${type.slice(0, 50)}"; there are ${known}.`);
+    const hint = alternatives.get(type) ?? `there are ${known}`;
+    throw invalidAnalyzer(`There is no analyzer type "${type.slice(0, 50)}"; ${hint}.`);
   }
   const options = new AnalyzerOptions(type, properties);
   const tokenizer = make(options);
@@ -149,6 +161,7 @@ function words(
   normalise: (word: string) => string,
   stopwords: ReadonlySet<string>,
   stem: Stemmer = (word) => word,
+  split = wordsOf,
 ): Tokenizer {
   const termOf = remembering((written) => {
     const word = normalise(written).replaceAll(/[\u2018\u2019]/g, "'");
@@ -156,7 +169,7 @@ function words(
   });
   return function* (text) {
     let position = 0;
-    for (const { start, end } of wordsOf(text)) {
+    for (const { start, end } of split(text)) {
       const term = termOf(text.slice(start, end));
       if (term !== omitted) yield { term, position: position++, start, end };
     }

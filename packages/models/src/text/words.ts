@@ -34,6 +34,21 @@ export function* wordsOf(text: string): Generator<WordRange, void> {
   }
 }
 
+/** The words of a text, and between them each character that the global expression `others` matches. */
+export function* segmentsOf(text: string, others: RegExp): Generator<WordRange, void> {
+  function* between(from: number, to: number): Generator<WordRange, void> {
+    for (const { 0: found, index } of text.slice(from, to).matchAll(others))
+      yield { start: from + index, end: from + index + found.length };
+  }
+  let at = 0;
+  for (const word of wordsOf(text)) {
+    yield* between(at, word.start);
+    yield word;
+    at = word.end;
+  }
+  yield* between(at, text.length);
+}
+
 /** Whether the character at `at` belongs to the word around it. */
 function isJoined(text: string, at: number): boolean {
   const unit = text.charCodeAt(at);

@@ -38,7 +38,7 @@ export function pointsScan(parts: PointsParts): Source<StoredRecord> {
   return {
     async *open(outer, run, limit) {
       mustBeNow(parts.collection, run);
-      const range = rangeOf(parts.times, outer, run);
+      const range = await rangeOf(parts.times, outer, run);
       if (range.from! > range.to!) return;
       const { ends } = parts;
       const most =
@@ -111,11 +111,15 @@ function seriesOf(record: StoredRecord): SeriesOfPoints {
  * The times that all bounds let pass. What is no number stands before or after all numbers, as in any other
  * comparison.
  */
-function rangeOf(bounds: readonly TimeBoundCode[], outer: Row, run: Run): PointRange {
+async function rangeOf(
+  bounds: readonly TimeBoundCode[],
+  outer: Row,
+  run: Run,
+): Promise<PointRange> {
   let from = -Infinity;
   let to = Infinity;
   for (const { kind, value, inclusive } of bounds) {
-    const bound = value(outer, run.context);
+    const bound = await run.evaluate((context) => value(outer, context));
     const mistake = mistakeIn(bound);
     if (mistake !== undefined) run.context.warn('AQL_INVALID_ARGUMENT_TYPE', mistake);
     const at = placeOf(bound);

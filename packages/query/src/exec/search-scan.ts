@@ -31,10 +31,9 @@ export function searchScan(parts: SearchParts): Source<StoredRecord> {
   return {
     isEager: true,
     async *open(outer, run) {
-      const { context } = run;
-      const count = wanted?.(outer, context);
+      const count = await run.evaluate((context) => wanted?.(outer, context));
       const request: SearchRequest = {
-        query: query(outer, context),
+        query: await run.evaluate((context) => query(outer, context)),
         wanted: typeof count === 'number' ? count : undefined,
       };
       const seen = new Set<Uuid>();

@@ -13,8 +13,6 @@ export const knownButAbsent: ReadonlySet<string> = new Set<string>([
   'PREGEL_RESULT',
   'SCHEMA_GET',
   'SHARD_ID',
-  // Search.
-  'OFFSET_INFO',
   // Geography.
   'NEAR',
   'WITHIN',

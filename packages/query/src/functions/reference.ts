@@ -54,6 +54,10 @@ const searchLines = [
     'FULLTEXT(d.text, words, options?) → number',
     'How well an attribute fits some words: their BM25, 0 where they do not match. Needs no SEARCH. Options: match ("all" or "any" of the words), analyzer.',
   ),
+  line(
+    'OFFSET_INFO(d, attributes) → array',
+    'Where its SEARCH has found something: the name of each text, and the start and length of its hits in bytes.',
+  ),
   line('BM25(d, k?, b?) → number', 'How well a document fits its SEARCH; higher is better.'),
   line('TFIDF(d, normalize?) → number', 'The same by TF-IDF.'),
   line(

@@ -7,6 +7,7 @@ import type { Steps } from '../expression/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { define, defineSteps, finite } from './define.ts';
 import { fusionFunction } from './fusion.ts';
+import { offsetsFunction } from './offsets.ts';
 import { matches } from './text.ts';
 
 type Context = EvaluationContext;
@@ -64,6 +65,7 @@ function exists(object: Value, name: string, type: Value | undefined): boolean {
  */
 const planned: readonly AqlFunction[] = [
   fusionFunction,
+  offsetsFunction,
   defineSteps('matches(text, pattern, analyzer) → bool', '', ([text, pattern, analyzer], context) =>
     matches(text!, pattern!, analyzerOf(analyzer!), context),
   ),

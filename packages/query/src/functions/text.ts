@@ -31,7 +31,8 @@ function* tokens(value: Value, analyzer: Analyzer, context: Context): Steps {
   for (const { term } of analyzer.tokens(value)) {
     out.push(term);
     context.charge(16 + term.length);
-    if (context.work(20)) yield;
+    // The stem of a word that was not seen before takes several microseconds.
+    if (context.work(200)) yield;
   }
   return out;
 }
@@ -72,7 +73,7 @@ function* highlight(text: Value, words: Value, options: Value, context: Context)
     return wrongType(context, 'HIGHLIGHT', `there is no option "${unknown}".`);
   const found = analyzerOf(analyzer ?? defaultTextAnalyzer);
   const pattern = patternOf(objectFrom({ FULLTEXT: words }), found);
-  const places = yield* placesOf(text, pattern, found, context);
+  const places = yield* placesOf(text, pattern, { analyzer: found }, context);
   chargeText(text.length + places.length * (before.length + after.length), context);
   return marked(text, places, { before, after, length: length ?? undefined });
 }

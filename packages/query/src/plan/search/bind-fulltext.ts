@@ -28,7 +28,9 @@ export function bindFulltextArguments(
     throw context.error(
       'AQL_INVALID_ARGUMENT',
       options!.span,
-      'The options of FULLTEXT() are match ("all" or "any") and analyzer.',
+      typeof given === 'string'
+        ? 'FULLTEXT() takes no collection here: write FOR d IN collection FILTER FULLTEXT(d.text, "words").'
+        : 'The options of FULLTEXT() are match ("all" or "any") and analyzer.',
     );
   }
   const parts = { FULLTEXT: bindExpression(words, place), MIN: literal(match, node.span) };

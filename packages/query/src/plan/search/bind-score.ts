@@ -57,7 +57,7 @@ export function bindFulltext(node: FunctionCall, place: Place): Expression {
     throw context.error(
       'AQL_INVALID_ARGUMENT',
       node.arguments[0]!.span,
-      'FULLTEXT() compares a document with all others: its first argument is an attribute of the variable of FOR d IN collection, such as d.text.',
+      'FULLTEXT() compares a document with all others: its first argument is an attribute of the variable of FOR d IN collection, such as d.text. For a vertex v of a traversal, go on with FOR d IN collection FILTER d._key == v._key.',
     );
   }
   const { steps } = access!;

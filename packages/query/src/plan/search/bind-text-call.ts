@@ -5,6 +5,7 @@ import { asAccess } from '../attribute-access.ts';
 import type { Place } from '../place.ts';
 import { declaredAnalyzer } from './analyzer.ts';
 import { call, literal } from './search-term.ts';
+import { bindOffsets } from './bind-offsets.ts';
 import { bindWordTest } from './bind-search.ts';
 import { bindFulltext, bindScore } from './bind-score.ts';
 
@@ -28,6 +29,8 @@ export function bindTextCall(node: FunctionCall, place: Place): Expression | und
         node.span,
         `${node.name}() belongs in a SEARCH, outside conditions on the elements of an array: write FOR d IN collection SEARCH ${node.name}(…).`,
       );
+    case 'OFFSET_INFO':
+      return bindOffsets(node, place);
     case 'HIGHLIGHT':
       return bindHighlight(node, place);
     default:

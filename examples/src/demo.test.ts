@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
-import { isoDate, readCsv, readJson } from './datasets.ts';
+import { datasets, isoDate, readCsv, readJson } from './datasets.ts';
 import { loadAll } from './load.ts';
 import { queries } from './queries.ts';
 
@@ -67,6 +67,30 @@ function order(...keys: [string, 1 | -1][]): (a: Row, b: Row) => number {
     }
     return 0;
   };
+}
+
+function metresFromCanyon(airport: Row): number {
+  const radians = (degrees: unknown): number => (Number(degrees) * Math.PI) / 180;
+  const [latitude, longitude] = [radians(36.1), radians(-112.1)];
+  const [phi, lambda] = [radians(airport['latitude']), radians(airport['longitude'])];
+  const cosine =
+    Math.sin(phi) * Math.sin(latitude) +
+    Math.cos(phi) * Math.cos(latitude) * Math.cos(lambda - longitude);
+  return 6_371_000 * Math.acos(cosine);
+}
+
+const vectors = new Map(
+  datasets
+    .find(({ spec }) => spec.name === 'words')!
+    .rows()
+    .map((row) => [row['_key'] as string, row['embedding'] as number[]]),
+);
+
+function wordsNear(target: readonly number[]): string[] {
+  return [...vectors]
+    .map(([word, v]) => ({ word, score: sum(v.map((x, i) => x * target[i]!)) / Math.hypot(...v) }))
+    .sort(order(['score', -1]))
+    .map(({ word }) => word);
 }
 
 const expected: Readonly<Record<string, Expected>> = {
@@ -154,16 +178,8 @@ const expected: Readonly<Record<string, Expected>> = {
   },
 
   'near-the-grand-canyon': () => {
-    const radians = (degrees: unknown): number => (Number(degrees) * Math.PI) / 180;
-    const [latitude, longitude] = [radians(36.1), radians(-112.1)];
     return readCsv('airports.csv')
-      .map((a) => {
-        const [phi, lambda] = [radians(a['latitude']), radians(a['longitude'])];
-        const cosine =
-          Math.sin(phi) * Math.sin(latitude) +
-          Math.cos(phi) * Math.cos(latitude) * Math.cos(lambda - longitude);
-        return { name: a['name'], metres: 6_371_000 * Math.acos(cosine) };
-      })
+      .map((a) => ({ name: a['name'], metres: metresFromCanyon(a) }))
       .sort(order(['metres', 1]) as never)
       .slice(0, 5)
       .map(({ name, metres }) => ({ name, km: Math.round(metres / 1000) }));
@@ -333,6 +349,37 @@ const expected: Readonly<Record<string, Expected>> = {
       .filter(([, list]) => list.length >= 100)
       .map(([iata]) => ({ iata, city: city.get(iata), was: false, is: true }))
       .sort(order(['iata', 1]));
+  },
+
+  queen: () => {
+    const given = ['king', 'man', 'woman'];
+    const [king, man, woman] = given.map((word) => vectors.get(word)!);
+    return wordsNear(king!.map((x, i) => x - man![i]! + woman![i]!))
+      .filter((word) => !given.includes(word))
+      .slice(0, 3)
+      .map((word) => ({ word }));
+  },
+
+  'all-models': () => {
+    const [wettest] = readCsv('weather.csv')
+      .filter((day) => day['location'] === 'Seattle')
+      .sort((a, b) => Number(b['precipitation']) - Number(a['precipitation']));
+    const alike = new RegExp(
+      `\\b(${wordsNear(vectors.get('rain')!).slice(0, 4).join('|')})s?\\b`,
+      'i',
+    );
+    const [film] = movies()
+      .filter((m) => alike.test(String(m.Title)))
+      .sort((a, b) => (b['IMDB Rating'] ?? 0) - (a['IMDB Rating'] ?? 0));
+    const reached = new Set(
+      routes()
+        .filter((r) => r.from === 'SEA')
+        .map((r) => r.to),
+    );
+    return readCsv('airports.csv')
+      .filter((a) => reached.has(a['iata']!) && metresFromCanyon(a) < 500_000)
+      .map((a) => ({ day: wettest!['date'], fly_to: a['city'], film: film!.Title }))
+      .sort(order(['fly_to', 1]));
   },
 
   'count-hubs': () => [

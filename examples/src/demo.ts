@@ -61,7 +61,7 @@ async function show(client: ThemisClient, query: DemoQuery): Promise<void> {
   say(renderTable(rows, { width: process.stdout.columns ?? 100, rowsMax: 25 }));
   const { scannedFull, scannedIndex } = cursor.stats!;
   say(
-    `${rows.length} rows in ${ms.toFixed(1)} ms (read ${scannedFull} records, ${scannedIndex} index entries)`,
+    `${rows.length} ${rows.length === 1 ? 'row' : 'rows'} in ${ms.toFixed(1)} ms (read ${scannedFull} records, ${scannedIndex} index entries)`,
   );
 }
 

@@ -216,6 +216,36 @@ FOR p IN weather
   RETURN { month: DATE_FORMAT(month, "%yyyy-%mm"), celsius: ROUND(hottest * 10) / 10 }`,
   },
   {
+    name: 'queen',
+    title: 'Man is to king as woman is to … (word vectors)',
+    text: `
+LET [king, man, woman] = DOCUMENT("words", ["king", "man", "woman"])[*].embedding
+LET wanted = (FOR i IN 0..49 RETURN king[i] - man[i] + woman[i])
+FOR w IN words
+  FILTER w._key NOT IN ["king", "man", "woman"]
+  SORT APPROX_NEAR_COSINE(w.embedding, wanted) DESC
+  LIMIT 3
+  RETURN { word: w._key }`,
+  },
+  {
+    name: 'all-models',
+    title:
+      'Leaving Seattle on its wettest day, with a film that fits (series, vectors, text, graph and places at once)',
+    text: `
+LET wettest = FIRST(
+  FOR p IN weather FILTER p.location == "Seattle" AND p.measure == "precipitation"
+    SORT p.value DESC, p.time LIMIT 1 RETURN p)
+LET rain = DOCUMENT("words/rain").embedding
+LET alike = (FOR w IN words SORT APPROX_NEAR_COSINE(w.embedding, rain) DESC LIMIT 4 RETURN w._key)
+LET film = FIRST(
+  FOR m IN movies FILTER FULLTEXT(m.title, CONCAT_SEPARATOR(" ", alike), { match: "any" })
+    SORT m.rating DESC, m.title LIMIT 1 RETURN m.title)
+FOR a IN OUTBOUND "airports/SEA" GRAPH "air"
+  FILTER DISTANCE(a.latitude, a.longitude, 36.1, -112.1) < 500000
+  SORT a.city
+  RETURN { day: LEFT(DATE_ISO8601(wettest.time), 10), fly_to: a.city, film }`,
+  },
+  {
     name: 'mark-hubs',
     title: 'Mark the hubs: airports with flights to at least 100 others (update rows)',
     text: `

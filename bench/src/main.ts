@@ -13,6 +13,8 @@ import { w3 } from './workloads/w3-import.ts';
 import { w4 } from './workloads/w4-scan.ts';
 import { w5 } from './workloads/w5-lookup.ts';
 import { w6 } from './workloads/w6-join.ts';
+import { geo } from './workloads/geo.ts';
+import { w7 } from './workloads/w7-traversal.ts';
 import { w8 } from './workloads/w8-vectors.ts';
 import { w9 } from './workloads/w9-filtered-vectors.ts';
 import { w10 } from './workloads/w10-text.ts';
@@ -28,17 +30,19 @@ const workloads: readonly (Workload | ClusterWorkload)[] = [
   w4,
   w5,
   w6,
+  w7,
   w8,
   w9,
   w10,
   w11,
   clientRouting,
+  geo,
   w12,
   w12Profile,
   w13,
 ];
 
-const peers: readonly string[] = ['PostgreSQL', 'etcd', 'VictoriaMetrics'];
+const peers: readonly string[] = ['PostgreSQL', 'etcd', 'VictoriaMetrics', 'tantivy'];
 
 async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
@@ -121,8 +125,9 @@ function print(results: readonly Result[]): void {
       result.p50Ms === undefined
         ? ''
         : `  p50 ${result.p50Ms.toFixed(2)} ms  p99 ${result.p99Ms!.toFixed(2)} ms`;
+    const cpu = result.cpuMs ? `  cpu ${result.cpuMs.toFixed(2)} ms` : '';
     console.log(
-      `  ${result.system.padEnd(15)} ${format(result.value).padStart(10)} ${result.unit.padEnd(9)}${latency}${ratio}   ${result.what}${result.note === undefined ? '' : `   ${result.note}`}`,
+      `  ${result.system.padEnd(15)} ${format(result.value).padStart(10)} ${result.unit.padEnd(9)}${latency}${cpu}${ratio}   ${result.what}${result.note === undefined ? '' : `   ${result.note}`}`,
     );
   }
 }

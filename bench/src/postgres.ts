@@ -5,6 +5,7 @@ import pg from 'pg';
 /** A private PostgreSQL: own folder, own port, fsync and synchronous_commit on. */
 export interface Postgres {
   readonly version: string;
+  readonly pid: number;
   readonly pool: pg.Pool;
   copyFile(table: string, path: string): void;
   stop(): Promise<void>;
@@ -27,6 +28,7 @@ export async function startPostgres(folder: string): Promise<Postgres | undefine
   const { rows } = await pool.query<{ server_version: string }>('SHOW server_version');
   return {
     version: rows[0]!.server_version,
+    pid: server.pid,
     pool,
     copyFile: (table, path) => {
       const copy = `\\copy ${table}(doc) from '${path}' with (format csv, quote e'\\x01', delimiter e'\\x02')`;
@@ -37,4 +39,15 @@ export async function startPostgres(folder: string): Promise<Postgres | undefine
       await server.end('SIGINT');
     },
   };
+}
+
+/** Loads an extension; false, with the reason printed, where it is not installed. */
+export async function hasExtension({ pool }: Postgres, name: string): Promise<boolean> {
+  try {
+    await pool.query(`CREATE EXTENSION IF NOT EXISTS ${name}`);
+    return true;
+  } catch {
+    console.log(`  PostgreSQL lacks the extension ${name}: measured without it.`);
+    return false;
+  }
 }

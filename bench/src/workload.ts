@@ -29,6 +29,8 @@ export interface Result {
   readonly unit: string;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
+  /** Processor time of the server for one query: unlike a rate, it holds on a busy machine. */
+  readonly cpuMs?: number;
   /** Shown at the end of the line. */
   readonly note?: string;
 }

@@ -1,4 +1,4 @@
-import { createReadStream, existsSync } from 'node:fs';
+import { createReadStream, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDocument, writeJsonl } from '../documents.ts';
 import type { Context } from '../workload.ts';
@@ -36,6 +36,23 @@ export function prepareSmall(context: Context): Promise<void> {
     await pool.query('DROP TABLE load');
     await pool.query('ANALYZE small');
   });
+}
+
+/** Imports documents into a collection that exists, and into a new table of its name with these columns of `doc`. */
+export async function loadBoth(
+  { themis, postgres, folder }: Context,
+  name: string,
+  documents: readonly object[],
+  columns: string,
+): Promise<void> {
+  const path = join(folder, `${name}.jsonl`);
+  writeFileSync(path, documents.map((document) => `${JSON.stringify(document)}\n`).join(''));
+  const { created } = await themis.client.collection(name).import(readFile(path));
+  if (created !== documents.length) throw new Error(`loaded only ${created} documents`);
+  if (postgres === undefined) return;
+  await postgres.pool.query('CREATE UNLOGGED TABLE load (doc jsonb)');
+  postgres.copyFile('load', path);
+  await postgres.pool.query(`CREATE TABLE ${name} AS SELECT ${columns} FROM load; DROP TABLE load`);
 }
 
 export async function jsonlFile(context: Context, rows: number): Promise<string> {

@@ -1,3 +1,4 @@
+import { familyCpuSeconds } from '../cpu-time.ts';
 import { Latencies } from '../percentiles.ts';
 import type { Context, Result } from '../workload.ts';
 
@@ -9,15 +10,18 @@ export interface QueryPair {
   readonly values: (n: number) => Readonly<Record<string, unknown>>;
   /** Rows looked at by one run; without it the result is runs per second. */
   readonly scanned?: number;
+  /** Runs before the clock starts, whose answers are compared. Default 1. */
+  readonly warmUp?: number;
 }
 
 /** Runs both sides of a pair one after the other for `seconds` each, sequentially, and compares. */
 export async function runPair(context: Context, pair: QueryPair): Promise<Result[]> {
+  const { warmUp = 1 } = pair;
   const answers: unknown[] = [];
   const results = [
     await measure(context, pair, 'ThemisDB', async (n) => {
       const rows = await context.themis.client.query(pair.aql, pair.values(n)).all();
-      if (n === 0) answers.push(rows);
+      if (n < warmUp) answers.push(rows);
     }),
   ];
   const { postgres } = context;
@@ -28,23 +32,28 @@ export async function runPair(context: Context, pair: QueryPair): Promise<Result
       text: pair.sql,
       values: Object.values(pair.values(n)),
     });
-    if (n === 0) answers.push(rows.map((row: Record<string, unknown>) => Object.values(row)[0]));
+    if (n < warmUp)
+      checkSame(pair, [
+        answers[n],
+        rows.map((row: Record<string, unknown>) => Object.values(row)[0]),
+      ]);
   });
-  checkSame(pair, answers);
   return [...results, peer];
 }
 
 export async function measure(
-  { seconds }: Context,
-  pair: Pick<QueryPair, 'workload' | 'what' | 'scanned'>,
+  { seconds, themis, postgres }: Context,
+  pair: Pick<QueryPair, 'workload' | 'what' | 'scanned' | 'warmUp'> & { readonly pid?: number },
   system: string,
   once: (n: number) => Promise<void>,
 ): Promise<Result> {
   const latencies = new Latencies();
-  await once(0);
+  const { warmUp = 1, pid = (system === 'PostgreSQL' ? postgres! : themis).pid } = pair;
+  for (let n = 0; n < warmUp; n++) await once(n);
+  const cpuBefore = familyCpuSeconds(pid);
   const end = performance.now() + seconds * 1000;
   const begin = performance.now();
-  for (let n = 1; performance.now() < end || n < 4; n++) {
+  for (let n = warmUp; performance.now() < end || n < warmUp + 3; n++) {
     const started = performance.now();
     await once(n);
     latencies.add(performance.now() - started);
@@ -57,6 +66,7 @@ export async function measure(
     value: perSecond * (pair.scanned ?? 1),
     unit: pair.scanned === undefined ? 'queries/s' : 'rows/s',
     p50Ms: latencies.percentile(50),
+    cpuMs: ((familyCpuSeconds(pid) - cpuBefore) * 1000) / latencies.count,
     p99Ms: latencies.percentile(99),
   };
 }

@@ -1,8 +1,8 @@
 import { Prng } from '@themisdb/base';
-import type pg from 'pg';
-import { Latencies } from '../percentiles.ts';
+import { hasExtension } from '../postgres.ts';
 import type { Context, Result } from '../workload.ts';
 import { once } from './prepare.ts';
+import { measure } from './queries.ts';
 
 const clusters = 100;
 const queries = 100;
@@ -80,7 +80,7 @@ function tell(system: string, set: VectorSet, loadedMs: number, readyMs: number)
 }
 
 async function preparePostgres({ postgres }: Context, set: VectorSet): Promise<void> {
-  if (postgres === undefined || !(await hasVectors(postgres.pool))) return;
+  if (postgres === undefined || !(await hasExtension(postgres, 'vector'))) return;
   const { name, dimension, vectors } = set;
   const began = performance.now();
   const client = await postgres.pool.connect();
@@ -105,17 +105,6 @@ async function preparePostgres({ postgres }: Context, set: VectorSet): Promise<v
   tell('PostgreSQL', set, loadedMs, performance.now() - began);
 }
 
-/** Whether pgvector is installed. */
-async function hasVectors(pool: pg.Pool): Promise<boolean> {
-  try {
-    await pool.query('CREATE EXTENSION IF NOT EXISTS vector');
-    return true;
-  } catch {
-    console.log('  pgvector is not installed: measured without it.');
-    return false;
-  }
-}
-
 function textOf(vector: readonly number[]): string {
   return `[${vector.join(',')}]`;
 }
@@ -136,10 +125,10 @@ export async function searchBoth(
   const what = `${set.vectors.length} × ${set.dimension}${groups < 100 ? `, filter keeps ${groups} %` : ''}`;
   const about = { workload, what };
   const results = [
-    await measure(context, { ...about, system: 'ThemisDB', set, expected, search: ours }),
+    await withRecall(context, { ...about, system: 'ThemisDB', set, expected, search: ours }),
   ];
   const { postgres } = context;
-  if (postgres === undefined || !(await hasVectors(postgres.pool))) return results;
+  if (postgres === undefined || !(await hasExtension(postgres, 'vector'))) return results;
   const client = await postgres.pool.connect();
   await client.query('SET hnsw.iterative_scan = strict_order');
   const where = groups < 100 ? `WHERE n < ${groups}` : '';
@@ -161,7 +150,7 @@ export async function searchBoth(
     if (recallOf(found, expected) >= recallWanted) break;
   }
   results.push(
-    await measure(context, { ...about, system: 'PostgreSQL', set, expected, search: theirs }),
+    await withRecall(context, { ...about, system: 'PostgreSQL', set, expected, search: theirs }),
   );
   client.release();
   return results;
@@ -176,26 +165,15 @@ interface Measured {
   search(target: readonly number[]): Promise<readonly string[]>;
 }
 
-async function measure({ seconds }: Context, measured: Measured): Promise<Result> {
-  const { workload, what, system, set, expected, search } = measured;
+async function withRecall(context: Context, measured: Measured): Promise<Result> {
+  const { system, set, expected, search } = measured;
   const found: (readonly string[])[] = [];
-  for (const target of set.targets) found.push(await search(target));
-  const latencies = new Latencies();
-  const began = performance.now();
-  for (let n = 0; performance.now() < began + seconds * 1000; n++) {
-    const started = performance.now();
-    await search(set.targets[n % set.targets.length]!);
-    latencies.add(performance.now() - started);
-  }
+  const result = await measure(context, { ...measured, warmUp: 3 * queries }, system, async (n) => {
+    found[n % queries] = await search(set.targets[n % queries]!);
+  });
   const short = found.filter((keys) => keys.length < wanted).length;
   return {
-    workload,
-    system,
-    what,
-    value: latencies.count / ((performance.now() - began) / 1000),
-    unit: 'queries/s',
-    p50Ms: latencies.percentile(50),
-    p99Ms: latencies.percentile(99),
+    ...result,
     note: `recall ${recallOf(found, expected).toFixed(3)}${short === 0 ? '' : `, ${short} of ${found.length} answers too short`}`,
   };
 }
@@ -212,7 +190,8 @@ function recallOf(
 function nearest(set: VectorSet, target: readonly number[], groups: number): readonly string[] {
   const length = Math.hypot(...target);
   return set.vectors
-    .map((v, i) => {
+    .flatMap((v, i) => {
+      if (groupOf(i) >= groups) return [];
       let product = 0;
       let squares = 0;
       for (let at = 0; at < v.length; at++) {
@@ -221,7 +200,6 @@ function nearest(set: VectorSet, target: readonly number[], groups: number): rea
       }
       return { i, cosine: product / Math.sqrt(squares) / length };
     })
-    .filter(({ i }) => groupOf(i) < groups)
     .sort((a, b) => b.cosine - a.cosine)
     .slice(0, wanted)
     .map(({ i }) => `k${i}`);

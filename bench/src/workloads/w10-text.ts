@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { definitions, searches, writeTexts } from '../definitions.ts';
+import { startTantivy, type Tantivy } from '../tantivy.ts';
 import type { Context, Result, Workload } from '../workload.ts';
 import { measure, runPair } from './queries.ts';
 import { readFile } from './prepare.ts';
@@ -20,13 +21,15 @@ export const w10: Workload = {
       values: wordsOf,
     });
     const note = await compared(context, wordsOf);
-    return [
-      ...built,
-      { ...counted[0]!, note },
-      ...counted.slice(1),
-      ...(await best(context, wordsOf, 'all')),
-      ...(await best(context, wordsOf, 'any')),
-    ];
+    const results = [...built, { ...counted[0]!, note }, ...counted.slice(1)];
+    const tantivy = await startTantivy(join(context.folder, 'texts.jsonl'));
+    try {
+      for (const match of ['all', 'any'] as const)
+        results.push(...(await best(context, wordsOf, match, tantivy)));
+    } finally {
+      tantivy?.stop();
+    }
+    return results;
   },
 };
 
@@ -84,30 +87,32 @@ async function prepare(context: Context, all: readonly string[]): Promise<Result
   return results;
 }
 
-/** The ten best. Ranks differ (PostgreSQL has no BM25), so that only the number of rows can be compared. */
+/** The ten best by BM25. tantivy rounds the lengths of texts and breaks ties in another way, so a few hits differ. */
 async function best(
   context: Context,
   wordsOf: (n: number) => { words: string },
   match: 'all' | 'any',
+  tantivy: Tantivy | undefined,
 ): Promise<Result[]> {
-  const { themis, postgres } = context;
-  const what = { workload: 'W10', what: `the ten best with ${match} of the words` };
+  const warmUp = 1000;
+  const what = { workload: 'W10', what: `the ten best with ${match} of the words`, warmUp };
   const aql = `FOR t IN texts LET score = FULLTEXT(t.text, @words, { match: "${match}" }) FILTER score > 0 SORT score DESC LIMIT 10 RETURN t._key`;
-  const results = [
-    await measure(context, what, 'ThemisDB', async (n) => {
-      await themis.client.query(aql, wordsOf(n)).all();
-    }),
-  ];
-  if (postgres === undefined) return results;
-  const operator = match === 'all' ? ' & ' : ' | ';
-  const sql = `SELECT id FROM texts, to_tsquery('english', $1) AS wanted WHERE words @@ wanted ORDER BY ts_rank(words, wanted) DESC LIMIT 10`;
-  const peer = await measure(context, what, 'PostgreSQL', async (n) => {
-    const values = [wordsOf(n).words.replaceAll(' ', operator)];
-    const { rows } = await postgres.pool.query({ name: match, text: sql, values });
-    if (n > 0) return;
-    const ours = await themis.client.query(aql, wordsOf(n)).all();
-    if (ours.length !== rows.length)
-      throw new Error(`${ours.length} rows here, ${rows.length} there`);
+  const answers: (readonly string[])[] = [];
+  const ours = await measure(context, what, 'ThemisDB', async (n) => {
+    const keys = await context.themis.client.query<string>(aql, wordsOf(n)).all();
+    if (n < warmUp) answers.push(keys);
   });
-  return [...results, peer];
+  if (tantivy === undefined) return [ours];
+  let [same, all] = [0, 0];
+  const peer = await measure(context, { ...what, pid: tantivy.pid }, 'tantivy', async (n) => {
+    const keys = await tantivy.search(
+      wordsOf(n).words.replaceAll(' ', match === 'all' ? ' AND ' : ' OR '),
+    );
+    if (n >= warmUp) return;
+    same += keys.filter((key) => answers[n]!.includes(key)).length;
+    all += Math.max(keys.length, answers[n]!.length);
+  });
+  const note = `${same} of ${all} hits are the same`;
+  if (same < all * 0.85) throw new Error(`only ${note}`);
+  return [{ ...ours, note }, peer];
 }

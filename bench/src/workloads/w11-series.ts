@@ -25,7 +25,12 @@ export const w11: Workload = {
       for (const question of questions(days)) {
         const answers: (readonly Column[])[] = [];
         for (const side of sides) {
-          const what = { workload: 'W11', what: question.what, scanned: question.points };
+          const what = {
+            workload: 'W11',
+            what: question.what,
+            scanned: question.points,
+            pid: side.pid(),
+          };
           results.push(
             await measure(context, what, side.system, async (n) => {
               const answer = await side.ask(question);
@@ -84,7 +89,7 @@ interface Side {
   readonly folder: string;
   write(batch: readonly Gauge[]): Promise<void>;
   ask(question: Question): Promise<readonly Column[]>;
-  cpuSeconds(): number;
+  pid(): number;
   stop(): Promise<void>;
   /** Everything is in files after it. */
   restart(): Promise<void>;
@@ -94,7 +99,7 @@ async function fill(side: Side, points: number): Promise<Result[]> {
   const { system } = side;
   const batches = [...gauges(points, pointsPerBatch)];
   const total = points * gaugeCount;
-  const cpuBefore = side.cpuSeconds();
+  const cpuBefore = cpuSecondsOf(side.pid());
   const begin = performance.now();
   let next = 0;
   const sender = async (): Promise<void> => {
@@ -102,7 +107,7 @@ async function fill(side: Side, points: number): Promise<Result[]> {
   };
   await Promise.all([sender(), sender()]);
   const seconds = (performance.now() - begin) / 1000;
-  const cpu = (side.cpuSeconds() - cpuBefore) / (total / 1e6);
+  const cpu = (cpuSecondsOf(side.pid()) - cpuBefore) / (total / 1e6);
   const result = { workload: 'W11', system };
   const written = {
     ...result,
@@ -152,7 +157,7 @@ async function ourSide(folder: string): Promise<Side> {
         })),
       );
     },
-    cpuSeconds: () => cpuSecondsOf(server.pid),
+    pid: () => server.pid,
     stop: () => server.stop(),
     restart: async () => {
       await server.stop();
@@ -201,7 +206,7 @@ async function peerSide(folder: string): Promise<Side | undefined> {
         })),
       );
     },
-    cpuSeconds: () => cpuSecondsOf(server.pid),
+    pid: () => server.pid,
     stop: () => server.stop(),
     restart: async () => {
       await server.stop();

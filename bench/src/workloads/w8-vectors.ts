@@ -4,8 +4,11 @@ import { makeVectors, prepareVectors, searchBoth, type VectorSet } from './vecto
 /** Made once: W8 and W9 search the same. */
 let sets: readonly VectorSet[] | undefined;
 
-export function vectorSets(): readonly VectorSet[] {
-  return (sets ??= [makeVectors(100_000, 128), makeVectors(20_000, 768)]);
+export function vectorSets(rows: number): readonly VectorSet[] {
+  return (sets ??= [
+    makeVectors(Math.ceil(rows / 10), 128),
+    makeVectors(Math.ceil(rows / 50), 768),
+  ]);
 }
 
 export const w8: Workload = {
@@ -13,7 +16,7 @@ export const w8: Workload = {
   title: 'the ten nearest vectors, one search at a time, client time',
   async run(context) {
     const results: Result[] = [];
-    for (const set of vectorSets()) {
+    for (const set of vectorSets(context.rows)) {
       await prepareVectors(context, set);
       results.push(...(await searchBoth(context, set, { workload: 'W8', groups: 100 })));
     }

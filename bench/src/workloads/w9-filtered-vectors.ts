@@ -7,7 +7,7 @@ export const w9: Workload = {
   title: 'the ten nearest vectors among those that a filter keeps',
   async run(context) {
     const results: Result[] = [];
-    for (const set of vectorSets()) {
+    for (const set of vectorSets(context.rows)) {
       await prepareVectors(context, set);
       for (const groups of [10, 1])
         results.push(...(await searchBoth(context, set, { workload: 'W9', groups })));

@@ -40,6 +40,10 @@ export class PostgresProcess {
     return postgres;
   }
 
+  get pid(): number {
+    return this.#child!.pid!;
+  }
+
   get isRunning(): boolean {
     return this.#child?.exitCode === null && this.#child.signalCode === null;
   }
@@ -101,6 +105,8 @@ export class PostgresProcess {
 }
 
 function binaries(): string | undefined {
+  const given = process.env['POSTGRES_BIN'];
+  if (given !== undefined) return given;
   const base = '/usr/lib/postgresql';
   if (!existsSync(base)) return undefined;
   const [newest] = readdirSync(base).sort((a, b) => Number(b) - Number(a));

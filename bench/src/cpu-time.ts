@@ -1,0 +1,23 @@
+import { readFileSync } from 'node:fs';
+
+const ticksPerSecond = 100;
+
+/** Processor time of a process and of its children, living and ended. 0 where there is no /proc. */
+export function familyCpuSeconds(pid: number): number {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    const ticks = stat
+      .slice(stat.lastIndexOf(')') + 2)
+      .split(' ')
+      .slice(11, 15);
+    const children =
+      readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').match(/\d+/g) ?? [];
+    return [
+      ...ticks.map((each) => Number(each) / ticksPerSecond),
+      ...children.map((child) => familyCpuSeconds(Number(child))),
+    ].reduce((sum, seconds) => sum + seconds);
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return 0;
+    throw error;
+  }
+}

@@ -1,0 +1,36 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+
+/** A tantivy index in the memory of a process of its own, asked through a pipe. */
+export interface Tantivy {
+  readonly pid: number;
+  /** The keys of the ten best texts. */
+  search(query: string): Promise<readonly string[]>;
+  stop(): void;
+}
+
+/** Resolves when the file is indexed. Undefined, with the reason printed, where tantivy is not installed. */
+export async function startTantivy(textsPath: string): Promise<Tantivy | undefined> {
+  if (spawnSync('python3', ['-c', 'import tantivy']).status !== 0) {
+    console.log('  tantivy is not installed (pip install tantivy): measured without it.');
+    return undefined;
+  }
+  const script = fileURLToPath(new URL('../tantivy_peer.py', import.meta.url));
+  const child = spawn('python3', [script, textsPath], { stdio: ['pipe', 'pipe', 'inherit'] });
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const nextLine = async (): Promise<string> => {
+    const next = await lines.next();
+    if (next.done === true) throw new Error('tantivy has ended');
+    return next.value;
+  };
+  await nextLine();
+  return {
+    pid: child.pid!,
+    search: async (query) => {
+      child.stdin.write(`${query}\n`);
+      return JSON.parse(await nextLine()) as string[];
+    },
+    stop: () => void child.stdin.end(),
+  };
+}

@@ -1,0 +1,56 @@
+import { Prng } from '@themisdb/base';
+import { hasExtension } from '../postgres.ts';
+import type { Context, Workload } from '../workload.ts';
+import { loadBoth } from './prepare.ts';
+import { runPair } from './queries.ts';
+
+const centreCount = 500;
+const metres = 5_000;
+/** The sphere of PostGIS is a little larger than that of AQL. */
+const postgisMetres = (metres * 6_371_008.7714) / 6_371_000;
+
+export const geo: Workload = {
+  name: 'geo',
+  title: 'points in central Europe beside PostGIS, one query at a time',
+  async run(given) {
+    const hasPeer = given.postgres !== undefined && (await hasExtension(given.postgres, 'postgis'));
+    const context = hasPeer ? given : { ...given, postgres: undefined };
+    const prng = new Prng(12);
+    const place = (): { x: number; y: number } => ({
+      x: 5 + 10 * prng.float(),
+      y: 45 + 10 * prng.float(),
+    });
+    await prepare(
+      context,
+      Array.from({ length: context.rows }, (_, n) => ({ n, ...place() })),
+    );
+    const centres = Array.from({ length: centreCount }, place);
+    const common = {
+      workload: 'geo',
+      values: (n: number) => centres[n % centreCount]!,
+      warmUp: centreCount,
+    };
+    const nearest = await runPair(context, {
+      ...common,
+      what: 'the ten nearest',
+      aql: 'FOR p IN places SORT DISTANCE(p.y, p.x, @y, @x) LIMIT 10 RETURN p.n',
+      sql: 'SELECT n FROM places ORDER BY place <-> ST_Point($1, $2)::geography LIMIT 10',
+    });
+    const within = await runPair(context, {
+      ...common,
+      what: `all within ${metres} m`,
+      aql: `FOR p IN places FILTER DISTANCE(p.y, p.x, @y, @x) <= ${metres} SORT p.n RETURN p.n`,
+      sql: `SELECT n FROM places WHERE ST_DWithin(place, ST_Point($1, $2)::geography, ${postgisMetres}, false) ORDER BY n`,
+    });
+    return [...nearest, ...within];
+  },
+};
+
+async function prepare(context: Context, documents: readonly object[]): Promise<void> {
+  const places = await context.themis.client.createCollection({ name: 'places' });
+  await places.createIndex({ type: 'geo', fields: ['y', 'x'] });
+  const point = `ST_Point((doc->>'x')::float8, (doc->>'y')::float8)::geography`;
+  await loadBoth(context, 'places', documents, `(doc->>'n')::int AS n, ${point} AS place`);
+  await context.postgres?.pool.query('CREATE INDEX ON places USING gist (place)');
+  await context.postgres?.pool.query('VACUUM ANALYZE places');
+}

@@ -238,8 +238,9 @@ export class Access {
     const name = text.slice(0, colon);
     // The user may have been created, or the password changed, on another node a moment ago.
     await this.#catchUp();
-    const principal = await this.logIn(name, text.slice(colon + 1), address);
+    // Read before the check: if the password is changed meanwhile, the old one must not be remembered as right.
     const password = this.#book.user(name)?.password;
+    const principal = await this.logIn(name, text.slice(colon + 1), address);
     if (password !== undefined) this.#basic.set(value, { user: name, password });
     if (this.#basic.size > basicMax) this.#basic.delete([...this.#basic.keys()][0]!);
     return principal;

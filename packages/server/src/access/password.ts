@@ -25,6 +25,20 @@ export async function hashPassword(password: string, cost: number): Promise<stri
   return textOf({ cost, ...usual }, salt, await derive(password, salt, { cost, ...usual }));
 }
 
+/** Refuses the passwords that are tried first: common ones, and the name of user or product. INVALID_FIELD. */
+export async function mustBeUncommon(password: string, user: string): Promise<void> {
+  const { dictionary } = await import('@zxcvbn-ts/language-common');
+  const lower = password.toLowerCase();
+  const isName = [user.toLowerCase(), 'themis', 'themisdb'].some(
+    (name) => lower.startsWith(name) && /^[\d!?.]{0,6}$/.test(lower.slice(name.length)),
+  );
+  if (!isName && !dictionary['passwords-common'].includes(lower)) return;
+  throw themisError('INVALID_FIELD', {
+    message: 'this password is among the first that others would try; take several unrelated words',
+    details: { path: ['password'] },
+  });
+}
+
 function textOf({ cost, blockSize, parallel }: Work, salt: Buffer, hash: Buffer): string {
   const bytes = [salt, hash].map((part) => part.toString('base64url'));
   return ['scrypt', cost, blockSize, parallel, ...bytes].join('$');

@@ -44,7 +44,8 @@ test.each(Object.keys(allowed))(
         const answer = await server.open(method, path.replaceAll(/\{\w+\}/g, 'x'), sent);
         answer.on('error', () => undefined).destroy();
         const isOpen = permission === 'public';
-        const isAllowed = namespace === 'own' && allowed[role]!.includes(permission);
+        const isAboutAll = path === '/api/admin/verify';
+        const isAllowed = namespace === 'own' && !isAboutAll && allowed[role]!.includes(permission);
         const where = `${role} ${method} ${path} in ${namespace}`;
         expect([where, answer.statusCode !== 403]).toEqual([where, isOpen || isAllowed]);
       }

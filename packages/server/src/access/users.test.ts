@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { routes } from '../http/routes/index.ts';
 import { startTestServer, type TestAnswer, type TestServer } from '../testing/test-server.ts';
 
 const everywhere = ['*'];
@@ -73,6 +74,67 @@ test('a right holds in its namespaces only, whether by route or by AQL', async (
   });
   const seen = (await server.send('GET', '/namespaces', { headers: admin })).json;
   expect(seen).toEqual({ namespaces: ['default', 'shop'] });
+});
+
+test('a tenant learns nothing of another, wherever a name can stand', async () => {
+  const theirs = { ...admin, 'x-themis-namespace': 'rival' };
+  await server.send('POST', '/collections', { json: { name: 'plans' }, headers: theirs });
+  await server.send('PUT', '/entity/plans/a', { json: { text: 'takeover' }, headers: theirs });
+  const before = (await server.send('GET', '/entity/plans/a', { headers: theirs })).json;
+  const urn = before._urn as string;
+  const headers = {
+    ...(await userWith('tina', [{ role: 'admin', namespaces: ['own'] }])),
+    'x-themis-namespace': 'own',
+  };
+  const send = (method: string, path: string, json?: unknown): Promise<TestAnswer> =>
+    server.send(method, path, { json, headers });
+  for (const { method, path } of routes) {
+    if (method !== 'GET' || /\{|stream|openapi|errors/.test(path)) continue;
+    expect((await send(method, path)).text, path).not.toMatch(/\brival|takeover/);
+  }
+  await send('POST', '/collections', { name: 'plans' });
+  await send('POST', '/collections', { name: 'links', type: 'edge' });
+  await send('PUT', '/entity/links/l', { _from: 'plans/a', _to: urn });
+  const queries = [
+    'RETURN DOCUMENT(@urn)',
+    'RETURN DOCUMENT("plans", [@urn])',
+    'FOR d IN plans FILTER d._urn == @urn RETURN d',
+    'FOR v IN 0..2 ANY @urn links RETURN v',
+    'REMOVE { _urn: @urn } IN plans RETURN OLD',
+  ];
+  const answers = await Promise.all([
+    ...['GET', 'DELETE'].map((method) => send(method, `/entity/${urn}`)),
+    ...['PUT', 'PATCH'].map((method) => send(method, `/entity/${urn}`, { text: 'mine' })),
+    ...['get', 'delete'].map((verb) => send('POST', `/batch/${verb}`, { items: [urn] })),
+    send('POST', '/graph/traverse', { start: urn }),
+    send('GET', '/collections/rival%2Fplans/entities'),
+    send('POST', '/api/admin/encryption/destroy', { namespace: 'rival' }),
+    ...queries.map((query) => send('POST', '/query/aql', { query, params: { urn } })),
+  ]);
+  for (const { status, text } of answers) {
+    expect(status, text).toBeLessThan(500);
+    expect(text).not.toMatch(/takeover|ROUTE_NOT_FOUND|UNKNOWN_FIELD/);
+  }
+  expect((await server.send('GET', '/entity/plans/a', { headers: theirs })).json).toEqual(before);
+});
+
+test('a new password needs the old one, and is long enough and not common', async () => {
+  const old = 'ö'.repeat(100);
+  const user = {
+    name: 'paula',
+    password: old,
+    grants: [{ role: 'viewer', namespaces: everywhere }],
+  };
+  await server.send('POST', '/api/admin/users', { json: user, headers: admin });
+  const headers = { authorization: `Basic ${Buffer.from(`paula:${old}`).toString('base64')}` };
+  const change = async (json: object): Promise<unknown> =>
+    codeOf(await server.send('PUT', '/auth/password', { json, headers }));
+  for (const weak of ['x7!k', 'Password1', 'iloveyou', 'Paula2026!', 'themisdb']) {
+    expect([weak, await change({ old, new: weak })]).toEqual([weak, 'INVALID_FIELD']);
+  }
+  expect(await change({ old: old.slice(1), new: 'kettle moss' })).toBe('UNAUTHENTICATED');
+  expect(await change({ old, new: 'kettle moss' })).toBe(204);
+  expect((await server.send('GET', '/collections', { headers })).status).toBe(401);
 });
 
 test('nobody reaches the users as data', async () => {

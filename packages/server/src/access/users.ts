@@ -5,7 +5,7 @@ import { unauthenticated, type Access } from './access.ts';
 import type { AccessChange } from './access-store.ts';
 import type { RoleRecord, TokenRecord, UserRecord } from './access-records.ts';
 import { mustKnowRoles, putRole, removeRole } from './own-roles.ts';
-import { makePassword } from './password.ts';
+import { makePassword, mustBeUncommon } from './password.ts';
 import { hashToken, makeToken } from './token.ts';
 
 export interface NewUser {
@@ -57,13 +57,15 @@ export class Users {
    * USER_EXISTS, LAST_ADMIN.
    */
   async add(
-    { name, oidc = false, password = makePassword(), grants }: NewUser,
+    { name, oidc = false, password: chosen, grants }: NewUser,
     caller: Owner,
   ): Promise<{ readonly user: UserRecord; readonly password: string }> {
     if (oidc && !this.#access.hasIssuer) {
       const message = `${name} could not log in: set oidc.issuer and oidc.audience first`;
       throw themisError('INVALID_FIELD', { message, details: { path: ['oidc'] } });
     }
+    if (chosen !== undefined) await mustBeUncommon(chosen, name);
+    const password = chosen ?? makePassword();
     const user: UserRecord = {
       type: 'user',
       name,
@@ -87,6 +89,7 @@ export class Users {
 
   /** A new password ends all logins of the user; API keys stay. USER_NOT_FOUND, LAST_ADMIN. */
   async alter(name: string, { password, grants }: UserChange): Promise<UserRecord> {
+    if (password !== undefined) await mustBeUncommon(password, name);
     const hash = password === undefined ? undefined : await this.#access.hashPassword(password);
     return this.#change(async (change) => {
       const user = mustUser(change, name);
@@ -98,7 +101,7 @@ export class Users {
       };
       await change.put(next);
       if (hash !== undefined)
-        await removeTokens(change, (token) => token.user === name && token.kind === 'login');
+        await removeTokens(change, (token) => token.user === name && token.kind !== 'key');
       return next;
     });
   }

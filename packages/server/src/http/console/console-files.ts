@@ -50,8 +50,12 @@ export class ConsoleFiles {
     this.#folder = folder;
   }
 
-  /** False when the request is not for the console. */
-  take(request: IncomingMessage, response: ServerResponse): boolean {
+  /** False when the request is not for the console. `defaults` alternates names and values of more headers. */
+  take(
+    request: IncomingMessage,
+    response: ServerResponse,
+    defaults: readonly string[] = [],
+  ): boolean {
     const { method, headers } = request;
     if (method !== 'GET' && method !== 'HEAD') return false;
     const [path] = request.url!.split('?', 1) as [string];
@@ -60,6 +64,7 @@ export class ConsoleFiles {
       return true;
     }
     if (path !== '/ui' && !path.startsWith('/ui/')) return false;
+    for (let i = 0; i < defaults.length; i += 2) response.setHeader(defaults[i]!, defaults[i + 1]!);
     void this.#answer(path.slice('/ui/'.length), request, response);
     return true;
   }

@@ -81,10 +81,12 @@ export const loginRoutes: readonly Route[] = [
       },
     },
     errors: ['UNAUTHENTICATED', 'TOO_MANY_REQUESTS'],
-    async handle({ services: { users }, carrier }, { body }) {
+    async handle({ services: { users }, carrier, principal }, { body }) {
       const { text, record } = await ('code' in body
         ? users.logInByCode(body.code)
         : users.logIn(body.user, body.password, carrier.address));
+      // The new cookie takes the place of the one before.
+      await users.logOut(principal);
       const lifeMs = record.expiresMs! - record.createdMs;
       const headers = { 'set-cookie': sessionCookie(text, lifeMs) };
       const expires = new Date(record.expiresMs!).toISOString();
@@ -102,7 +104,7 @@ export const loginRoutes: readonly Route[] = [
     errors: [],
     async handle({ services, principal }) {
       await services.users.logOut(principal);
-      return empty(204);
+      return empty(204, { 'set-cookie': sessionCookie('', 0) });
     },
   }),
   defineRoute({

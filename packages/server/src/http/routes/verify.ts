@@ -1,3 +1,4 @@
+import { allNamespaces, mustBeAllowed } from '@themisdb/database';
 import { shardName } from '@themisdb/sharding';
 import { verifyReplica } from '@themisdb/storage';
 import { z } from 'zod';
@@ -41,7 +42,9 @@ export const verifyRoutes: readonly Route[] = [
       },
     },
     errors: [],
-    handle: async ({ services, signal }) => {
+    handle: async ({ services, signal, principal }) => {
+      // It reads the data of all tenants, and faults name their collections.
+      mustBeAllowed({ principal, namespace: allNamespaces }, 'server:observe', services.isAllowed);
       const shards: z.infer<typeof checked>[] = [];
       for (const [shard, replica] of services.data.shards) {
         // This node has no replica of it.

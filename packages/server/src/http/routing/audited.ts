@@ -20,6 +20,8 @@ export async function audited(
   { body, run }: { readonly body: unknown; readonly run: () => Promise<Answer> | Answer },
 ): Promise<Answer> {
   const { audit } = exchange.services;
+  // Strangers can change nothing, and must not be able to fill the disk by trying.
+  if (exchange.principal.type === 'stranger') return run();
   const facts = { ...factsOf(exchange), ...told(body) };
   await exchange.wait(audit.record(event, facts));
   try {

@@ -2,8 +2,12 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { ServerConfig } from '../../config/server-config.ts';
 
 const preflightSeconds = 600;
-const secured = ['x-content-type-options', 'nosniff', 'cache-control', 'no-store'];
-const onlyTls = ['strict-transport-security', 'max-age=31536000'];
+const secured = Object.entries({
+  'x-content-type-options': 'nosniff',
+  'cache-control': 'no-store',
+  'content-security-policy': "default-src 'none'; base-uri 'none'; frame-ancestors 'none'",
+}).flat();
+const onlyTls = ['strict-transport-security', 'max-age=31536000; includeSubDomains'];
 
 /**
  * The headers that tell browsers what they may do with an answer. Pages of the setting `origins` may read it

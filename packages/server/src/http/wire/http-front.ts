@@ -67,14 +67,10 @@ export class HttpFront {
     const policy = new BrowserPolicy(config);
     const pipelines = new Pipelines();
     const take = (request: IncomingMessage, response: ServerResponse): void => {
-      if (policy.takePreflight(request, response) || files.take(request, response)) return;
+      const head = policy.headFor(request.headers);
+      if (policy.takePreflight(request, response) || files.take(request, response, head)) return;
       const principal = principals.get(request.socket);
-      const carrier = new HttpCarrier(
-        request,
-        response,
-        principal,
-        policy.headFor(request.headers),
-      );
+      const carrier = new HttpCarrier(request, response, principal, head);
       pipelines.enter(request, response, () => void handle(carrier));
     };
     // A client that waits for "100 Continue" gets it when a route begins to read the body.

@@ -1,0 +1,141 @@
+import { X509Certificate } from 'node:crypto';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ThemisClient } from '@themisdb/client';
+import { StartedCluster, succeeds, until } from './started-cluster.ts';
+
+const noRetry = { attemptsMax: 1 };
+const authorities = ['root.crt', 'nodes.crt', 'operators.crt', 'users.crt'];
+
+/** What an operator does to three secured nodes while clients write, and how long it takes to act. */
+export async function runDrills(): Promise<void> {
+  const cluster = new StartedCluster(3, true);
+  try {
+    const begunMs = performance.now();
+    await cluster.start();
+    console.log(`from "secure" to a user's first write: ${since(begunMs)}`);
+    await whileWriting(cluster.client(), () => takeRightAway(cluster));
+    await whileWriting(cluster.client({ retry: noRetry }), () => renew(cluster));
+    await replaceAuthorities(cluster);
+    await whileWriting(cluster.client(), () => revokeLeader(cluster));
+  } finally {
+    await cluster.stop();
+  }
+}
+
+function since(begunMs: number, endMs = performance.now()): string {
+  return `${((endMs - begunMs) / 1000).toFixed(2)} s`;
+}
+
+async function whileWriting(client: ThemisClient, drill: () => Promise<string>): Promise<void> {
+  const state = { isOver: false, writes: 0, failed: 0, lastMs: performance.now(), pauseMs: 0 };
+  const write = async (key: string): Promise<void> => {
+    while (!state.isOver) {
+      if (await succeeds(client.collection('c').put(key, { n: state.writes++ }))) {
+        state.pauseMs = Math.max(state.pauseMs, performance.now() - state.lastMs);
+        state.lastMs = performance.now();
+      } else state.failed++;
+    }
+  };
+  const writers = ['a', 'b', 'c', 'd'].map(write);
+  const result = await drill().finally(() => (state.isOver = true));
+  await Promise.all(writers);
+  console.log(
+    `${result}; ${state.failed} of ${state.writes} writes failed, longest pause ${since(0, state.pauseMs)}`,
+  );
+  if (state.failed > 0) process.exitCode = 1;
+}
+
+async function takeRightAway(cluster: StartedCluster): Promise<string> {
+  const admin = cluster.admin();
+  const { id, key } = await admin.request<{ id: string; key: string }>(
+    'POST',
+    '/api/admin/api-keys',
+    { json: { user: 'anna' } },
+  );
+  const readers = cluster.urls.map((url) =>
+    cluster.client({ url, auth: { token: key }, consistency: 'eventual' }).collection('c'),
+  );
+  await Promise.all(readers.map((reader) => reader.get('first')));
+  const begunMs = performance.now();
+  const ends = readers.map((reader) => until(async () => !(await succeeds(reader.get('first')))));
+  await admin.request('DELETE', `/api/admin/api-keys/${id}`);
+  return `a removed key is refused by all nodes after ${since(begunMs, Math.max(...(await Promise.all(ends))))}`;
+}
+
+async function renew(cluster: StartedCluster): Promise<string> {
+  await cluster.command(['secure', '--in', 'shop', '--renew'], {
+    input: `${cluster.passphrase}\n`,
+  });
+  await untilInForce(cluster, 'node.crt');
+  return 'certificates renewed';
+}
+
+/** The three steps of docs/how-to/certificates.md. */
+async function replaceAuthorities(cluster: StartedCluster): Promise<void> {
+  const cwd = join(cluster.folder, 'new');
+  mkdirSync(cwd);
+  await cluster.command(['secure', '--cluster', 'shop', ...cluster.addresses], { cwd });
+  const nodes = ['node1', 'node2', 'node3'];
+  const copy = (folders: readonly string[], files: readonly string[], keepsOld: boolean): void => {
+    for (const path of folders.flatMap((folder) => files.map((file) => `shop/${folder}/${file}`))) {
+      writeFileSync(
+        join(cluster.folder, path),
+        cluster.read(`new/${path}`) + (keepsOld ? cluster.read(path) : ''),
+      );
+    }
+  };
+  copy(['admin'], ['root.crt'], true);
+  const old = cluster.urls.map((url) => cluster.admin([url]));
+  await whileWriting(cluster.client(), async () => {
+    copy(nodes, authorities, true);
+    await untilInForce(cluster, 'users.crt');
+    copy(nodes, ['node.crt', 'node.key'], false);
+    await untilInForce(cluster, 'node.crt');
+    copy(nodes, authorities, false);
+    for (const admin of old) {
+      await until(
+        async () => !(await succeeds(admin.request('GET', '/livez', { timeoutMs: 2000 }))),
+      );
+    }
+    return 'authorities replaced, and the old administrator is refused';
+  });
+  cpSync(join(cwd, 'shop/admin'), join(cluster.folder, 'shop/admin'), { recursive: true });
+}
+
+async function untilInForce(cluster: StartedCluster, file: string): Promise<void> {
+  for (const [n, url] of cluster.urls.entries()) {
+    const { serialNumber } = new X509Certificate(cluster.read(`shop/node${n + 1}/${file}`));
+    const admin = cluster.admin([url]);
+    await until(async () =>
+      JSON.stringify(await admin.request('GET', '/api/admin/pki/certificates')).includes(
+        serialNumber,
+      ),
+    );
+  }
+}
+
+async function revokeLeader(cluster: StartedCluster): Promise<string> {
+  const { leader } = await cluster
+    .admin()
+    .request<{ leader: number }>('GET', '/api/admin/topology');
+  const { serialNumber } = new X509Certificate(cluster.read(`shop/node${leader}/node.crt`));
+  const others = cluster.urls.toSpliced(leader - 1, 1).map((url) => cluster.admin([url]));
+  const begunMs = performance.now();
+  await succeeds(
+    others[0]!.request('POST', '/api/admin/revocations', { json: { serial_number: serialNumber } }),
+  );
+  const ends = others.map((admin) =>
+    until(async () => {
+      const { nodes } = await admin.request<{ nodes: { is_reachable: boolean }[] }>(
+        'GET',
+        '/api/admin/topology',
+      );
+      return !nodes[leader - 1]!.is_reachable;
+    }),
+  );
+  const endMs = Math.max(...(await Promise.all(ends)));
+  await sleep(3000);
+  return `the revoked leader is cut off after ${since(begunMs, endMs)}`;
+}

@@ -17,6 +17,8 @@ export interface SessionOptions {
   readonly operator?: OperatorKey | OrderSigner | undefined;
 }
 
+const leadersMax = 4;
+
 export class Session {
   readonly caller: Caller;
   readonly namespace: string;
@@ -53,7 +55,21 @@ export class Session {
       const body = call.json === undefined ? '' : bodyText(call.json);
       const cluster = error.details['cluster'] as string;
       const { method, path } = call;
-      return this.call({ ...call, sign: () => sign({ method, path, body, cluster }) });
+      return this.#signed({ ...call, sign: () => sign({ method, path, body, cluster }) });
+    }
+  }
+
+  /**
+   * A leader that steps down in the middle of an order, as when it is removed, passes it on to its successor. That
+   * one finds the signature used up, and needs a new one.
+   */
+  async #signed(call: Omit<Call, 'namespace' | 'transaction'>): Promise<Answer> {
+    for (let leaders = 1; ; leaders++) {
+      try {
+        return await this.call(call);
+      } catch (error) {
+        if (!hasCode(error, 'ORDER_REPEATED') || leaders === leadersMax) throw error;
+      }
     }
   }
 

@@ -52,3 +52,4 @@ export {
   type Owned,
   type RequestRouterOptions,
 } from './requests/request-router.ts';
+export type { JobOrders } from './manager/context.ts';

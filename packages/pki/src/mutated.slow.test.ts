@@ -13,7 +13,7 @@ const identity = {
 } as const;
 const { raw } = issue(authority, { identity, nowMs: Date.now(), days: 1 }).certificate;
 
-function parsed(bytes: Uint8Array): X509Certificate | undefined {
+function parsed(bytes: Uint8Array) {
   try {
     return new X509Certificate(bytes);
   } catch {
@@ -21,25 +21,21 @@ function parsed(bytes: Uint8Array): X509Certificate | undefined {
   }
 }
 
-test(
-  'of 100,000 mutated certificates none is accepted, and none throws',
-  { timeout: 600_000 },
-  () => {
-    expect(identityOf(parsed(raw)!)).toEqual(identity);
-    const accepted = [];
-    for (let n = 0; n < 100_000; n++) {
-      const dice = createHash('sha256').update(String(n)).digest();
-      const bytes = Buffer.from(
-        n % 10 === 0 ? raw.subarray(0, dice.readUInt16BE(30) % raw.length) : raw,
-      );
-      for (let i = 0; i <= n % 4; i++)
-        bytes[dice.readUInt16BE(3 * i) % raw.length]! ^= dice[3 * i + 2]!;
-      const certificate = parsed(bytes);
-      // OpenSSL reads some other encodings of the very same certificate.
-      if (certificate === undefined || certificate.raw.equals(raw)) continue;
-      if (identityOf(certificate) && isIssuedBy(certificate, authority.certificate))
-        accepted.push(bytes.toString('base64'));
-    }
-    expect(accepted).toEqual([]);
-  },
-);
+test('of 100,000 mutated certificates none is accepted, and none throws', () => {
+  expect(identityOf(parsed(raw)!)).toEqual(identity);
+  const accepted = [];
+  for (let n = 0; n < 100_000; n++) {
+    const dice = createHash('sha256').update(String(n)).digest();
+    const bytes = Buffer.from(
+      n % 10 === 0 ? raw.subarray(0, dice.readUInt16BE(30) % raw.length) : raw,
+    );
+    for (let i = 0; i <= n % 4; i++)
+      bytes[dice.readUInt16BE(3 * i) % raw.length]! ^= dice[3 * i + 2]!;
+    const certificate = parsed(bytes);
+    // OpenSSL reads some other encodings of the very same certificate.
+    if (certificate === undefined || certificate.raw.equals(raw)) continue;
+    if (identityOf(certificate) && isIssuedBy(certificate, authority.certificate))
+      accepted.push(bytes.toString('base64'));
+  }
+  expect(accepted).toEqual([]);
+});

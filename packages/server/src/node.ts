@@ -405,7 +405,7 @@ function makeServices(
     isSecured: config.certs !== '',
     oidc: config.oidc,
     // With several shards, reading the users fails on such a node.
-    isCutOff: () => data.shards.size === 1 && !data.replica.status().leader,
+    isCutOff: () => data.ranges === undefined && !data.replica.status().leader,
     env,
     database,
     onLogin: ({ isRight, ...facts }) => audit.count(isRight ? 'LOGIN' : 'LOGIN_FAILED', facts),
@@ -418,7 +418,9 @@ function makeServices(
         : data.replica.awaitReadable({ type: 'strong' }, { timeoutMs: cluster.leaderWaitMs }),
   });
   const { isAllowed = access.isAllowed } = given;
-  const sharded = data.ranges && new ShardedNode({ ...given, config, data, database, cluster });
+  const orders = given.certificates && new Orders(database, given.certificates, env.clock);
+  const sharded =
+    data.ranges && new ShardedNode({ ...given, config, data, database, cluster, orders });
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock });
@@ -451,7 +453,7 @@ function makeServices(
     access,
     users: new Users(access, env.clock),
     keyChanges: new KeyChanges(database, () => data.replica.status().role === 'leader'),
-    orders: given.certificates && new Orders(database, given.certificates, env.clock),
+    orders,
     isAllowed,
     audit,
     auditHeads,

@@ -92,16 +92,19 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     load: async () => (await import('./node.ts')).setupNode,
   },
   'init-shard': {
+    signs: true,
     usage: 'init-shard',
     description: 'Make a node with its data the first one of a cluster that grows.',
     load: async () => (await import('./shard.ts')).setupInitShard,
   },
   'add-shard': {
+    signs: true,
     usage: 'add-shard',
     description: 'Add a shard, and a node for it, while everything is served.',
     load: async () => (await import('./shard.ts')).setupAddShard,
   },
   'restore-metadata': {
+    signs: true,
     usage: 'restore-metadata',
     description:
       'Fill an etcd or PostgreSQL that has lost the state of the cluster with the copy of the nodes.',

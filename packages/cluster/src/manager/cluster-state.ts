@@ -52,6 +52,8 @@ export interface Job {
   readonly state: 'running' | 'done' | 'cancelled';
   /** Whether the manager began it by itself. */
   readonly isAutomatic: boolean;
+  /** The operator's signature, in a secured cluster. */
+  readonly order?: JobOrder | undefined;
   readonly moves: readonly StoredMove[];
   readonly bytesPerSecond: number;
   readonly createdMs: number;
@@ -61,6 +63,13 @@ export interface Job {
   readonly bytes: number;
   /** The share of its tokens that has moved, from 0 to 1. */
   readonly done: number;
+}
+
+export interface JobOrder {
+  readonly operation_id: string;
+  readonly operator_id: string;
+  readonly cert_serial: string;
+  readonly signature_b64: string;
 }
 
 export function runningJob({ jobs }: ClusterState): Job | undefined {

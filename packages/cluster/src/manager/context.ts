@@ -2,6 +2,7 @@ import type { Env } from '@themisdb/base';
 import type { SpanningStore } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
+import type { Job } from './cluster-state.ts';
 import type { StateCopy } from './state-copy.ts';
 import type { StateKeeper } from './state-keeper.ts';
 import type { Survey } from './survey.ts';
@@ -27,9 +28,19 @@ export interface ManagerContext {
     'shardMap' | 'shardCount' | 'refresh' | 'rememberOwners' | 'moveRange'
   >;
   readonly copy: StateCopy;
+  /** Absent without certificates. */
+  readonly orders?: JobOrders | undefined;
   readonly keeper: StateKeeper;
   /** Asks all members how they are, and brings their copies of the state up to date. */
   readonly survey: () => Promise<Survey>;
+}
+
+/** Ties jobs to signed orders, outside the metadata store: whoever can write there cannot make up a job. */
+export interface JobOrders {
+  /** Notes which moves the order of a new job stands for. */
+  bind(job: Job): Promise<void>;
+  /** Rejects unless the job is the one that was bound, and its signature still counts. */
+  check(job: Job): Promise<void>;
 }
 
 export interface WaitOptions {

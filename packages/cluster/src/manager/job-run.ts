@@ -68,6 +68,7 @@ export class JobRun {
   async #move(move: RangeMove, signal: AbortSignal, onStep: () => void): Promise<void> {
     const { env, ranges, survey } = this.#context;
     const { from, to } = move;
+    await this.#mustBeOrdered();
     const nodes = await survey();
     if (!ranges.shardMap.shards.includes(to)) nodes.mustAllKnow(to);
     nodes.mustHaveRoom(to);
@@ -84,6 +85,12 @@ export class JobRun {
     }
   }
 
+  /** Each manager checks for itself, and again while it moves: revoking an operator stops their job. */
+  async #mustBeOrdered(): Promise<void> {
+    const { orders, settings } = this.#context;
+    if (!(this.job.isAutomatic && settings.autoReshard)) await orders?.check(this.job);
+  }
+
   #count({ entities, bytes, range }: MovedPart): void {
     this.#moved.entities += entities;
     this.#moved.bytes += bytes;
@@ -96,6 +103,7 @@ export class JobRun {
     if (!first.isLeading) throw first.notLeader();
     if (env.clock.monotonicMs() - this.#reportedMs < reportMs) return;
     const [nodes] = await Promise.all([survey(), this.#store({}), ranges.refresh()]);
+    await this.#mustBeOrdered();
     nodes.mustHaveRoom(target);
     this.#pace.observe(nodes.p99Ms);
     this.#reportedMs = env.clock.monotonicMs();

@@ -10,9 +10,10 @@ export interface JobOptions {
   /** Default 100 MB/s. */
   readonly bytesPerSecond?: number | undefined;
   readonly isAutomatic?: boolean | undefined;
+  readonly order?: Job['order'];
 }
 
-type NewJob = Pick<Job, 'type' | 'moves' | 'bytesPerSecond' | 'isAutomatic'>;
+type NewJob = Pick<Job, 'type' | 'moves' | 'bytesPerSecond' | 'isAutomatic' | 'order'>;
 
 const bytesPerSecondDefault = 100_000_000;
 const jobsKeptMax = 20;
@@ -38,15 +39,15 @@ export class Jobs {
   async begin(
     type: Job['type'],
     moves: readonly RangeMove[],
-    { bytesPerSecond = bytesPerSecondDefault, isAutomatic = false }: JobOptions = {},
+    { bytesPerSecond = bytesPerSecondDefault, isAutomatic = false, order }: JobOptions = {},
   ): Promise<void> {
     const nodes = await this.#context.survey();
     for (const { to } of moves) {
       nodes.mustBeWhole(to);
       nodes.mustHaveRoom(to);
     }
-    const job = { type, moves: moves.map(storedMove), bytesPerSecond, isAutomatic };
-    await this.#change((state) => this.#withNew(mustBeIdle(state), job));
+    const job = { type, moves: moves.map(storedMove), bytesPerSecond, isAutomatic, order };
+    await this.#start((state) => this.#withNew(mustBeIdle(state), job));
     this.#usualMs = nodes.p99Ms;
   }
 
@@ -70,15 +71,21 @@ export class Jobs {
   }
 
   /** Moves back what the last job has moved, also while it runs. MOVE_REFUSED if there never was one. */
-  undo(): Promise<void> {
-    return this.#change((state) => {
+  undo(order?: Job['order']): Promise<void> {
+    return this.#start((state) => {
       const last = state.jobs.at(-1);
       if (last === undefined) throw moveRefused('no range has moved yet, so there is none to undo');
       const moves = last.moves.map((move) => ({ ...move, from: move.to, to: move.from })).reverse();
       const { bytesPerSecond } = last;
-      const job = { type: 'undo', moves, bytesPerSecond, isAutomatic: false } as const;
+      const job = { type: 'undo', moves, bytesPerSecond, isAutomatic: false, order } as const;
       return this.#withNew(this.#cancelled(state), job);
     });
+  }
+
+  async #start(addJob: (state: ClusterState) => ClusterState): Promise<void> {
+    const { orders, keeper } = this.#context;
+    await orders?.bind(runningJob(addJob(await keeper.read()))!);
+    await this.#change(addJob);
   }
 
   async #change(change: (state: ClusterState) => ClusterState): Promise<void> {

@@ -1,6 +1,13 @@
 import { statfs } from 'node:fs/promises';
 import type { TimerHandle } from '@themisdb/base';
-import type { Cluster, ClusterState, NodeReport, ShardAccess, StateCopy } from '@themisdb/cluster';
+import type {
+  Cluster,
+  ClusterState,
+  JobOrders,
+  NodeReport,
+  ShardAccess,
+  StateCopy,
+} from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
 import type { MetadataStore } from '@themisdb/metadata';
 import { openMetadata } from '@themisdb/metadata/servers';
@@ -17,6 +24,7 @@ export interface ShardedNodeParts {
   readonly cluster: Cluster;
   readonly shards: ShardAccess;
   readonly copy: StateCopy;
+  readonly orders?: JobOrders | undefined;
   /** etcd or PostgreSQL; undefined for the embedded store. */
   readonly external: MetadataStore | undefined;
   /** Called with the replica of each shard that is added while the node runs. */
@@ -53,6 +61,7 @@ export class ShardedNode {
     cluster.manageShards({
       settings,
       metadata,
+      orders: parts.orders,
       copy,
       ranges: data.ranges!,
       everyMs: settings.manageMs,

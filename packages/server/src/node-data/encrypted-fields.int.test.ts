@@ -81,6 +81,7 @@ test('a rotation goes on after a restart, and the old root key is not needed any
     return new Set(all.map(([, start]) => Buffer.from(start!, 'base64url')[0]));
   };
   expect(await versions()).toEqual(new Set([1]));
+  const full = (await server.send('GET', '/api/admin/backup')).text;
   // Entities that a later schema would refuse are rotated like all others.
   const schema = { rule: { required: ['missing'] }, level: 'strict' };
   expect((await server.send('PATCH', '/collections/people', { json: { schema } })).status).toBe(
@@ -99,6 +100,18 @@ test('a rotation goes on after a restart, and the old root key is not needed any
     await sleep(50);
   }
   expect(await versions()).toEqual(new Set([2]));
+
+  const since = /"to":"([^"]+)"/.exec(full)![1];
+  const later = (await server.send('GET', `/api/admin/backup?after=${since}`)).text;
+  const data = join(folder, 'rotated');
+  await restoreInto(
+    data,
+    [full, later].map((part) => Readable.from([Buffer.from(part)])),
+  );
+  const copy = await start({ data, 'encryption-keys': keys });
+  const emails = await copy.aql('FOR u IN users RETURN u.email');
+  await copy.stop();
+  expect(emails.json.results.sort()).toEqual(secrets.toSorted());
 });
 
 test("destroying a tenant's keys erases him, and with his root key gone his backups too", async () => {

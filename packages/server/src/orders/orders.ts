@@ -1,4 +1,5 @@
 import { hasCode, type Clock } from '@themisdb/base';
+import type { Job, JobOrders } from '@themisdb/cluster';
 import {
   makeDatabase,
   systemNamespace,
@@ -7,6 +8,7 @@ import {
 } from '@themisdb/database';
 import { themisError, type Capability } from '@themisdb/protocol';
 import {
+  invalidSignature,
   mustBeFresh,
   verifyOrder,
   type SignedOrder,
@@ -15,7 +17,10 @@ import {
 } from './verify-order.ts';
 
 /** An order as stored, under its nonce. */
-export interface AcceptedOrder extends SignedOrder, VerifiedOrder {}
+export interface AcceptedOrder extends SignedOrder, VerifiedOrder {
+  /** The job that the order has begun, as `planOf` writes it. */
+  readonly plan?: string;
+}
 
 const collectionName = 'orders';
 
@@ -23,7 +28,7 @@ const collectionName = 'orders';
  * The orders that a secured cluster has accepted. Each is stored before it is carried out, on the condition that
  * it is not there yet. That refuses a repetition on every node, also after a restart.
  */
-export class Orders {
+export class Orders implements JobOrders {
   readonly #database: Database;
   readonly #trust: Trust;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -42,18 +47,46 @@ export class Orders {
   async accept(order: SignedOrder, needed: readonly Capability[]): Promise<AcceptedOrder> {
     const accepted = { ...order, ...verifyOrder(order, needed, this.#trust) };
     const { nonce } = accepted;
-    mustBeFresh(accepted, this.#clock.nowMs());
     // Only the leader of the first shard gets past this; others forward the order before it is used up.
     await this.#database.createCollection({ name: collectionName }, { ifNotExists: true });
     await this.#database.transaction(async (transaction) => {
       const orders = transaction.collection(collectionName);
-      if ((await orders.get(nonce)) === undefined) return orders.put(nonce, accepted);
+      if ((await orders.get(nonce)) === undefined) {
+        mustBeFresh(accepted, this.#clock.nowMs());
+        return orders.put(nonce, accepted);
+      }
       throw themisError('ORDER_REPEATED', {
         message: `the order ${nonce} was accepted before; to give it once more, sign it again`,
         details: { operation_id: nonce },
       });
     });
     return accepted;
+  }
+
+  async bind(job: Job): Promise<void> {
+    const order = await this.#orderOf(job);
+    if (order === undefined) return;
+    await this.#database
+      .collection(collectionName)
+      .put(order.nonce, { ...order, plan: planOf(job) });
+  }
+
+  /** SIGNATURE_INVALID, CAPABILITY_DENIED. */
+  async check(job: Job): Promise<void> {
+    const order = await this.#orderOf(job);
+    if (order?.plan !== planOf(job)) {
+      throw invalidSignature(
+        `no operator has ordered job ${job.id} as it stands; end it with themisdb rebalance cancel`,
+      );
+    }
+    verifyOrder(order, ['rebalance'], this.#trust);
+  }
+
+  async #orderOf({ order }: Job): Promise<AcceptedOrder | undefined> {
+    const id = order?.operation_id;
+    return typeof id === 'string'
+      ? this.#database.collection<AcceptedOrder>(collectionName).get(id)
+      : undefined;
   }
 
   async newest(count: number): Promise<readonly AcceptedOrder[]> {
@@ -65,4 +98,23 @@ export class Orders {
       throw error;
     }
   }
+}
+
+/** What a job shows of its order. */
+export function signatureOf({
+  nonce,
+  operator,
+  serial,
+  signature,
+}: AcceptedOrder): NonNullable<Job['order']> {
+  return {
+    operation_id: nonce,
+    operator_id: operator,
+    cert_serial: serial,
+    signature_b64: signature,
+  };
+}
+
+function planOf({ id, moves, order }: Job): string {
+  return JSON.stringify({ id, moves, order });
 }

@@ -57,6 +57,15 @@ const job = z
     type: z.enum(['rebalance', 'move', 'split', 'merge', 'undo']),
     state: z.enum(['running', 'paused', 'stuck', 'done', 'cancelled']),
     is_automatic: z.boolean(),
+    order: z
+      .object({
+        operation_id: z.string(),
+        operator_id: z.string(),
+        cert_serial: z.string(),
+        signature_b64: z.string(),
+      })
+      .optional()
+      .meta({ description: 'The signature under it, in a secured cluster.' }),
     ranges: z.array(rangeMove),
     bytes_per_second: z.int().meta({ description: 'The rate limit.' }),
     created: z.string(),
@@ -138,6 +147,7 @@ export function jobBody(manager: Manager, given: Job): object {
     type,
     state: isPaused ? 'paused' : problem === undefined ? state : 'stuck',
     is_automatic: given.isAutomatic,
+    order: given.order,
     ranges: moves.map(rangeBody),
     bytes_per_second: given.bytesPerSecond,
     created: new Date(createdMs).toISOString(),

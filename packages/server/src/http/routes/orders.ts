@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { AcceptedOrder } from '../../orders/orders.ts';
+import { signatureOf, type AcceptedOrder } from '../../orders/orders.ts';
 import { fresh } from '../routing/placement.ts';
 import { defineRoute, type Route } from '../routing/route.ts';
 import { json } from '../wire/answer.ts';
@@ -47,16 +47,13 @@ export const orderRoutes: readonly Route[] = [
 
 function orderBody(accepted: AcceptedOrder): z.infer<typeof order> {
   return {
-    operation_id: accepted.nonce,
-    operator_id: accepted.operator,
-    cert_serial: accepted.serial,
+    ...signatureOf(accepted),
     signed: new Date(accepted.created * 1000).toISOString(),
     method: accepted.method,
     path: accepted.target,
     content_type: accepted.contentType,
     body: accepted.body,
     signature_input: accepted.input,
-    signature_b64: accepted.signature,
     certificate_b64: accepted.certificate,
   };
 }

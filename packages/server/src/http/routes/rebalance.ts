@@ -1,6 +1,7 @@
 import { storedMove, type Resharding } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
+import { signatureOf } from '../../orders/orders.ts';
 import {
   balanceOf,
   balanceSchema,
@@ -101,7 +102,8 @@ export const rebalanceRoutes: readonly Route[] = [
       errors,
       async handle(exchange) {
         const { jobs } = managerOf(exchange);
-        await (verb === 'cancel' || verb === 'undo' ? jobs[verb]() : jobs.pause(verb === 'pause'));
+        if (verb === 'undo') await jobs.undo(exchange.order && signatureOf(exchange.order));
+        else await (verb === 'cancel' ? jobs.cancel() : jobs.pause(verb === 'pause'));
         return changed(exchange);
       },
     }),
@@ -154,6 +156,7 @@ async function begin(
   }
   await managerOf(exchange).reshard(wanted, {
     bytesPerSecond: bytes_per_second,
+    order: exchange.order && signatureOf(exchange.order),
     ...waitOf(exchange),
   });
   return changed(exchange);

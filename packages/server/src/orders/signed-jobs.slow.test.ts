@@ -1,0 +1,87 @@
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { silentLog } from '@themisdb/base';
+import type { Job } from '@themisdb/cluster';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../env/certificates.ts';
+import { embedded, openData } from '../node-data/open.ts';
+import { TestCertificates } from '../testing/test-certificates.ts';
+import { sleep, TestCluster } from '../testing/test-cluster.ts';
+import { signedOrder } from '../testing/test-orders.ts';
+import type { TestAnswer } from '../testing/test-server.ts';
+import { Orders, signatureOf } from './orders.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'themis-jobs-'));
+const certificates = new TestCertificates(root);
+const admin = certificates.client('operator', 'admin');
+const path = '/api/admin/rebalance';
+afterAll(() => rmSync(root, { recursive: true }));
+
+test('the next manager goes on with a signed job, until its operator is revoked', async () => {
+  const flags = {
+    'cluster-shards': 2,
+    'cluster-manage-ms': 200,
+    'cluster-election-ms': 3000,
+    'cluster-leader-wait-ms': 30_000,
+  };
+  const cluster = await TestCluster.start(3, flags, { certificates });
+  onTestFinished(() => cluster.stop());
+  let node = cluster.nodes[0]!;
+  const order = async (signer: typeof admin, to: string, json = {}): Promise<void> => {
+    const { status, code, text } = await node.send('POST', to, signedOrder(signer, to, json));
+    if (code === 'ORDER_REPEATED') return order(signer, to, json);
+    expect(status, text).toBe(200);
+  };
+  const until = async (fits: (job: TestAnswer['json']) => boolean): Promise<TestAnswer['json']> => {
+    for (; ; await sleep(100)) {
+      const { job } = (await node.send('GET', path)).json;
+      if (job !== undefined && fits(job)) return job;
+    }
+  };
+  await node.send('POST', '/collections', { json: { name: 'c' } });
+  await node.aql('FOR n IN 1..2000 INSERT { pad: REPEAT("x", 1000) } INTO c');
+  const olga = certificates.client('operator', 'olga', { capabilities: ['rebalance'] });
+  await order(olga, path, { from: 'shard-002', to: 'shard-001', bytes_per_second: 4000 });
+
+  await cluster.stopNode(await cluster.leader());
+  node = await cluster.leader();
+  const taken = await until(() => true);
+  expect(taken.order).toMatchObject({ operator_id: 'olga' });
+  await until(({ progress }) => progress.entities > taken.progress.entities);
+  await order(admin, '/api/admin/revocations', {
+    serial_number: new X509Certificate(olga.cert).serialNumber,
+  });
+  await until(({ state, problem }) => state === 'stuck' && /was revoked/.test(problem));
+  await order(admin, `${path}/undo`);
+  expect(await until(({ state }) => state === 'done')).toMatchObject({
+    type: 'undo',
+    order: { operator_id: 'admin' },
+  });
+}, 300_000);
+
+test('a job that was made up or changed in the metadata store is refused', async () => {
+  const database = embedded(await openData('unused', { engine: 'memory', log: silentLog }));
+  onTestFinished(() => database.close());
+  const trust = { current: Certificates.read(certificates.node(1)), isRevoked: () => false };
+  const orders = new Orders(database, trust, database.env.clock);
+  const headers = signedOrder(admin, path, {}).headers!;
+  const signed = {
+    method: 'POST',
+    target: path,
+    contentType: 'application/json',
+    body: '{}',
+    input: headers['signature-input']!.slice('sig1='.length),
+    signature: headers['signature']!.split(':')[1]!,
+    certificate: headers['themis-operator-certificate']!.split(':')[1]!,
+  };
+  const order = signatureOf(await orders.accept(signed, ['rebalance']));
+  const move = { from: 1, to: 2, first: '0', last: '7' };
+  const job = { id: 1, moves: [move], order } as unknown as Job;
+  await orders.bind(job);
+  await orders.check(job);
+  for (const change of [{ id: 2 }, { moves: [{ ...move, to: 3 }] }, { order: undefined }]) {
+    await expect(orders.check({ ...job, ...change })).rejects.toThrow(/no operator has ordered/);
+  }
+});

@@ -10,6 +10,7 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: {
       nodes: { type: 'string', default: '3' },
+      shards: { type: 'string', default: '1' },
       rounds: { type: 'string', default: '2' },
       seed: { type: 'string', default: '1' },
       clients: { type: 'string', default: '8' },
@@ -33,15 +34,16 @@ async function main(): Promise<number> {
   );
   const folder = mkdtempSync(join(values.folder, 'themis-faults-'));
   const nodes = Number(values.nodes);
+  const shards = Number(values.shards);
   const print = (line: string): void => console.log(line);
   print(
-    `${nodes} node${nodes === 1 ? '' : 's'}, ${values.rounds} rounds each, seed ${values.seed}`,
+    `${nodes} node${nodes === 1 ? '' : 's'}, ${shards} shard${shards === 1 ? '' : 's'}, ${values.rounds} rounds each, seed ${values.seed}`,
   );
   let violations = 0;
   for (const kind of chosen) {
     const numbers = { rounds: Number(values.rounds), seed: Number(values.seed) };
     const clients = Number(values.clients);
-    violations += await runKind({ kind, folder, nodes, clients, print, ...numbers });
+    violations += await runKind({ kind, folder, nodes, shards, clients, print, ...numbers });
   }
   if (violations === 0 && !values.keep) rmSync(folder, { recursive: true });
   else print(`histories, logs and data are left in ${folder}`);

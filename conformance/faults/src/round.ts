@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { Bank } from './clients/bank.ts';
 import { HttpClient, type Answer } from './clients/http-client.ts';
 import { useLists } from './clients/lists.ts';
 import { probe, watch, type ProbeLog } from './clients/probe.ts';
@@ -13,6 +14,7 @@ export interface RoundOptions {
   readonly cluster: ClusterUnderTest;
   readonly folder: string;
   readonly kind: FaultKind;
+  readonly shards: number;
   readonly round: number;
   readonly seed: number;
   readonly clients: number;
@@ -28,35 +30,41 @@ export interface RoundResult {
   /** From the fault to the end of the first write begun after it, for each client that got one. */
   readonly failoverMs: readonly number[];
   readonly strongReads: number;
+  /** Only with several shards. */
+  readonly bank: Bank | undefined;
   readonly notes: readonly string[];
   readonly violations: readonly Violation[];
 }
 
 const settleMs = 1000;
 const attemptTimeoutMs = 1000;
+/** The clients of the bank outwait a fault, to hear what the server says of a commit that it has hit. */
+const bankTimeoutMs = 15_000;
 
 /** Load, a fault in the middle of it, its end, and a look at what is there afterwards. */
 export async function runRound(options: RoundOptions): Promise<RoundResult> {
   const { cluster, kind } = options;
   const place = placeOf(options.round);
-  for (const name of [place.acks, place.registers, place.lists]) {
+  for (const name of [place.acks, place.registers, place.lists, place.bank]) {
     await createCollection(cluster, name);
   }
   const notes: string[] = [];
-  const load = startLoad(options, place);
+  const bank = options.shards > 1 ? new Bank() : undefined;
   const scene: Scene = {
     cluster,
     folder: options.folder,
     prng: new Prng(options.seed * 1000 + options.round),
-    leader: (await cluster.leader()) ?? 0,
+    leader: (await cluster.leader(1 + ((options.round - 1) % options.shards))) ?? 0,
     victims: new Set(),
     damage: options.damage,
     note: (text) => void notes.push(text),
   };
+  const load = startLoad(options, place, bank);
   let struck: number;
   let logs: ProbeLog[];
   try {
     await sleep(settleMs);
+    if (bank !== undefined) await untilBusy(bank);
     struck = now();
     await kind.strike(scene);
     await sleep(kind.holdMs);
@@ -67,6 +75,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   } finally {
     logs = await load.stop();
   }
+  if (bank !== undefined) await closeBooks(cluster, place, bank);
   const acks = new Set(logs.flatMap((log) => log.acks.map(({ key }) => key)));
   const refused = new Set(logs.flatMap((log) => log.refused));
   const result: RoundResult = {
@@ -75,11 +84,39 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     refused,
     failoverMs: logs.flatMap((log) => failoverOf(log, struck)),
     strongReads: logs.reduce((sum, log) => sum + log.strongReads, 0),
+    bank,
     notes,
-    violations: logs.flatMap((log) => log.violations),
+    violations: [...logs, bank].flatMap((log) => log?.violations ?? []),
   };
   const found = await verify(cluster, result);
   return { ...result, violations: [...result.violations, ...found] };
+}
+
+/** However slow the machine is, the fault has to strike transactions that are getting through. */
+async function untilBusy(bank: Bank): Promise<void> {
+  const end = performance.now() + 120_000;
+  while (bank.receipts.done.length < 10 || bank.audits === 0) {
+    if (performance.now() > end) throw new Error('transfers do not succeed even before the fault');
+    await sleep(20);
+  }
+}
+
+/** Writes every account, which a lock that was left behind would prevent, and audits at every node. */
+async function closeBooks({ urls }: ClusterUnderTest, place: Place, bank: Bank): Promise<void> {
+  const http = new HttpClient({ endpoints: urls, first: 0, timeoutMs: 60_000 });
+  const ask = (json: object): Promise<Answer> =>
+    insist(http, () => http.send('POST', '/query/aql', { headers: strong, json }), {});
+  try {
+    await ask({
+      query: `FOR d IN ${place.bank} UPDATE d WITH { isClosed: true } IN ${place.bank}`,
+    });
+    for (const node of urls.keys()) {
+      http.goTo(node);
+      await bank.auditOnce(place.bank, ask);
+    }
+  } finally {
+    http.close();
+  }
 }
 
 function failoverOf(log: ProbeLog, struck: number): number[] {
@@ -92,14 +129,19 @@ interface Load {
   stop(): Promise<ProbeLog[]>;
 }
 
-function startLoad(options: RoundOptions, place: Place): Load {
+function startLoad(options: RoundOptions, place: Place, bank: Bank | undefined): Load {
   const { cluster, clients } = options;
   let isOver = false;
   const prng = new Prng(options.seed * 1_000_000 + options.round);
-  const worker = (name: string, n: number, pauseMs: number): WorkerOptions => ({
+  const worker = (
+    name: string,
+    n: number,
+    pauseMs: number,
+    timeoutMs = attemptTimeoutMs,
+  ): WorkerOptions => ({
     name,
     place,
-    http: new HttpClient({ endpoints: cluster.urls, first: n, timeoutMs: attemptTimeoutMs }),
+    http: new HttpClient({ endpoints: cluster.urls, first: n, timeoutMs }),
     prng: prng.fork(),
     pauseMs,
     isOver: () => isOver,
@@ -124,6 +166,10 @@ function startLoad(options: RoundOptions, place: Place): Load {
     }),
     ...Array.from({ length: 4 }, (_, n) => useLists(worker(`t${n}`, n, 20), options.lists)),
   ];
+  if (bank !== undefined) {
+    for (let n = 0; n < 6; n++) work.push(bank.transfer(worker(`b${n}`, n, 5, bankTimeoutMs)));
+    for (let n = 0; n < 2; n++) work.push(bank.audit(worker(`a${n}`, n, 30, bankTimeoutMs)));
+  }
   return {
     stop: async () => {
       isOver = true;

@@ -12,6 +12,7 @@ export interface RunOptions {
   readonly kind: FaultKind;
   readonly folder: string;
   readonly nodes: number;
+  readonly shards: number;
   readonly rounds: number;
   readonly seed: number;
   /** Clients that insert as fast as they can. */
@@ -21,7 +22,7 @@ export interface RunOptions {
 
 /** All rounds of one kind of fault on one cluster. The number of violations. */
 export async function runKind(options: RunOptions): Promise<number> {
-  const { kind, nodes, print } = options;
+  const { kind, nodes, shards, print } = options;
   const reason =
     nodes < (kind.nodesMin ?? 1) ? `needs ${kind.nodesMin} nodes` : kind.reasonToSkip?.();
   if (reason !== undefined) {
@@ -33,7 +34,13 @@ export async function runKind(options: RunOptions): Promise<number> {
   mkdirSync(folder, { recursive: true });
   const preparation = await kind.prepare?.(folder, nodes);
   const isSupervised = kind.isSupervised === true;
-  const cluster = await ClusterUnderTest.make({ folder, nodes, isSupervised, ...preparation });
+  const cluster = await ClusterUnderTest.make({
+    folder,
+    nodes,
+    shards,
+    isSupervised,
+    ...preparation,
+  });
   const damage = new DamageLedger();
   const registers = new History<RegisterOperation>(join(folder, 'registers.jsonl'));
   const lists = new History<ListTransaction>(join(folder, 'lists.jsonl'));
@@ -100,6 +107,14 @@ function printSummary(
   print(
     `  ${results.length} rounds: ${sum(({ acks }) => acks.size)} acknowledged inserts, ${sum(({ strongReads }) => strongReads)} strong reads of the newest`,
   );
+  if (results.some(({ bank }) => bank !== undefined)) {
+    const [done, unknown] = (['done', 'unknown'] as const).map((told) =>
+      sum(({ bank }) => bank!.receipts[told].length),
+    );
+    print(
+      `  bank: ${done} transfers acknowledged, ${unknown} with an open outcome, ${sum(({ bank }) => bank!.audits)} audits`,
+    );
+  }
   if (kind.isFailover) {
     const first = results.flatMap(({ failoverMs }) =>
       failoverMs.length === 0 ? [] : [Math.min(...failoverMs)],

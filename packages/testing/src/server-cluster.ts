@@ -130,6 +130,17 @@ export async function findLeader(nodes: readonly ServerProcess[]): Promise<numbe
   return found;
 }
 
+/** The index of the node that leads a shard, as the first running node has heard; undefined if it knows none. */
+export async function findShardLeader(
+  nodes: readonly ServerProcess[],
+  shard: number,
+): Promise<number | undefined> {
+  const answer = await fetch(`${nodes.find((node) => node.isRunning)!.url}/api/admin/topology`);
+  const { shards } = (await answer.json()) as { shards?: { leader_url?: string }[] };
+  const index = nodes.findIndex(({ url }) => url === shards?.[shard - 1]?.leader_url);
+  return index < 0 ? undefined : index;
+}
+
 interface View {
   readonly isLeader: boolean;
   readonly term: number;
@@ -141,7 +152,7 @@ async function viewOf(node: ServerProcess): Promise<View | undefined> {
     const signal = AbortSignal.timeout(1000);
     const text = await (await fetch(`${node.url}/metrics`, { signal })).text();
     const metric = (name: string): number =>
-      Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1] ?? NaN);
+      Number(new RegExp(`^${name}(?:\\{shard="1"\\})? (\\S+)$`, 'm').exec(text)?.[1] ?? NaN);
     return { isLeader: metric('themis_raft_is_leader') === 1, term: metric('themis_raft_term') };
   } catch {
     // Paused, or not listening yet.

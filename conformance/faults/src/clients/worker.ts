@@ -7,6 +7,7 @@ export interface Place {
   readonly acks: string;
   readonly registers: string;
   readonly lists: string;
+  readonly bank: string;
 }
 
 export function placeOf(round: number): Place {
@@ -15,6 +16,7 @@ export function placeOf(round: number): Place {
     acks: `acks_${round}`,
     registers: `registers_${round}`,
     lists: `lists_${round}`,
+    bank: `bank_${round}`,
   };
 }
 

@@ -1,4 +1,4 @@
-import { findLeader, ServerCluster } from '@themisdb/testing/server-cluster';
+import { findLeader, findShardLeader, ServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 import { sleep } from '../clients/worker.ts';
 import { Network } from '../network/network.ts';
@@ -7,6 +7,7 @@ import { replaceMember, type Replacement } from './membership.ts';
 export interface ClusterOptions {
   readonly folder: string;
   readonly nodes: number;
+  readonly shards: number;
   /** For the process of one node. */
   readonly variablesOf?: (node: number) => Readonly<Record<string, string>>;
   /** Starts nodes again whose replica has stopped, as whatever runs a server does. */
@@ -37,11 +38,12 @@ export class ClusterUnderTest {
   }
 
   static async make(options: ClusterOptions): Promise<ClusterUnderTest> {
-    const { folder, nodes, variablesOf, isSupervised = false } = options;
+    const { folder, nodes, shards, variablesOf, isSupervised = false } = options;
     let network: Network | undefined;
     const servers = await ServerCluster.make({
       folder,
       nodes,
+      config: shards === 1 ? {} : { 'cluster.shards': shards },
       ...(variablesOf === undefined ? {} : { variablesOf }),
       openLinks: async (peerPorts) => (network = await Network.open(peerPorts)),
     });
@@ -75,9 +77,9 @@ export class ClusterUnderTest {
     return !node.isRunning && !this.#isToBeStarted(node);
   }
 
-  /** The node that says it leads. */
-  leader(): Promise<number | undefined> {
-    return findLeader(this.nodes);
+  /** The node that says it leads; for a shard other than the first, the one that is said to. */
+  leader(shard = 1): Promise<number | undefined> {
+    return shard === 1 ? findLeader(this.nodes) : findShardLeader(this.nodes, shard);
   }
 
   /**

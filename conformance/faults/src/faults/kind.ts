@@ -15,7 +15,7 @@ export interface Scene {
   readonly cluster: ClusterUnderTest;
   readonly folder: string;
   readonly prng: Prng;
-  /** The leader when the round began to look for its victim. */
+  /** The leader when the round began to look for its victim; each round takes that of the next shard. */
   readonly leader: number;
   /** The nodes that were hurt, for `heal`. */
   readonly victims: Set<number>;

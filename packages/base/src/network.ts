@@ -70,6 +70,8 @@ export interface NetworkConnection {
 export interface ProvenNode {
   readonly clusterId: string;
   readonly nodeId: number;
+  /** Where nodes run several processes: the numbers under which those of this node speak, instead of its own. */
+  readonly processIds?: readonly number[];
 }
 
 export interface ConnectionHandlers {

@@ -92,8 +92,8 @@ function helloOf(identity: PeerIdentity, { limits, served }: ChannelEndOptions):
 /** A node must not speak under the number of another one. */
 function mustBeProven({ identity }: Hello, { provenNode }: NetworkConnection): void {
   if (provenNode === undefined) return;
-  const { clusterId, nodeId } = provenNode;
-  if (identity.clusterId === clusterId && identity.nodeId === nodeId) return;
+  const { clusterId, nodeId, processIds = [nodeId] } = provenNode;
+  if (identity.clusterId === clusterId && processIds.includes(identity.nodeId)) return;
   const message = `node ${identity.nodeId} of ${identity.clusterId} has the certificate of node ${nodeId} of ${clusterId}`;
   throw new FrameFault('wrong-node', message);
 }

@@ -28,6 +28,7 @@ export { defectExitCode } from './defect-exit.ts';
 export { openApiOf } from './http/observing/openapi.ts';
 export { routes } from './http/routes/index.ts';
 export type { Route } from './http/routing/route.ts';
+export { processesForCores } from './processes/supervisor.ts';
 export { startServer, type RunningServer, type StartOptions, type StopOptions } from './server.ts';
 export { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 export { isRouter } from './config/cluster.ts';

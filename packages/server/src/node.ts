@@ -171,7 +171,8 @@ export class DatabaseNode {
     const copy = config.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
     const certificates = CertificateFolder.of(config, env);
     const network =
-      givenNetwork ?? (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates));
+      givenNetwork ??
+      (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates, config.processes));
     const watchdog = isWatched ? new Watchdog(config, log) : undefined;
     const nodes = await openNodes(config, { env, network, onDefect });
     nodes.setRegistered(copy.state?.nodes ?? []);
@@ -247,7 +248,8 @@ export class DatabaseNode {
   }
 
   reload({ cluster, roles }: ServerConfig): void {
-    checkCluster({ cluster, roles });
+    // The supervisor of several processes has checked the settings as they were given.
+    if (this.#services.config.processes === 1) checkCluster({ cluster, roles });
     this.#cluster.nodes.setNodes(cluster.peers);
   }
 

@@ -5,6 +5,8 @@ export interface RunningServer {
   /** `http://host:port`, for clients on this machine. */
   readonly url: string;
   readonly port: number;
+  /** The number of processes that serve, if there are several. */
+  readonly processes?: number;
   /** Direct access to the database for the process that runs the server. */
   readonly database: Database;
   /**

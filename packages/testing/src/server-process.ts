@@ -173,3 +173,14 @@ export async function freePorts(count: number): Promise<number[]> {
   await Promise.all(servers.map((server) => once(server.close(), 'close')));
   return ports;
 }
+
+/** The first of `count` free ports in a row, below those that the system hands out by itself. */
+export async function freePortRange(count: number): Promise<number> {
+  for (;;) {
+    const first = 10_000 + Math.floor(Math.random() * 15_000);
+    const servers = Array.from({ length: count }, (_, n) => createServer().listen(first + n, '127.0.0.1'));
+    const tries = await Promise.allSettled(servers.map((server) => once(server, 'listening')));
+    await Promise.all(servers.map((server) => once(server.close(), 'close')));
+    if (tries.every(({ status }) => status === 'fulfilled')) return first;
+  }
+}

@@ -6,6 +6,7 @@ import {
   flagOf,
   isRouter,
   loadConfig,
+  processesForCores,
   startServer,
   type ConfigName,
   type RunningServer,
@@ -38,7 +39,7 @@ the file. On SIGHUP cluster.peers is read anew from the file.`,
     const config = load();
     const server = await startOrExplain(config);
     process.on('SIGHUP', () => reload(server, load, terminal));
-    welcome(terminal, server.url, config);
+    welcome(terminal, server, config);
     await untilStopped(server, terminal);
   });
 };
@@ -49,8 +50,9 @@ function describe(name: ConfigName): string {
   return shown === '' ? summary : `${summary} Default: ${shown}.`;
 }
 
-function welcome(terminal: Terminal, url: string, config: ServerConfig): void {
+function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig): void {
   const { engine, data, cluster, port } = config;
+  const { url } = server;
   const state =
     cluster.node === 0
       ? 'ThemisDB is ready.'
@@ -59,7 +61,7 @@ function welcome(terminal: Terminal, url: string, config: ServerConfig): void {
   const place = isRouter(config) ? 'none, as a router' : engine === 'memory' ? 'memory' : data;
   if (config.certs !== '') {
     terminal.stdout.write(`
-  ${state}   ${url}   data: ${place}
+  ${state}   ${url}   data: ${place}${aboutCores(server, config)}
 
   Everybody has to log in. As administrator: export THEMIS_CERTS=…/admin, then npx themisdb topology
 
@@ -77,7 +79,7 @@ function welcome(terminal: Terminal, url: string, config: ServerConfig): void {
       : []),
   ];
   terminal.stdout.write(`
-  ${state}   ${url}   data: ${place}
+  ${state}   ${url}   data: ${place}${aboutCores(server, config)}
 
   Open ${url}/ui in a browser, or try it here:
 ${lines.map((line) => `    ${line}`).join('\n')}
@@ -85,6 +87,12 @@ ${lines.map((line) => `    ${line}`).join('\n')}
   It is open to every program on this machine. npx themisdb user add, or npx themisdb secure, changes that.
   Stop with Ctrl-C.
 `);
+}
+
+function aboutCores({ processes }: RunningServer, { engine, cluster }: ServerConfig): string {
+  if (processes !== undefined) return `   ${processes} processes`;
+  if (processesForCores() === 1 || engine === 'memory' || cluster.node !== 0) return '';
+  return `\n  One process serves. In a new data folder, --processes auto would run ${processesForCores()} on this machine's cores.`;
 }
 
 /** Started by `npm start` of this repository, which has commands of its own. */

@@ -1,5 +1,6 @@
 import { roles, shardsMax } from '@themisdb/cluster';
 import { defaultTiming } from '@themisdb/replication';
+import { processesMax } from '../processes/numbers.ts';
 import type {
   ClusterConfig,
   OidcConfig,
@@ -17,6 +18,8 @@ export interface ConfigKey {
   readonly min?: number;
   readonly max?: number;
   readonly choices?: readonly string[];
+  /** A word that an integer takes beside numbers. */
+  readonly word?: string;
   readonly summary: string;
 }
 
@@ -43,6 +46,15 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 'rocksdb',
     choices: ['rocksdb', 'memory'],
     summary: 'Storage engine; `memory` keeps no data after the process ends.',
+  },
+  processes: {
+    type: 'integer',
+    default: 1,
+    min: 1,
+    max: processesMax,
+    word: 'auto',
+    summary:
+      'Number of processes that share the port, the memory and the data, to use more cores; fixed when the data is created, and the same on every node. `auto`: as many as the data has, and one for every two cores for new data.',
   },
   cacheBytes: {
     type: 'bytes',

@@ -24,6 +24,7 @@ export interface ServerConfig {
   readonly port: number;
   readonly data: string;
   readonly engine: 'rocksdb' | 'memory';
+  readonly processes: number | 'auto';
   readonly cacheBytes: number;
   readonly indexMemoryBytes: number;
   readonly roles: readonly Role[];

@@ -11,6 +11,7 @@ export type Setting = string | number | boolean | readonly string[] | readonly N
  */
 export function readSetting(key: ConfigKey, given: unknown, where: () => string): Setting {
   if (key.type === 'peers') return readPeers(given, where);
+  if (key.word !== undefined && given === key.word) return key.word;
   const value = convert(key, given);
   if (value !== undefined && isWithin(key, value)) return value;
   throw themisError('CONFIG_INVALID', {
@@ -74,7 +75,7 @@ function allowed(key: ConfigKey): string {
   if (key.choices !== undefined) return key.choices.join(', ');
   switch (key.type) {
     case 'integer':
-      return `an integer from ${key.min} to ${key.max}`;
+      return `an integer from ${key.min} to ${key.max}${key.word === undefined ? '' : `, or ${key.word}`}`;
     case 'bytes':
       return `bytes from ${key.min} to ${key.max}, as 65536, 64KiB, 16MiB or 1GiB`;
     case 'duration':

@@ -6,6 +6,7 @@ import type { Env } from '@themisdb/base';
 import { uriOf } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../config/server-config.ts';
+import { nodeIdsOf } from '../processes/numbers.ts';
 import { Certificates } from './certificates.ts';
 
 const shownMax = 1000;
@@ -91,13 +92,16 @@ export class CertificateFolder {
 
   /** The folder of the setting `certs`, checked against the cluster settings; undefined without one. */
   static of(
-    { certs, cluster }: Pick<ServerConfig, 'certs' | 'cluster'>,
+    { certs, cluster, processes }: Pick<ServerConfig, 'certs' | 'cluster' | 'processes'>,
     env: Pick<Env, 'clock' | 'timers' | 'log'>,
   ): CertificateFolder | undefined {
     if (certs === '') return undefined;
     const folder = new CertificateFolder(certs, env);
     const { cluster: clusterId, name } = folder.current.identity;
-    if (cluster.node === 0 || (cluster.id === clusterId && String(cluster.node) === name)) {
+    if (
+      cluster.node === 0 ||
+      (cluster.id === clusterId && nodeIdsOf(Number(name), processes).includes(cluster.node))
+    ) {
       return folder;
     }
     folder.close();

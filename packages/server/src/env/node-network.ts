@@ -33,10 +33,13 @@ export const socketOptions: Pick<
   highWaterMark,
 };
 
+/** A TCP address, or the path of a Unix socket. */
+type Endpoint = { readonly host: string; readonly port: number } | { readonly path: string };
+
 /** How sockets are made, with or without TLS. */
 export interface Sockets {
   makeServer(onSocket: (socket: Socket) => void): Server;
-  connect(host: string, port: number): Socket;
+  connect(endpoint: Endpoint): Socket;
   /** Emitted once an outgoing socket can be used. */
   readonly connectEvent: 'connect' | 'secureConnect';
   /**
@@ -50,13 +53,12 @@ export interface Sockets {
 export function networkOver(sockets: Sockets): Network {
   return {
     async listen(address, onConnection) {
-      const { host, port } = parseAddress(address);
       const server = sockets.makeServer((socket) => {
         const provenNode = sockets.prove?.(socket);
         if (sockets.prove !== undefined && provenNode === undefined) return void socket.destroy();
         onConnection(new SocketConnection(socket, provenNode));
       });
-      await listening(server, host, port);
+      await listening(server, address);
       return makeListener(server);
     },
 
@@ -69,14 +71,15 @@ export function networkOver(sockets: Sockets): Network {
 /** The network over TCP. */
 export const nodeNetwork: Network = networkOver({
   makeServer: (onSocket) => createServer({ pauseOnConnect: true, ...socketOptions }, onSocket),
-  connect: (host, port) => connect({ host, port, ...socketOptions }),
+  connect: (endpoint) => connect({ ...endpoint, ...socketOptions }),
   connectEvent: 'connect',
 });
 
-function listening(server: Server, host: string, port: number): Promise<void> {
+function listening(server: Server, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    server.once('error', (error) => reject(socketFailure(formatAddress(host, port), error)));
-    server.listen({ host, port }, () => {
+    server.once('error', (error) => reject(socketFailure(address, error)));
+    // One of several processes would otherwise have its supervisor listen for it.
+    server.listen({ ...parseAddress(address), exclusive: true }, () => {
       server.removeAllListeners('error');
       resolve();
     });
@@ -84,10 +87,10 @@ function listening(server: Server, host: string, port: number): Promise<void> {
 }
 
 function makeListener(server: Server): NetworkListener {
-  const { address, port } = server.address() as AddressInfo;
+  const bound = server.address() as AddressInfo | string;
   let closing: Promise<void> | undefined;
   return {
-    address: formatAddress(address, port),
+    address: typeof bound === 'string' ? bound : formatAddress(bound.address, bound.port),
     // server.close() stops listening at once, but its callback waits for all connections to end.
     close: () => (closing ??= Promise.resolve(void server.close())),
   };
@@ -101,8 +104,7 @@ function connectTo(
   const { timeoutMs = connectTimeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
     if (signal?.aborted) return reject(signal.reason);
-    const { host, port } = parseAddress(address);
-    const socket = sockets.connect(host, port);
+    const socket = sockets.connect(parseAddress(address));
     const onError = (error: Error): void => giveUp(socketFailure(address, error));
     const settle = (): void => {
       clearTimeout(timer);
@@ -139,7 +141,8 @@ function connectionFailed(address: string, why: string): ThemisError {
   });
 }
 
-function parseAddress(address: string): { host: string; port: number } {
+function parseAddress(address: string): Endpoint {
+  if (address.startsWith('/')) return { path: address };
   const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(address);
   const port = Number(match?.[3]);
   if (match !== null && port <= 65_535) return { host: (match[1] ?? match[2])!, port };

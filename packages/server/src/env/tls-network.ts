@@ -1,6 +1,8 @@
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { Network, ProvenNode } from '@themisdb/base';
 import { limitOfNode } from '@themisdb/pki';
+import type { ServerConfig } from '../config/server-config.ts';
+import { nodeIdsOf } from '../processes/numbers.ts';
 import type { CertificateFolder } from './certificate-folder.ts';
 import { networkOver, socketOptions } from './node-network.ts';
 
@@ -10,7 +12,10 @@ const handshakeTimeoutMs = 10_000;
  * The network between the nodes of a secured cluster: TLS 1.3, in which both ends show the certificate of a
  * node. Others are disconnected before a byte is read.
  */
-export function makeTlsNetwork(certificates: CertificateFolder): Network {
+export function makeTlsNetwork(
+  certificates: CertificateFolder,
+  processes: ServerConfig['processes'] = 1,
+): Network {
   return networkOver({
     makeServer(onSocket) {
       const server = createServer({
@@ -28,18 +33,17 @@ export function makeTlsNetwork(certificates: CertificateFolder): Network {
       });
       return server;
     },
-    connect: (host, port) =>
+    connect: (endpoint) =>
       connect({
         ...socketOptions,
         ...certificates.current.context,
-        host,
-        port,
+        ...endpoint,
         // The issuer and the number of the node are checked instead of its host name.
         checkServerIdentity: () => undefined,
       }),
     connectEvent: 'secureConnect',
     prove(socket) {
-      const node = nodeOf(socket as TLSSocket, certificates);
+      const node = nodeOf(socket as TLSSocket, certificates, processes);
       certificates.onHandshake(socket, node && `node ${node.nodeId}`);
       return node;
     },
@@ -47,7 +51,11 @@ export function makeTlsNetwork(certificates: CertificateFolder): Network {
 }
 
 /** The node that the certificate of the other end names; undefined if it is not one of this cluster. */
-function nodeOf(socket: TLSSocket, certificates: CertificateFolder): ProvenNode | undefined {
+function nodeOf(
+  socket: TLSSocket,
+  certificates: CertificateFolder,
+  processes: ServerConfig['processes'],
+): ProvenNode | undefined {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined || certificates.isRevoked(certificate.serialNumber)) {
     return undefined;
@@ -55,5 +63,7 @@ function nodeOf(socket: TLSSocket, certificates: CertificateFolder): ProvenNode 
   const identity = certificates.current.identify(certificate);
   if (identity?.kind !== 'node' || limitOfNode(identity) !== undefined) return undefined;
   certificates.watch(socket, certificate);
-  return { clusterId: identity.cluster, nodeId: Number(identity.name) };
+  const nodeId = Number(identity.name);
+  const proven = { clusterId: identity.cluster, nodeId };
+  return processes === 1 ? proven : { ...proven, processIds: nodeIdsOf(nodeId, processes) };
 }

@@ -27,6 +27,7 @@ import {
 } from '@themisdb/storage';
 import { openWal, type Wal, type WalStats } from '@themisdb/wal';
 import { makeNodeEnv } from '../env/index.ts';
+import { mustFitProcesses } from '../processes/folders.ts';
 import { openNew, openOrRebuild, openWhole } from './damaged-state.ts';
 import { makeMemoryWal } from './memory-wal.ts';
 import { NodeShards, type ShardMember } from './node-shards.ts';
@@ -122,6 +123,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const options = { ...given, rules: given.rules ?? cipher.rules(collectionRules) };
   const isMemory = options.engine === 'memory';
   const env = envOf(path, options);
+  if (!isMemory) await mustFitProcesses(env.disk, 1);
   const openEngine = async (): Promise<KvEngine> =>
     isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0);
   const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
@@ -224,7 +226,7 @@ async function openReplicasOn(
   try {
     const replicas = new NodeReplicas({ env, engine, wal, ...member });
     const { indexMemoryBytes: given = 0 } = options;
-    const indexMemoryBytes = new MemoryBudget(given > 0 ? given : Math.floor(totalmem() / 4));
+    const indexMemoryBytes = new MemoryBudget(given > 0 ? given : defaultIndexMemoryBytes());
     await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes });
     return { wal, held };
   } catch (error) {
@@ -243,6 +245,14 @@ export function envOf(path: string, { engine, env, log }: OpenOptions): Env {
 function openRocks(env: Env, cacheBytes: number): Promise<KvEngine> {
   return openRocksDB({
     path: env.disk.nativePath('state'),
-    cacheBytes: cacheBytes > 0 ? cacheBytes : Math.min(2 ** 30, Math.floor(totalmem() / 8)),
+    cacheBytes: cacheBytes > 0 ? cacheBytes : defaultCacheBytes(),
   });
+}
+
+export function defaultCacheBytes(): number {
+  return Math.min(2 ** 30, Math.floor(totalmem() / 8));
+}
+
+export function defaultIndexMemoryBytes(): number {
+  return Math.floor(totalmem() / 4);
 }

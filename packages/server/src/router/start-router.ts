@@ -23,7 +23,8 @@ export async function startRouter(
   const nodes = await ClusterNodes.open({
     env,
     network:
-      options.network ?? (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates)),
+      options.network ??
+      (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates, config.processes)),
     clusterId: cluster.id,
     nodeId: cluster.node,
     role: 'router',

@@ -36,16 +36,14 @@ export class HttpFront {
   private constructor(
     server: Server,
     frames: ClientFrames,
-    { host, certs }: Pick<ServerConfig, 'host' | 'certs'>,
+    config: Pick<ServerConfig, 'host' | 'certs'>,
     timers: Pick<Timers, 'after'>,
   ) {
     this.#server = server;
     this.#frames = frames;
     this.#timers = timers;
     this.port = (server.address() as AddressInfo).port;
-    const scheme = certs === '' ? 'http' : 'https';
-    const name = anyAddress.has(host) ? 'localhost' : host;
-    this.url = `${scheme}://${name.includes(':') ? `[${name}]` : name}:${this.port}`;
+    this.url = urlOf(config, this.port);
   }
 
   /** Starts listening. Rejects with CONFIG_INVALID if the port is in use. */
@@ -108,6 +106,13 @@ export class HttpFront {
   }
 }
 
+/** The URL of a port for clients on this machine. */
+export function urlOf({ host, certs }: Pick<ServerConfig, 'host' | 'certs'>, port: number): string {
+  const scheme = certs === '' ? 'http' : 'https';
+  const name = anyAddress.has(host) ? 'localhost' : host;
+  return `${scheme}://${name.includes(':') ? `[${name}]` : name}:${port}`;
+}
+
 /** Addresses that stand for every address of the machine. */
 const anyAddress: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
 
@@ -144,7 +149,7 @@ function bind(server: Server, config: ServerConfig): Promise<void> {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const why =
         error.code === 'EADDRINUSE'
-          ? 'the port is in use; give another with --port'
+          ? `the port is in use; give another with --port${config.processes === 1 ? '' : `, after which ${config.processes} more are free for the processes`}`
           : (error.code ?? error.message);
       reject(
         themisError('CONFIG_INVALID', {

@@ -22,6 +22,10 @@ import { w11 } from './workloads/w11-series.ts';
 import { w12 } from './workloads/w12-replicated-write.ts';
 import { w12Profile } from './workloads/w12-profile.ts';
 import { w13 } from './workloads/w13-failover.ts';
+import { w14 } from './workloads/w14-move.ts';
+import { w15 } from './workloads/w15-router.ts';
+import { processes } from './workloads/processes.ts';
+import { shardScans } from './workloads/shard-scans.ts';
 
 const workloads: readonly (Workload | ClusterWorkload)[] = [
   w1,
@@ -40,6 +44,10 @@ const workloads: readonly (Workload | ClusterWorkload)[] = [
   w12,
   w12Profile,
   w13,
+  w14,
+  w15,
+  shardScans,
+  processes,
 ];
 
 const peers: readonly string[] = ['PostgreSQL', 'etcd', 'VictoriaMetrics', 'tantivy'];
@@ -49,6 +57,10 @@ async function main(): Promise<void> {
     allowPositionals: true,
     options: {
       nodes: { type: 'string', default: '3' },
+      shards: { type: 'string', default: '1,8' },
+      processes: { type: 'string', default: '1,2' },
+      megabytes: { type: 'string', default: '100' },
+      'kill-leaders': { type: 'boolean', default: false },
       rounds: { type: 'string', default: '10' },
       rows: { type: 'string', default: '1000000' },
       seconds: { type: 'string', default: '10' },
@@ -73,10 +85,19 @@ async function main(): Promise<void> {
       const hasPostgres = !values['no-postgres'];
       await runSharing(sharing, { folder, seconds, rows: Number(values.rows), hasPostgres });
     }
-    const { nodes, rounds } = values;
+    const context = {
+      folder,
+      seconds,
+      nodes: Number(values.nodes),
+      rounds: Number(values.rounds),
+      rows: Number(values.rows),
+      shards: values.shards.split(',').map(Number),
+      processes: values.processes.split(',').map(Number),
+      megabytes: Number(values.megabytes),
+      killsLeaders: values['kill-leaders'],
+    };
     for (const workload of chosen.filter((one) => 'runClusters' in one)) {
       console.log(`\n${workload.name}: ${workload.title}`);
-      const context = { folder, seconds, nodes: Number(nodes), rounds: Number(rounds) };
       print(await workload.runClusters(context));
     }
   } finally {

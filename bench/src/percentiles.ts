@@ -22,12 +22,13 @@ export function percentile(values: readonly number[], p: number): number {
   return sorted[Math.min(sorted.length - 1, Math.ceil((p / 100) * sorted.length) - 1)] ?? NaN;
 }
 
-/** `workers` loops calling `once` until `seconds` are over; the first tenth is not counted. */
+/** `workers` loops calling `once` until `seconds` are over; the first tenth is counted only in `calls`. */
 export async function load(
   workers: number,
   seconds: number,
   once: (worker: number, n: number) => Promise<void>,
-): Promise<{ readonly perSecond: number; readonly latencies: Latencies }> {
+): Promise<{ readonly perSecond: number; readonly latencies: Latencies; readonly calls: number }> {
+  let calls = 0;
   const latencies = new Latencies();
   const begin = performance.now();
   const warm = begin + seconds * 100;
@@ -37,9 +38,10 @@ export async function load(
       for (let n = 0; performance.now() < end; n++) {
         const started = performance.now();
         await once(worker, n);
+        calls++;
         if (started >= warm) latencies.add(performance.now() - started);
       }
     }),
   );
-  return { perSecond: latencies.count / ((performance.now() - warm) / 1000), latencies };
+  return { perSecond: latencies.count / ((performance.now() - warm) / 1000), latencies, calls };
 }

@@ -1,44 +1,88 @@
-import { findLeader, makeServerCluster } from '@themisdb/testing/server-cluster';
-import type { ServerProcess } from '@themisdb/testing/server-process';
+import { execFile } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { ThemisClient } from '@themisdb/client';
+import { findLeader, findShardLeader, ServerCluster } from '@themisdb/testing/server-cluster';
+import { commandPath, type ServerProcess } from '@themisdb/testing/server-process';
 
 export interface ThemisCluster {
   readonly nodes: readonly ServerProcess[];
-  leader(): Promise<ServerProcess>;
+  /** A patient client that knows all nodes. */
+  readonly client: ThemisClient;
+  leader(shard?: number): Promise<ServerProcess>;
   createCollection(name: string): Promise<void>;
+  /** The processor time of all nodes. */
+  cpuSeconds(): number;
+  startRouter(): Promise<ServerProcess>;
+  /** Runs `themisdb verify-shards`, and rejects if that finds a fault. */
+  verifyShards(): Promise<void>;
   stop(): Promise<void>;
 }
 
+export interface ThemisClusterOptions {
+  readonly shards?: number;
+  readonly nodeFlagsOf?: (node: number) => readonly string[];
+}
+
+/** Resolves when the nodes are ready and lead about as many shards each. */
 export async function startThemisCluster(
   folder: string,
-  nodes: number,
-  nodeFlagsOf: (node: number) => readonly string[] = () => [],
+  count: number,
+  { shards = 1, nodeFlagsOf = () => [] }: ThemisClusterOptions = {},
 ): Promise<ThemisCluster> {
-  const processes = await makeServerCluster({ folder, nodes, nodeFlagsOf });
-  for (const process of processes) process.start();
-  await Promise.all(processes.map((process) => process.untilReady()));
+  const config = shards === 1 ? {} : { 'cluster.shards': shards };
+  const servers = await ServerCluster.make({ folder, nodes: count, nodeFlagsOf, config });
+  const { nodes } = servers;
+  const started: ServerProcess[] = [];
+  const start = async (server: ServerProcess): Promise<ServerProcess> => {
+    started.push(server);
+    server.start();
+    await server.untilReady();
+    return server;
+  };
+  await Promise.all(nodes.map(start));
+  await untilSpread(nodes, shards);
+  const client = new ThemisClient({ urls: nodes.map(({ url }) => url), timeoutMs: 300_000 });
   return {
-    nodes: processes,
-    leader: () => leaderOf(processes),
-    createCollection: async (name) => {
-      const { url } = await leaderOf(processes);
-      const answer = await fetch(`${url}/collections`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ name }),
-      });
-      if (!answer.ok) throw new Error(`no collection ${name}: ${await answer.text()}`);
+    nodes,
+    client,
+    leader: (shard = 1) => leaderOf(nodes, shard),
+    createCollection: async (name) => void (await client.createCollection({ name })),
+    cpuSeconds: () => nodes.reduce((sum, node) => sum + node.cpuSeconds(), 0),
+    startRouter: async () => start(await servers.makeRouter()),
+    verifyShards: async () => {
+      await Promise.all(nodes.map((node) => node.untilReady()));
+      await promisify(execFile)(process.execPath, [
+        commandPath,
+        'verify-shards',
+        '--url',
+        nodes[0]!.url,
+      ]);
     },
     stop: async () => {
-      await Promise.all(processes.map((process) => process.stop()));
+      await client.close();
+      await Promise.all(started.map((server) => server.stop()));
     },
   };
 }
 
-async function leaderOf(processes: readonly ServerProcess[]): Promise<ServerProcess> {
-  for (let attempt = 0; attempt < 300; attempt++) {
-    const leader = await findLeader(processes);
-    if (leader !== undefined) return processes[leader]!;
-    await new Promise((resolve) => setTimeout(resolve, 100));
+async function untilSpread(nodes: readonly ServerProcess[], shards: number): Promise<void> {
+  for (let attempt = 0; attempt < 60; attempt++) {
+    const leaders = await Promise.all(
+      Array.from({ length: shards }, (_, n) => leaderOf(nodes, n + 1)),
+    );
+    const counts = nodes.map((node) => leaders.filter((leader) => leader === node).length);
+    if (Math.max(...counts) - Math.min(...counts) <= 1) return;
+    await sleep(1000);
   }
-  throw new Error('no node of ThemisDB led within 30 s');
+  console.log('  the leaders have not spread evenly within a minute: measured as they are');
+}
+
+async function leaderOf(nodes: readonly ServerProcess[], shard: number): Promise<ServerProcess> {
+  for (let attempt = 0; attempt < 300; attempt++) {
+    const leader = await (shard === 1 ? findLeader(nodes) : findShardLeader(nodes, shard));
+    if (leader !== undefined) return nodes[leader]!;
+    await sleep(100);
+  }
+  throw new Error(`no node of ThemisDB led shard ${shard} within 30 s`);
 }

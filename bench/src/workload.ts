@@ -15,8 +15,15 @@ export interface ClusterContext {
   readonly folder: string;
   readonly nodes: number;
   readonly seconds: number;
-  /** Failovers to measure. */
+  /** Failovers, or runs of a query, to measure. */
   readonly rounds: number;
+  readonly rows: number;
+  /** The numbers of shards, and of processes, to compare. */
+  readonly shards: readonly number[];
+  readonly processes: readonly number[];
+  /** The size of a move, and whether the leader of each side is killed once during it. */
+  readonly megabytes: number;
+  readonly killsLeaders: boolean;
 }
 
 /** One line of the result table. */

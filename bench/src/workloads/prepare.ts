@@ -1,5 +1,6 @@
 import { createReadStream, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ThemisClient } from '@themisdb/client';
 import { makeDocument, writeJsonl } from '../documents.ts';
 import type { Context } from '../workload.ts';
 
@@ -55,7 +56,18 @@ export async function loadBoth(
   await postgres.pool.query(`CREATE TABLE ${name} AS SELECT ${columns} FROM load; DROP TABLE load`);
 }
 
-export async function jsonlFile(context: Context, rows: number): Promise<string> {
+/** Creates a collection with `rows` documents and no further indexes. */
+export async function importDocuments(
+  client: ThemisClient,
+  name: string,
+  context: Pick<Context, 'folder' | 'rows'>,
+): Promise<void> {
+  const collection = await client.createCollection({ name });
+  const { created } = await collection.import(readFile(await jsonlFile(context, context.rows)));
+  if (created !== context.rows) throw new Error(`loaded only ${created} documents`);
+}
+
+export async function jsonlFile(context: Pick<Context, 'folder'>, rows: number): Promise<string> {
   const path = join(context.folder, `documents-${rows}.jsonl`);
   if (!existsSync(path)) await writeJsonl(path, rows);
   return path;

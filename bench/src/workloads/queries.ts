@@ -72,7 +72,10 @@ export async function measure(
 }
 
 /** A benchmark of a wrong answer is worth nothing: both sides must agree. */
-function checkSame(pair: QueryPair, [ours, theirs]: readonly unknown[]): void {
+export function checkSame(
+  pair: Pick<QueryPair, 'workload' | 'what'>,
+  [ours, theirs]: readonly unknown[],
+): void {
   const round = (value: unknown): unknown =>
     JSON.parse(JSON.stringify(value), (_, v: unknown) =>
       typeof v === 'number' ? Number(v.toPrecision(9)) : v,

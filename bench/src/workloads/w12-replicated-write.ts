@@ -21,20 +21,26 @@ export const w12: ClusterWorkload = {
       console.log(`  skipped: ${reason}`);
       return [];
     }
-    return [...(await measureThemis(context)), ...(await measureEtcd(context))];
+    const results: Result[] = [];
+    for (const shards of context.shards) results.push(...(await measureThemis(context, shards)));
+    return [...results, ...(await measureEtcd(context))];
   },
 };
 
-async function measureThemis(context: ClusterContext): Promise<Result[]> {
-  const cluster = await startThemisCluster(join(context.folder, 'w12-themis'), context.nodes);
+async function measureThemis(context: ClusterContext, shards: number): Promise<Result[]> {
+  const cluster = await startThemisCluster(
+    join(context.folder, `w12-themis-${shards}`),
+    context.nodes,
+    { shards },
+  );
   try {
     const leader = await cluster.leader();
     await cluster.createCollection('w12');
     const hosts = cluster.nodes.map(({ url }) => url.replace('http://', ''));
     return await measure(context, {
-      system: 'ThemisDB',
+      system: shards === 1 ? 'ThemisDB' : `with ${shards} shards`,
       target: 'themis',
-      leader: leader.url.replace('http://', ''),
+      leader: shards === 1 || context.nodes === 1 ? leader.url.replace('http://', '') : undefined,
       all: hosts,
       pids: cluster.nodes.map(({ pid }) => pid!),
     });
@@ -65,14 +71,16 @@ async function measureEtcd(context: ClusterContext): Promise<Result[]> {
 interface Side {
   readonly system: string;
   readonly target: LoadOptions['target'];
-  readonly leader: string;
+  /** Undefined where several nodes lead. */
+  readonly leader: string | undefined;
   readonly all: readonly string[];
   readonly pids: readonly number[];
 }
 
 async function measure(context: ClusterContext, side: Side): Promise<Result[]> {
   const results: Result[] = [];
-  const places: [string, readonly string[]][] = [['at the leader', [side.leader]]];
+  const places: [string, readonly string[]][] = [];
+  if (side.leader !== undefined) places.push(['at the leader', [side.leader]]);
   if (context.nodes > 1) places.push(['at all nodes', side.all]);
   for (const [place, endpoints] of places) {
     for (const clients of clientCounts) {

@@ -85,6 +85,25 @@ export class ServerCluster {
     this.nodes[n]!.configure(this.#configOf(n));
   }
 
+  /** A node that only passes requests on to the others; it is not started. */
+  async makeRouter(): Promise<ServerProcess> {
+    const node = ++this.#idMax;
+    const peers = [
+      {
+        id: this.idOf(0),
+        address: `127.0.0.1:${this.#members[0]!.peerPort}`,
+        url: this.nodes[0]!.url,
+      },
+    ];
+    const [port] = await freePorts(1);
+    const config = { roles: ['router'], cluster: { node, peers } };
+    return new ServerProcess({
+      folder: join(this.#options.folder, `node${node}`),
+      port: port!,
+      config,
+    });
+  }
+
   #makeProcess(n: number, membership: { readonly join?: true } = {}): ServerProcess {
     const { folder, variablesOf, nodeFlagsOf } = this.#options;
     const { id, httpPort } = this.#members[n]!;

@@ -1,9 +1,14 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+
+/** The built command. */
+export const commandPath: string = fileURLToPath(
+  new URL('../../cli/dist/bin/themis.js', import.meta.url),
+);
 
 export type ConfigRest = Readonly<Record<string, unknown>>;
 
@@ -76,10 +81,9 @@ export class ServerProcess {
   /** `variables` apply to this start only. */
   start(variables: Readonly<Record<string, string>> = {}): void {
     if (this.isRunning) throw new Error(`the server at ${this.url} runs already`);
-    const binary = fileURLToPath(new URL('../../cli/dist/bin/themis.js', import.meta.url));
     const { nodeFlags = [] } = this.#options;
     const flags = ['--disallow-code-generation-from-strings', ...nodeFlags];
-    const command = [binary, 'start', '--config', this.#configPath];
+    const command = [commandPath, 'start', '--config', this.#configPath];
     const child = spawn(process.execPath, [...flags, ...command], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {
@@ -139,9 +143,13 @@ export class ServerProcess {
     if (this.isRunning) await once(this.#child!, 'exit');
   }
 
-  /** Processor time of the running process, all its threads. */
+  /** Processor time of the running process, all its threads and children. */
   cpuSeconds(): number {
-    return this.pid === undefined ? 0 : cpuSecondsOf(this.pid);
+    const { pid } = this;
+    if (pid === undefined) return 0;
+    const children =
+      spawnSync('pgrep', ['-P', String(pid)], { encoding: 'utf8' }).stdout?.match(/\d+/g) ?? [];
+    return [pid, ...children.map(Number)].reduce((sum, each) => sum + cpuSecondsOf(each), 0);
   }
 
   #keep(text: string): void {
@@ -178,7 +186,9 @@ export async function freePorts(count: number): Promise<number[]> {
 export async function freePortRange(count: number): Promise<number> {
   for (;;) {
     const first = 10_000 + Math.floor(Math.random() * 15_000);
-    const servers = Array.from({ length: count }, (_, n) => createServer().listen(first + n, '127.0.0.1'));
+    const servers = Array.from({ length: count }, (_, n) =>
+      createServer().listen(first + n, '127.0.0.1'),
+    );
     const tries = await Promise.allSettled(servers.map((server) => once(server, 'listening')));
     await Promise.all(servers.map((server) => once(server.close(), 'close')));
     if (tries.every(({ status }) => status === 'fulfilled')) return first;

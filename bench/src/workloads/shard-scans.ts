@@ -1,0 +1,68 @@
+import { join } from 'node:path';
+import { Latencies } from '../percentiles.ts';
+import { startThemisCluster, type ThemisCluster } from '../themis-cluster.ts';
+import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
+import { importDocuments } from './prepare.ts';
+import { checkSame } from './queries.ts';
+
+const queries = {
+  'scan that keeps 1 in 1,000': 'FOR d IN large FILTER d.amount < 10 SORT d._key RETURN d._key',
+  'count and sum by group':
+    'FOR d IN large COLLECT city = d.city AGGREGATE n = COUNT(1), s = SUM(d.age) SORT city RETURN [city, n, s]',
+  'top 10': 'FOR d IN large SORT d.amount DESC, d.email LIMIT 10 RETURN d.email',
+};
+
+export const shardScans: ClusterWorkload = {
+  name: 'scans',
+  title: 'queries over a whole collection, by the number of shards',
+  async runClusters(context) {
+    const results: Result[] = [];
+    const answers = new Map<string, unknown>();
+    for (const shards of context.shards) {
+      const cluster = await startThemisCluster(
+        join(context.folder, `scans-${shards}`),
+        context.nodes,
+        { shards },
+      );
+      try {
+        await importDocuments(cluster.client, 'large', context);
+        results.push(...(await runQueries(cluster, context, `shards: ${shards}`, answers)));
+      } finally {
+        await cluster.stop();
+      }
+    }
+    return results;
+  },
+};
+
+/** Every answer has to equal the first one to its query, which `answers` keeps. */
+async function runQueries(
+  cluster: ThemisCluster,
+  context: ClusterContext,
+  system: string,
+  answers: Map<string, unknown>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (const [what, aql] of Object.entries(queries)) {
+    const query = { workload: 'scans', what };
+    const run = (): Promise<unknown> => cluster.client.query(aql).all();
+    // This also fills the caches.
+    const first = await run();
+    if (!answers.has(what)) answers.set(what, first);
+    const before = cluster.cpuSeconds();
+    const latencies = new Latencies();
+    while (latencies.count < context.rounds) {
+      const startedMs = performance.now();
+      checkSame(query, [await run(), answers.get(what)]);
+      latencies.add(performance.now() - startedMs);
+    }
+    results.push({
+      ...query,
+      system,
+      value: latencies.percentile(50),
+      unit: 'ms',
+      note: `${Math.round((1000 * (cluster.cpuSeconds() - before)) / context.rounds)} ms of processor time`,
+    });
+  }
+  return results;
+}

@@ -1,0 +1,185 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isThemisError } from '@themisdb/base';
+import type { ThemisClient } from '@themisdb/client';
+import { itemBytes, Ledger } from '../ledger.ts';
+import { Latencies } from '../percentiles.ts';
+import { startThemisCluster, type ThemisCluster } from '../themis-cluster.ts';
+import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
+
+const clients = 16;
+const [source, target] = [2, 3];
+
+interface Balance {
+  readonly state: string;
+  readonly problem?: string;
+  readonly progress?: { readonly done: number; readonly left_ms?: number };
+}
+
+/** What the server said during a move. */
+interface Forecast {
+  readonly done: number;
+  readonly atMs: number;
+  readonly leftMs: number;
+}
+
+interface Traffic {
+  readonly perSecond: number;
+  readonly writes: Latencies;
+  /** The codes of calls that failed in spite of the SDK's retries. */
+  readonly failures: readonly string[];
+}
+
+export const w14: ClusterWorkload = {
+  name: 'W14',
+  title: `all data moves from one shard to another, while ${clients} clients read and overwrite it`,
+  async runClusters(context) {
+    if (context.killsLeaders && context.nodes < 3)
+      throw new Error('--kill-leaders needs three nodes');
+    const cluster = await startThemisCluster(join(context.folder, 'w14'), context.nodes, {
+      shards: 3,
+    });
+    try {
+      return await measure(cluster, context);
+    } finally {
+      await cluster.stop();
+    }
+  },
+};
+
+async function measure(cluster: ThemisCluster, context: ClusterContext): Promise<Result[]> {
+  const { megabytes, seconds } = context;
+  const { client } = cluster;
+  for (const shard of [1, target]) await merge(client, shard, source);
+  const ledger = new Ledger(client, Math.ceil((megabytes * 1e6) / itemBytes));
+  await ledger.create();
+  console.log(`  ${ledger.rows} documents of ${itemBytes} bytes are on shard ${source}`);
+  await trafficDuring(ledger, sleep(seconds * 500));
+  const before = await trafficDuring(ledger, sleep(seconds * 1000));
+
+  const victims = context.killsLeaders
+    ? [
+        { shard: source, at: 0.3 },
+        { shard: target, at: 0.6 },
+      ]
+    : [];
+  const forecasts: Forecast[] = [];
+  const beganMs = performance.now();
+  const moving = merge(client, source, target, async (forecast) => {
+    forecasts.push(forecast);
+    if (forecast.done >= (victims[0]?.at ?? Infinity))
+      await killLeader(cluster, victims.shift()!.shard, forecast);
+  });
+  const during = await trafficDuring(ledger, moving);
+  const endMs = await moving;
+  const after = await trafficDuring(ledger, sleep(seconds * 1000));
+  if (victims.length > 0)
+    throw new Error('the move was over before both leaders were killed: give more --megabytes');
+  await ledger.verify();
+  await cluster.verifyShards();
+  console.log(
+    '  every document is there once, as last written; the checksums of the replicas agree',
+  );
+
+  const tookSeconds = (endMs - beganMs) / 1000;
+  const usual = (before.perSecond + after.perSecond) / 2;
+  return [
+    line(megabytes / tookSeconds, 'MB/s', `${megabytes} MB moved in ${tookSeconds.toFixed(1)} s`),
+    ...Object.entries({ before, during, after }).map(([when, traffic]) =>
+      trafficLine(when, traffic),
+    ),
+    line(
+      100 * (1 - during.perSecond / usual),
+      '%',
+      'throughput lost, against the mean of before and after',
+    ),
+    ...[0.25, 0.5, 0.75].flatMap((share) => {
+      const told = forecasts.find(({ done }) => done >= share);
+      if (told === undefined) return [];
+      return line(
+        100 * (told.leftMs / (endMs - told.atMs) - 1),
+        '%',
+        `error of the time left, as told at ${percent(told)}`,
+      );
+    }),
+  ];
+}
+
+/** Resolves with the time at which the move was seen to be over. */
+async function merge(
+  client: ThemisClient,
+  from: number,
+  to: number,
+  watch?: (forecast: Forecast) => Promise<void>,
+): Promise<number> {
+  await client.request('POST', '/api/v1/reshard/merge', {
+    json: { from: `shard-${from}`, to: `shard-${to}` },
+  });
+  for (let lastProblem; ; await sleep(250)) {
+    const { state, progress, problem } = await client.request<Balance>(
+      'GET',
+      '/api/admin/rebalance',
+    );
+    const atMs = performance.now();
+    if (state === 'balanced') return atMs;
+    if (problem !== undefined && problem !== lastProblem)
+      console.log(`  the move is held up: ${problem}`);
+    lastProblem = problem;
+    if (progress?.left_ms !== undefined)
+      await watch?.({ done: progress.done, atMs, leftMs: progress.left_ms });
+  }
+}
+
+async function killLeader(
+  cluster: ThemisCluster,
+  shard: number,
+  forecast: Forecast,
+): Promise<void> {
+  const node = await cluster.leader(shard);
+  await node.kill();
+  console.log(`  the leader of shard ${shard} was killed at ${percent(forecast)}`);
+  node.start();
+  await node.untilReady({ path: '/livez' });
+}
+
+/** Each client writes one of its own documents and reads it back, again and again. A wrong answer ends the benchmark. */
+async function trafficDuring(ledger: Ledger, period: Promise<unknown>): Promise<Traffic> {
+  const writes = new Latencies();
+  const failures: string[] = [];
+  const beganMs = performance.now();
+  let isOver = false;
+  const loops = Array.from({ length: clients }, async (_, client) => {
+    while (!isOver) {
+      const n = client + clients * Math.floor(Math.random() * Math.floor(ledger.rows / clients));
+      try {
+        const startedMs = performance.now();
+        await ledger.write(n);
+        writes.add(performance.now() - startedMs);
+        await ledger.read(n);
+      } catch (error) {
+        if (!isThemisError(error)) throw error;
+        failures.push(error.code);
+      }
+    }
+  });
+  await Promise.race([period, ...loops]).finally(() => (isOver = true));
+  await Promise.all(loops);
+  return { perSecond: (1000 * writes.count) / (performance.now() - beganMs), writes, failures };
+}
+
+function trafficLine(when: string, { perSecond, writes, failures }: Traffic): Result {
+  return {
+    ...line(perSecond, 'writes/s', `${when} the move`),
+    p50Ms: writes.percentile(50),
+    p99Ms: writes.percentile(99),
+    note: `longest pause ${writes.percentile(100).toFixed(0)} ms, ${failures.length} failed ${[...new Set(failures)].join(' ')}`,
+  };
+}
+
+function line(value: number, unit: string, what: string): Result {
+  return { workload: 'W14', system: 'ThemisDB', what, value, unit };
+}
+
+function percent({ done }: Forecast): string {
+  return `${Math.round(100 * done)} %`;
+}

@@ -1,0 +1,103 @@
+import { join } from 'node:path';
+import { makeTransport } from '@themisdb/client';
+import type { ServerProcess } from '@themisdb/testing/server-process';
+import { makeDocument } from '../documents.ts';
+import { Latencies, load } from '../percentiles.ts';
+import { startThemisCluster, type ThemisCluster } from '../themis-cluster.ts';
+import type { ClusterWorkload, Result } from '../workload.ts';
+
+const shards = 8;
+const inFlight = 64;
+
+interface Way {
+  readonly system: string;
+  /** The process that the client talks to. */
+  readonly entry: ServerProcess;
+}
+
+type Read = (way: Way) => Promise<void>;
+
+export const w15: ClusterWorkload = {
+  name: 'W15',
+  title: `what a hop adds to the strong read of one document, ${shards} shards`,
+  async runClusters({ folder, nodes, seconds }) {
+    const cluster = await startThemisCluster(join(folder, 'w15'), Math.max(2, nodes), { shards });
+    // The SDK itself would find the leader.
+    const transport = makeTransport({ connectionsMax: inFlight });
+    const read: Read = async ({ entry }) => {
+      const signal = new AbortController().signal;
+      const answer = await transport.send({
+        method: 'GET',
+        origin: entry.url,
+        path: '/entity/w15/doc-0',
+        headers: {},
+        signal,
+      });
+      const text = await answer.text();
+      if (answer.status !== 200) throw new Error(`a read failed: ${text}`);
+    };
+    try {
+      const ways = await prepare(cluster);
+      const results: Result[] = [];
+      for (const way of ways) results.push(await throughput(way, read, seconds));
+      return [...(await latency(ways, read, seconds)), ...results];
+    } finally {
+      await transport.close();
+      await cluster.stop();
+    }
+  },
+};
+
+async function prepare(cluster: ThemisCluster): Promise<Way[]> {
+  const { client, nodes } = cluster;
+  const router = await cluster.startRouter();
+  await cluster.createCollection('w15');
+  await client.put('w15/doc-0', makeDocument(0));
+  const { shard_id } = await client.request<{ shard_id: string }>(
+    'GET',
+    '/v1/shard-for-key?key=w15/doc-0',
+  );
+  const leader = await cluster.leader(Number(shard_id.slice('shard-'.length)));
+  return [
+    { system: 'at the leader', entry: leader },
+    { system: 'at another node', entry: nodes.find((node) => node !== leader)! },
+    { system: 'at a router', entry: router },
+  ];
+}
+
+async function throughput(way: Way, read: Read, seconds: number): Promise<Result> {
+  await load(inFlight, seconds / 2, () => read(way));
+  const before = way.entry.cpuSeconds();
+  const { perSecond, calls } = await load(inFlight, seconds, () => read(way));
+  const note = `${Math.round((1e6 * (way.entry.cpuSeconds() - before)) / calls)} µs of processor time a read in that process`;
+  return {
+    workload: 'W15',
+    system: way.system,
+    what: `${inFlight} in flight`,
+    value: perSecond,
+    unit: 'reads/s',
+    note,
+  };
+}
+
+/** The ways take turns, so that whatever else the machine does hits them alike. */
+async function latency(ways: readonly Way[], read: Read, seconds: number): Promise<Result[]> {
+  const all = ways.map(() => new Latencies());
+  await load(1, seconds, async (_, n) => {
+    const startedMs = performance.now();
+    await read(ways[n % ways.length]!);
+    all[n % ways.length]!.add(performance.now() - startedMs);
+  });
+  return ways.map(({ system }, n) => {
+    const [p50Ms, p99Ms] = [all[n]!.percentile(50), all[n]!.percentile(99)];
+    return {
+      workload: 'W15',
+      system,
+      what: 'one at a time',
+      value: p50Ms - all[0]!.percentile(50),
+      unit: 'ms added',
+      p50Ms,
+      p99Ms,
+    };
+  });
+}

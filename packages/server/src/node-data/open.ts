@@ -130,7 +130,9 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     openReplicasOn(env, engine, { ...options, rebuild });
   // `members` would not do: it is empty for a node that joined later.
   const hasPeers = (options.member?.peers.length ?? 0) > 0;
-  const openAll = isMemory ? openNew : hasPeers ? openOrRebuild : openWhole;
+  // A damaged engine is thrown away only if others have its shards, too.
+  const hasCopies = hasPeers && options.member?.replicas !== 1;
+  const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openWhole;
   const { engine, parts } = await openAll(env, openEngine, openOn);
   const { wal, held } = parts;
   const shards = held.replicas;

@@ -33,6 +33,7 @@ const callMsMin = 100;
 export class ShardClient implements Shard {
   readonly #options: ShardClientOptions;
   readonly #never = new AbortController().signal;
+  #outage: Error | undefined;
 
   constructor(options: ShardClientOptions) {
     this.#options = options;
@@ -40,6 +41,10 @@ export class ShardClient implements Shard {
 
   get id(): number {
     return this.#options.local.id;
+  }
+
+  get outage(): Error | undefined {
+    return this.#options.leadership.leader === undefined ? this.#outage : undefined;
   }
 
   latest(): Promise<Timestamp> {
@@ -123,7 +128,8 @@ export class ShardClient implements Shard {
     for (;;) {
       const restMs = endMs - clock.monotonicMs();
       const leader = await leadership.awaitLeader(restMs, () => this.#never);
-      if (leader === undefined) throw this.#noLeader();
+      if (leader === undefined) throw (this.#outage = this.#noLeader());
+      this.#outage = undefined;
       try {
         if (leader === leadership.replica.nodeId) return await here(local);
         // A leader that was removed while it is asked may not answer.
@@ -149,7 +155,7 @@ export class ShardClient implements Shard {
 
   #noLeader(cause?: Error): Error {
     return themisError('NO_LEADER', {
-      message: `no leader of shard ${this.id} could be reached within ${this.#options.leaderWaitMs} ms${cause === undefined ? '' : `: ${cause.message}`}`,
+      message: `no leader of shard ${this.id} could be reached within ${this.#options.leaderWaitMs} ms${cause === undefined ? '' : `: ${cause.message}`}; most of its nodes have to be running and connected, see themisdb topology`,
       details: { shard: this.id },
       ...(cause === undefined ? {} : { cause }),
     });

@@ -62,7 +62,7 @@ export const shardBugs: readonly PlantedBug[] = [
   ]),
   spans(spanning, 'a read does not wait for what is prepared below its moment', [
     participant,
-    'await prepared.ended(moment);',
+    'await this.#settled(moment);',
     '',
   ]),
   spans(spanning, 'readers hear of the end of a transaction before it is visible', [

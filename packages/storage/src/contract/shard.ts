@@ -14,6 +14,8 @@ import type { Timestamp, Transaction } from './transaction.ts';
  */
 export interface Shard {
   readonly id: number;
+  /** The NO_LEADER of the last call, for as long as no leader has been heard of since. */
+  readonly outage?: Error | undefined;
   /**
    * The timestamp of the last command that can be seen, once everything that was prepared when this was called has
    * ended. Proves that this replica leads.

@@ -21,6 +21,8 @@ import { hasPassed, outcomeOf } from './rules.ts';
 import { StateReader } from './state-reader.ts';
 
 const lockWaitMsMax = 1000;
+/** Much longer than a large commit takes, or settling one whose coordinator has died. */
+const doubtMsMax = 20_000;
 /** After so long, whoever waits for changes asks again: this replica may not lead any more. */
 const changePatienceMs = 2000;
 
@@ -60,7 +62,7 @@ export class Participant implements Shard {
 
   async latest(): Promise<Timestamp> {
     this.#mustLead();
-    await this.#context.prepared.ended();
+    await this.#settled();
     this.#mustLead();
     return this.#context.views.current.timestamp;
   }
@@ -69,7 +71,7 @@ export class Participant implements Shard {
     this.#mustLead();
     const { env, views, prepared } = this.#context;
     if (moment === undefined) {
-      await prepared.ended();
+      await this.#settled();
       this.#mustLead();
       return this.#reader(this.states.at(views.current.timestamp)!);
     }
@@ -81,12 +83,12 @@ export class Participant implements Shard {
   }
 
   async open(moment: Timestamp): Promise<OpenState> {
-    const { clock, pipeline, prepared } = this.#context;
+    const { clock, pipeline } = this.#context;
     this.#mustLead();
     clock.observe(moment);
     await this.#horizon.reach(moment);
     await pipeline.visibleUpTo(moment);
-    await prepared.ended(moment);
+    await this.#settled(moment);
     this.#mustLead();
     const state = this.states.at(moment);
     if (state !== undefined) return this.#reader(state);
@@ -183,6 +185,21 @@ export class Participant implements Shard {
       return { command: command.finish(), written: [], applied };
     };
     await this.#submit({ form, sizeHint: known.length * 64 });
+  }
+
+  /** Waits for what was prepared up to `moment`, or at all. NO_LEADER if the shard that decides stays silent. */
+  #settled(moment?: Timestamp): Promise<unknown> | undefined {
+    const { prepared, env } = this.#context;
+    const ended = prepared.ended(moment);
+    if (ended === undefined) return undefined;
+    return new Promise((resolve, reject) => {
+      const timer = env.timers.after(doubtMsMax, () => {
+        const shard = prepared.all[0]?.decider;
+        const message = `shard ${this.id} cannot be read until shard ${shard} tells what became of a transaction`;
+        reject(themisError('NO_LEADER', { message, details: { shard } }));
+      });
+      void ended.then(resolve, reject).finally(() => timer.cancel());
+    });
   }
 
   #reader(state: StateAt): StateReader {

@@ -80,7 +80,10 @@ export class CatalogCopies {
   /** Waits for transactions that use what the parts change. `base` is the catalogue they were made from. */
   async #commit(parts: ReadonlyMap<number, Part>, base: CatalogView): Promise<void> {
     const { env, shards, first } = this.#parts;
-    const committer = new Committer({ env, shards: new Map([...shards, [1, first.participant]]) });
+    const committer = new Committer({
+      env,
+      shards: new Map<number, Shard>([...shards, [1, first.participant]]),
+    });
     for (let attempt = 1; ; attempt++) {
       if (catalogNumber(this.#catalog) !== catalogNumber(base))
         throw themisError('NOT_LEADER', {

@@ -59,13 +59,12 @@ export class Committer {
     // The deciding shard, too: a request to prepare may still arrive, and would wait for it.
     this.#abort(id, [...others, decider]);
     const reasons = refusals.map(({ reason }) => reason as unknown);
-    // A defect before a conflict before a shard that cannot be reached: nothing was decided in any case.
+    // Nothing was decided in any case. A defect is told first, then a shard that is down: running again would not help.
     const worst = reasons.find(
       (reason) => !wasRefused(reason) && !hasCode(reason, 'UNKNOWN_OUTCOME'),
     );
-    throw (
-      worst ?? reasons.find((reason) => hasCode(reason, 'WRITE_CONFLICT')) ?? notDone(reasons[0])
-    );
+    const withCode = (code: string): unknown => reasons.find((reason) => hasCode(reason, code));
+    throw worst ?? withCode('NO_LEADER') ?? withCode('WRITE_CONFLICT') ?? notDone(reasons[0]);
   }
 
   /** In the background: the client has its answer, and readers wait for what is prepared. */

@@ -4,8 +4,9 @@ import type { ShardMap } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { OpenState, Shard } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import { formatTimestamp, isFarAhead, timestampOfMs } from '../timestamp.ts';
+import { formatTimestamp, isFarAhead, msOfTimestamp, timestampOfMs } from '../timestamp.ts';
 import { View, type Views } from '../transaction/views.ts';
+import { absentState } from './absent-state.ts';
 import type { MapOfStates } from './map-of-states.ts';
 import { SpanningSnapshot } from './spanning-engine.ts';
 
@@ -23,9 +24,17 @@ export interface MomentsOptions {
   readonly catalogOf: (states: ReadonlyMap<number, OpenState>) => Promise<CatalogView>;
 }
 
+/** The shards that are asked for a moment, and the errors of those that are left out. */
+interface Attendance {
+  readonly shards: ReadonlyMap<number, Shard>;
+  readonly outages: ReadonlyMap<number, Error>;
+}
+
 /**
  * Moments at which all shards are read. Each is above every commit that was acknowledged before somebody asked for
  * it. Whoever asks while one is being found gets the next, together with all others who do.
+ *
+ * A shard whose leader was waited for in vain is left out until it has one again, so only those fail who need it.
  */
 export class Moments {
   readonly #options: MomentsOptions;
@@ -75,23 +84,45 @@ export class Moments {
   async #reachFarAhead(moment: Timestamp): Promise<void> {
     await this.refresh();
     if (this.#options.views.current.timestamp >= moment) return;
+    const aheadSeconds = Math.round(
+      (msOfTimestamp(moment) - this.#options.env.clock.nowMs()) / 1000,
+    );
     throw themisError('SNAPSHOT_IN_FUTURE', {
-      message: `the moment ${formatTimestamp(moment)} has not happened yet: take one from an answer of this database`,
+      message: `the moment ${formatTimestamp(moment)} has not happened yet, being ${aheadSeconds} s ahead of this node's clock: take one from an answer of this database, or correct the clock`,
     });
   }
 
   async #find(): Promise<void> {
     const sinceMs = this.#options.env.clock.monotonicMs();
-    if (!(await this.#findAhead())) await this.#findBehind();
+    for (let attendance = this.#attendance(); ;) {
+      try {
+        if (!(await this.#findAhead(attendance))) await this.#findBehind(attendance);
+        break;
+      } catch (error) {
+        const known = attendance.outages.size;
+        attendance = this.#attendance();
+        if (!hasCode(error, 'NO_LEADER') || attendance.outages.size <= known) throw error;
+      }
+    }
     this.#sinceMs = sinceMs;
+  }
+
+  #attendance(): Attendance {
+    const all = this.#options.shards;
+    const outages = new Map<number, Error>();
+    // Nothing can be read without a map, or without the catalogue in shard 1.
+    if (this.map !== undefined && all.get(1)!.outage === undefined)
+      for (const [id, { outage }] of all) if (outage !== undefined) outages.set(id, outage);
+    const shards = outages.size === 0 ? all : new Map([...all].filter(([id]) => !outages.has(id)));
+    return { shards, outages };
   }
 
   /**
    * Asks all shards for a moment that lies a little ahead, which takes one round. It fails where the clock of some
    * node is further ahead.
    */
-  async #findAhead(): Promise<boolean> {
-    const { env, shards } = this.#options;
+  async #findAhead({ shards, outages }: Attendance): Promise<boolean> {
+    const { env } = this.#options;
     const ahead = timestampOfMs(env.clock.nowMs() + aheadMs);
     const moment = [ahead, this.#atLeast, this.#seen + 1n].reduce((a, b) => (a > b ? a : b));
     const opened = await allOrNone(
@@ -107,20 +138,19 @@ export class Moments {
     }
     const catalog = await unlessTooOld(this.#catalogOf(states));
     if (catalog === undefined) return false;
-    this.#publish(moment, states, catalog);
+    this.#publish(moment, states, catalog, outages);
     return true;
   }
 
   /** Asks for the newest commit of each shard first. */
-  async #findBehind(): Promise<void> {
-    const { shards } = this.#options;
+  async #findBehind({ shards, outages }: Attendance): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const stamps = await Promise.all([...shards.values()].map((shard) => shard.latest()));
       const moment = stamps.reduce((a, b) => (a > b ? a : b), this.#atLeast);
       this.observe(moment);
       try {
-        const states = await this.#open(moment);
-        this.#publish(moment, states, await this.#catalogOf(states));
+        const states = await this.#open(shards, moment);
+        this.#publish(moment, states, await this.#catalogOf(states), outages);
         return;
       } catch (error) {
         // A shard has gone on too far meanwhile, as after dropping a collection.
@@ -129,12 +159,13 @@ export class Moments {
     }
   }
 
-  async #open(moment: Timestamp): Promise<ReadonlyMap<number, OpenState>> {
+  async #open(
+    shards: Attendance['shards'],
+    moment: Timestamp,
+  ): Promise<ReadonlyMap<number, OpenState>> {
     return new Map(
       await allOrNone(
-        [...this.#options.shards].map(
-          async ([id, shard]) => [id, await shard.open(moment)] as const,
-        ),
+        [...shards].map(async ([id, shard]) => [id, await shard.open(moment)] as const),
       ),
     );
   }
@@ -148,19 +179,30 @@ export class Moments {
     }
   }
 
+  /** Without all shards, the last map holds only if those that answered own just what it says. */
+  #mapOf(states: ReadonlyMap<number, OpenState>, outages: Attendance['outages']): ShardMap {
+    const { maps } = this.#options;
+    const [outage] = outages.values();
+    if (outage === undefined) return maps.of(states);
+    if ([...states].every(([id, state]) => maps.agrees(this.map!, id, state))) return this.map!;
+    throw outage;
+  }
+
   #publish(
     timestamp: Timestamp,
     states: ReadonlyMap<number, OpenState>,
     catalog: CatalogView,
+    outages: Attendance['outages'],
   ): void {
-    const { views, maps } = this.#options;
+    const { views } = this.#options;
     try {
-      this.map = maps.of(states);
+      this.map = this.#mapOf(states, outages);
     } catch (error) {
       for (const state of states.values()) state.release();
       throw error;
     }
-    const snapshot = new SpanningSnapshot(states, this.map);
+    const absent = [...outages].map(([id, outage]) => [id, absentState(outage)] as const);
+    const snapshot = new SpanningSnapshot(new Map([...states, ...absent]), this.map);
     const view = new View(
       { snapshot: () => snapshot },
       { index: ++this.#number, timestamp, catalog },

@@ -203,3 +203,19 @@ test('of two transactions that each miss what the other writes, one is refused: 
     expect(await isCommitted(reader)).toBe(false);
     goOn();
   }));
+
+test('a read does not wait for ever for a transaction whose deciding shard is silent', () =>
+  race(async ({ store, books, hold }) => {
+    const silent = [hold('decide'), hold('outcome')];
+    const transaction = store.begin();
+    const keys = [...keysOn(2, books).slice(0, 2), keysOn(3, books)[0]!];
+    for (const _key of keys) await transaction.insert(books, doc({ _key }));
+    const committing = isCommitted(transaction);
+    const held = await Promise.all(silent);
+    await expect(store.refresh()).rejects.toMatchObject({
+      code: 'NO_LEADER',
+      details: { shard: 2 },
+    });
+    for (const goOn of held) goOn();
+    await committing;
+  }));

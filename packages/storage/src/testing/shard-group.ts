@@ -109,7 +109,9 @@ export class ShardGroup {
     };
     return new Proxy({ id: this.id } as Shard, {
       get: (target, name: keyof Shard) =>
-        name === 'id' ? target.id : (...given: readonly unknown[]) => call(name, given),
+        name === 'id' || name === 'outage'
+          ? target[name]
+          : (...given: readonly unknown[]) => call(name, given),
     });
   }
 
@@ -152,7 +154,7 @@ export class ShardReplica implements CommandLog {
     const { term } = this;
     if (term === undefined) throw notLeading(undefined);
     const { participant } = this.store;
-    const member = participant[name] as (...given: unknown[]) => Promise<unknown>;
+    const member = (participant as Shard)[name] as (...given: unknown[]) => Promise<unknown>;
     const result = await member.call(participant, ...given);
     if (!provenCalls.includes(name)) return result;
     await this.#env.timers.sleep(this.#env.random.float());

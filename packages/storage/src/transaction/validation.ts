@@ -46,7 +46,7 @@ export class Validation {
     if (!prepared.isEmpty && prepared.locksOut(this.#effects, keys, pipeline.catalog))
       this.#conflict('something it read or wrote is being changed by another transaction');
     const from = view.index;
-    if (recent.isForgotten(from)) this.#conflict('it was open for too long');
+    if (recent.isForgotten(from)) this.#conflict('it was open for too long, or the leader changed');
     if (recent.lastIndex <= from) return;
     for (const id of overlay.bulk === undefined
       ? this.#validateOverlay(from)

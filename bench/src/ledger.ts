@@ -7,24 +7,19 @@ interface Item {
   readonly pad: string;
 }
 
-export const itemBytes = 1000;
-const batchRows = 2000;
-
-/** The content cannot be compressed, and follows from key and version. */
-function itemOf(n: number, version: number): Item {
-  const hash = createHash('shake256', { outputLength: 0.75 * itemBytes });
-  return { _key: String(n), version, pad: hash.update(`${n} ${version}`).digest('base64') };
-}
+const batchBytes = 2_000_000;
 
 /** A collection of which the benchmark knows every byte. Only one caller at a time may use a document. */
 export class Ledger {
   readonly rows: number;
+  readonly #itemBytes: number;
   readonly #client: ThemisClient;
   /** The versions last acknowledged and last sent; they differ after a write that failed. */
   readonly #acknowledged: Uint32Array;
   readonly #sent: Uint32Array;
 
-  constructor(client: ThemisClient, rows: number) {
+  constructor(client: ThemisClient, rows: number, itemBytes: number) {
+    this.#itemBytes = itemBytes;
     this.rows = rows;
     this.#client = client;
     this.#acknowledged = new Uint32Array(rows);
@@ -33,15 +28,18 @@ export class Ledger {
 
   async create(): Promise<void> {
     const collection = await this.#client.createCollection({ name: 'ledger' });
+    const batchRows = Math.min(2000, Math.ceil(batchBytes / this.#itemBytes));
     for (let from = 0; from < this.rows; from += batchRows) {
       const length = Math.min(batchRows, this.rows - from);
-      await collection.batchPut(Array.from({ length }, (_, n) => ({ ...itemOf(from + n, 0) })));
+      await collection.batchPut(
+        Array.from({ length }, (_, n) => ({ ...this.#itemOf(from + n, 0) })),
+      );
     }
   }
 
   async write(n: number): Promise<void> {
     const version = ++this.#sent[n]!;
-    await this.#client.put(`ledger/${n}`, itemOf(n, version));
+    await this.#client.put(`ledger/${n}`, this.#itemOf(n, version));
     this.#acknowledged[n] = version;
   }
 
@@ -60,10 +58,16 @@ export class Ledger {
     if (n >= 0) throw new Error(`a scan found document ${n} ${seen[n]} times`);
   }
 
+  /** The content is random, and follows from key and version. */
+  #itemOf(n: number, version: number): Item {
+    const hash = createHash('shake256', { outputLength: Math.ceil(0.75 * this.#itemBytes) });
+    return { _key: String(n), version, pad: hash.update(`${n} ${version}`).digest('base64') };
+  }
+
   #check(n: number, item: Omit<Item, '_key'> | undefined): void {
     if (item === undefined) throw new Error(`document ${n} is missing`);
     const { version, pad } = item;
-    if (pad !== itemOf(n, version).pad) throw new Error(`document ${n} has other content`);
+    if (pad !== this.#itemOf(n, version).pad) throw new Error(`document ${n} has other content`);
     if (version >= this.#acknowledged[n]! && version <= this.#sent[n]!) return;
     throw new Error(
       `document ${n} has version ${version}, but ${this.#acknowledged[n]} was acknowledged`,

@@ -60,6 +60,8 @@ async function main(): Promise<void> {
       shards: { type: 'string', default: '1,8' },
       processes: { type: 'string', default: '1,2' },
       megabytes: { type: 'string', default: '100' },
+      'document-bytes': { type: 'string', default: '1000' },
+      clients: { type: 'string', default: '16' },
       'kill-leaders': { type: 'boolean', default: false },
       rounds: { type: 'string', default: '10' },
       rows: { type: 'string', default: '1000000' },
@@ -94,6 +96,8 @@ async function main(): Promise<void> {
       shards: values.shards.split(',').map(Number),
       processes: values.processes.split(',').map(Number),
       megabytes: Number(values.megabytes),
+      documentBytes: Number(values['document-bytes']),
+      clients: Number(values.clients),
       killsLeaders: values['kill-leaders'],
     };
     for (const workload of chosen.filter((one) => 'runClusters' in one)) {

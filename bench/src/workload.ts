@@ -24,6 +24,9 @@ export interface ClusterContext {
   /** The size of a move, and whether the leader of each side is killed once during it. */
   readonly megabytes: number;
   readonly killsLeaders: boolean;
+  /** The size of the documents that move, and the number of clients that use them meanwhile. */
+  readonly documentBytes: number;
+  readonly clients: number;
 }
 
 /** One line of the result table. */

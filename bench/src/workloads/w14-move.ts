@@ -2,12 +2,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isThemisError } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import { itemBytes, Ledger } from '../ledger.ts';
+import { Ledger } from '../ledger.ts';
 import { Latencies } from '../percentiles.ts';
 import { startThemisCluster, type ThemisCluster } from '../themis-cluster.ts';
 import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
 
-const clients = 16;
 const [source, target] = [2, 3];
 
 interface Balance {
@@ -32,7 +31,7 @@ interface Traffic {
 
 export const w14: ClusterWorkload = {
   name: 'W14',
-  title: `all data moves from one shard to another, while ${clients} clients read and overwrite it`,
+  title: 'all data moves from one shard to another, while clients read and overwrite it',
   async runClusters(context) {
     if (context.killsLeaders && context.nodes < 3)
       throw new Error('--kill-leaders needs three nodes');
@@ -48,14 +47,16 @@ export const w14: ClusterWorkload = {
 };
 
 async function measure(cluster: ThemisCluster, context: ClusterContext): Promise<Result[]> {
-  const { megabytes, seconds } = context;
+  const { megabytes, documentBytes, clients, seconds } = context;
   const { client } = cluster;
   for (const shard of [1, target]) await merge(client, shard, source);
-  const ledger = new Ledger(client, Math.ceil((megabytes * 1e6) / itemBytes));
+  const ledger = new Ledger(client, Math.ceil((megabytes * 1e6) / documentBytes), documentBytes);
   await ledger.create();
-  console.log(`  ${ledger.rows} documents of ${itemBytes} bytes are on shard ${source}`);
-  await trafficDuring(ledger, sleep(seconds * 500));
-  const before = await trafficDuring(ledger, sleep(seconds * 1000));
+  console.log(
+    `  ${ledger.rows} documents of ${documentBytes} bytes are on shard ${source}; ${clients} clients`,
+  );
+  await trafficDuring(ledger, clients, sleep(seconds * 500));
+  const before = await trafficDuring(ledger, clients, sleep(seconds * 1000));
 
   const victims = context.killsLeaders
     ? [
@@ -70,9 +71,11 @@ async function measure(cluster: ThemisCluster, context: ClusterContext): Promise
     if (forecast.done >= (victims[0]?.at ?? Infinity))
       await killLeader(cluster, victims.shift()!.shard, forecast);
   });
-  const during = await trafficDuring(ledger, moving);
+  const during = await trafficDuring(ledger, clients, moving);
   const endMs = await moving;
-  const after = await trafficDuring(ledger, sleep(seconds * 1000));
+  const tookSeconds = (endMs - beganMs) / 1000;
+  console.log(`  the move took ${tookSeconds.toFixed(1)} s`);
+  const after = await trafficDuring(ledger, clients, sleep(seconds * 1000));
   if (victims.length > 0)
     throw new Error('the move was over before both leaders were killed: give more --megabytes');
   await ledger.verify();
@@ -81,7 +84,6 @@ async function measure(cluster: ThemisCluster, context: ClusterContext): Promise
     '  every document is there once, as last written; the checksums of the replicas agree',
   );
 
-  const tookSeconds = (endMs - beganMs) / 1000;
   const usual = (before.perSecond + after.perSecond) / 2;
   return [
     line(megabytes / tookSeconds, 'MB/s', `${megabytes} MB moved in ${tookSeconds.toFixed(1)} s`),
@@ -143,7 +145,11 @@ async function killLeader(
 }
 
 /** Each client writes one of its own documents and reads it back, again and again. A wrong answer ends the benchmark. */
-async function trafficDuring(ledger: Ledger, period: Promise<unknown>): Promise<Traffic> {
+async function trafficDuring(
+  ledger: Ledger,
+  clients: number,
+  period: Promise<unknown>,
+): Promise<Traffic> {
   const writes = new Latencies();
   const failures: string[] = [];
   const beganMs = performance.now();

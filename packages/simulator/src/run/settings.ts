@@ -61,6 +61,9 @@ const described = {
   keyed: 'sessions that repeat writes under a key until they know, by weight',
   packs: 'sessions that write several documents at once, by weight',
   texts: 'sessions that write and search texts, by weight',
+  vectors: 'sessions that write and search vectors, by weight',
+  places: 'sessions that write and search places, by weight',
+  series: 'sessions that write and read points of time series, by weight',
   flood: 'writes while a state travels, in entries kept for peers',
   abandoned: 'strong reads given up at once, a second and node',
   feed: 'readers of the change feed',
@@ -80,6 +83,9 @@ export const canBeOff: readonly SettingName[] = [
   'abandoned',
   'packs',
   'texts',
+  'vectors',
+  'places',
+  'series',
   'lists',
   'bank',
   'keyed',
@@ -154,14 +160,19 @@ export function drawSettings(
     texts: sometimes(0.3, 1, 2),
     shards: prng.chance(0.3) ? prng.between(2, 4) : 1,
     moveRange: sometimes(0.5, 5, 40),
+    // These have runs of their own, in which they get all the sessions.
+    vectors: 0,
+    places: 0,
+    series: 0,
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };
 }
 
 /** Whether any workload has a weight. */
-export function hasWork({ registers, lists, bank, keyed, packs, texts }: Settings): boolean {
-  return registers + lists + bank + keyed + packs + texts > 0;
+export function hasWork(settings: Settings): boolean {
+  const { registers, lists, bank, keyed, packs, texts, vectors, places, series } = settings;
+  return registers + lists + bank + keyed + packs + texts + vectors + places + series > 0;
 }
 
 /**

@@ -4,22 +4,27 @@ import { giveUpReads } from './abandoned-reads.ts';
 import { Bank } from './bank.ts';
 import { Feed } from './feed.ts';
 import { Flood } from './flood.ts';
+import { places, texts, vectors } from './index-probes.ts';
+import { Indexed } from './indexed.ts';
 import { Keyed } from './keyed.ts';
 import { Lists } from './lists.ts';
 import { Packs } from './packs.ts';
 import { Registers } from './registers.ts';
 import { changeSchema } from './schema.ts';
+import { Series } from './series.ts';
 import { Session } from './session.ts';
-import { Texts } from './texts.ts';
 import type { Workload } from './workload.ts';
 
-const parts: Partial<Record<SettingName, new (world: World) => Workload>> = {
-  registers: Registers,
-  lists: Lists,
-  bank: Bank,
-  keyed: Keyed,
-  packs: Packs,
-  texts: Texts,
+const parts: Partial<Record<SettingName, (world: World) => Workload>> = {
+  registers: (world) => new Registers(world),
+  lists: (world) => new Lists(world),
+  bank: (world) => new Bank(world),
+  keyed: (world) => new Keyed(world),
+  packs: (world) => new Packs(world),
+  texts: (world) => new Indexed(world, texts),
+  vectors: (world) => new Indexed(world, vectors),
+  places: (world) => new Indexed(world, places),
+  series: (world) => new Series(world),
 };
 
 /** The workloads enabled by the settings, and the sessions that run them. */
@@ -30,9 +35,9 @@ export class Workloads {
 
   constructor(world: World) {
     this.#world = world;
-    for (const [name, Part] of Object.entries(parts)) {
+    for (const [name, make] of Object.entries(parts)) {
       const weight = world.settings[name as SettingName];
-      if (weight > 0) this.#weighted.push({ part: new Part(world), weight });
+      if (weight > 0) this.#weighted.push({ part: make(world), weight });
     }
     this.#feed = world.settings.feed > 0 ? new Feed(world) : undefined;
     if (world.settings.flood > 0) new Flood(world).start();

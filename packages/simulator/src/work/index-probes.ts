@@ -1,0 +1,104 @@
+import { objectFrom, type Prng, type Value } from '@themisdb/base';
+import {
+  bm25,
+  centroid,
+  cosine,
+  countsOf,
+  distance,
+  finished,
+  rangesAround,
+  scoreText,
+  shapeOf,
+  unmetered,
+} from '@themisdb/models';
+import type { StoredRecord } from '@themisdb/storage';
+import { bestFirst, hitsOf, valueIn, type Hit, type IndexProbe } from './indexed.ts';
+
+const words = ['ant', 'bee', 'cat', 'dog', 'eel', 'fox'];
+
+export const texts: IndexProbe = {
+  collection: 'texts',
+  index: { type: 'text' },
+  drawValue: (prng) => Array.from({ length: prng.between(1, 8) }, () => prng.pick(words)).join(' '),
+  drawQuery(prng) {
+    const both = `${prng.pick(words)} ${prng.pick(words)}`;
+    return objectFrom(
+      prng.pick<Record<string, Value>>([
+        { FULLTEXT: both, MIN: 'any' },
+        { FULLTEXT: both, MIN: 'all' },
+        { PHRASE: [both] },
+      ]),
+    );
+  },
+  scan(records, pattern, { params }) {
+    const analyzer = params['analyzer']!;
+    const counts: number[] = [];
+    for (const record of records) {
+      const own = finished(countsOf(valueIn(record), pattern, analyzer, unmetered));
+      for (const [i, count] of own.entries()) counts[i] = (counts[i] ?? 0) + count;
+    }
+    return records.flatMap((record) => {
+      const searched = { text: valueIn(record), pattern, analyzer, boost: 1, counts };
+      const { isMatch, score } = finished(scoreText(searched, bm25(), unmetered));
+      return isMatch ? [{ record, score }] : [];
+    });
+  },
+  async search(searched, pattern) {
+    const condition = objectFrom({ path: ['value'], pattern });
+    const measuring = searched.t.measure(searched.collection, searched.index, condition);
+    let next = await measuring.next();
+    while (next.done !== true) next = await measuring.next();
+    const term = objectFrom({ ...condition, boost: 1, counts: next.value });
+    const score = objectFrom({ by: ['bm25', 1.2, 0.75], terms: [term] });
+    return hitsOf(searched, objectFrom({ condition, score }));
+  },
+};
+
+function numbers(count: number): (prng: Prng) => Value {
+  return (prng) => Array.from({ length: count }, () => prng.float() - 0.5);
+}
+
+export const vectors: IndexProbe = {
+  collection: 'vectors',
+  index: { type: 'vector', params: objectFrom({ dimension: 4, metric: 'cosine' }) },
+  drawValue: numbers(4),
+  drawQuery: numbers(4),
+  scan: (records, target) =>
+    records.map((record) => ({
+      record,
+      score: cosine(valueIn(record) as number[], target as number[]),
+    })),
+  search: hitsOf,
+};
+
+const metres = 50_000;
+
+function near(records: readonly StoredRecord[], centre: Value): Hit[] {
+  return records
+    .map((record) => ({ record, score: -distance(shapeOf(valueIn(record)), shapeOf(centre)) }))
+    .filter(({ score }) => -score <= metres);
+}
+
+export const places: IndexProbe = {
+  collection: 'places',
+  index: { type: 'geo' },
+  drawValue: numbers(2),
+  drawQuery: numbers(2),
+  scan: near,
+  async search({ t, collection, index }, centre) {
+    const ranges = rangesAround(centroid(shapeOf(centre)), metres).map(async ({ from, to }) => {
+      const [lower, upper] = [
+        { value: from, inclusive: true },
+        { value: to, inclusive: true },
+      ];
+      const uuids = [];
+      for await (const entries of t.scanIndex(collection, index, { equal: [], lower, upper }))
+        uuids.push(...entries.map(({ uuid }) => uuid));
+      return uuids;
+    });
+    const records = await t.getMany(collection, (await Promise.all(ranges)).flat());
+    if (!records.every((record) => record !== undefined))
+      throw new Error('a geo index has an entry without a record');
+    return bestFirst(near(records, centre));
+  },
+};

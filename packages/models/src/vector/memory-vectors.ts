@@ -1,4 +1,4 @@
-import { isObject, objectFrom, type Value } from '@themisdb/base';
+import { isArray, isNumber, isObject, objectFrom } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
   IndexInfo,
@@ -96,10 +96,12 @@ export class MemoryVectors implements ResidentIndex {
     };
   }
 
-  /** What `check` let pass is a vector, or null. */
+  /** What `check` let pass is a vector, or null. Older records may hold anything until the build has refused them. */
   #vectorIn(record: StoredRecord): readonly number[] | undefined {
     const value = record.read(this.#index.paths[0]!);
-    return value === null ? undefined : (value as readonly Value[]).map(Number);
+    if (!isArray(value) || value.length !== this.#index.params['dimension']) return undefined;
+    if (value.every((each) => typeof each === 'number')) return value;
+    return value.every(isNumber) ? value.map(Number) : undefined;
   }
 
   /** First what the graph finds; then, for readers who want more, all the others. */

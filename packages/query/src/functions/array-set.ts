@@ -23,7 +23,7 @@ type Context = EvaluationContext;
 type List = readonly Value[];
 
 /** The different elements. */
-function* unique(list: List, context: Context): Steps<Value[]> {
+export function* unique(list: List, context: Context): Steps<Value[]> {
   const keys = yield* keysOf(list, context);
   const seen = new KeySet();
   const out: Value[] = [];

@@ -121,3 +121,9 @@ test('bytes that no encoder made are damage', () => {
     );
   }
 });
+
+test('a long array that begins like a vector may hold anything', () => {
+  const floats = Array.from({ length: 40 }, (_, i) => i + 0.5);
+  const value = [...floats, -0, 7, 1e300, 2n ** 60n, 'text', floats, null, 0.25];
+  expect(same(decodeValue(encode(value)), value)).toBe(true);
+});

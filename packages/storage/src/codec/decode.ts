@@ -131,7 +131,26 @@ function readString(length: number): string {
   return decodeText(source, start, length);
 }
 
+/** From this length on a DataView pays for itself. */
+const floatsMin = 32;
+
+/** Reads a vector. With a function of its own, V8 keeps its numbers unboxed. */
+function readMostlyFloats(length: number): Value[] {
+  const bytes = source;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const out: Value[] = [];
+  for (let i = 0; i < length; i++) {
+    const value = bytes[at] === 0xcb && at + 9 <= bytes.length ? view.getFloat64(at + 1) : NaN;
+    if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) {
+      out.push(value);
+      at += 9;
+    } else out.push(read());
+  }
+  return out;
+}
+
 function readArray(length: number): Value[] {
+  if (length >= floatsMin && source[at] === 0xcb) return readMostlyFloats(length);
   const out: Value[] = [];
   for (let i = 0; i < length; i++) out.push(read());
   return out;

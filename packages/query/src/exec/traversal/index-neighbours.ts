@@ -1,4 +1,4 @@
-import { equalValues, isArray, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexEntry, StoredRecord } from '@themisdb/storage';
 import { edgeSides, type EdgeSide } from '../../plan/graph/edge-access.ts';
@@ -6,16 +6,24 @@ import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
 import type { Run } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
 
+/** What opening a range costs, in units of work. */
+const rangeUnits = 500;
+
 /** Reads edges from the indexes that begin with `_from` and `_to`. */
 export class IndexNeighbours implements Neighbours {
   readonly #sides: readonly ReadSide[];
   readonly #run: Run;
   readonly #open = new Set<AsyncGenerator<Edge[], void>>();
 
-  constructor(edges: readonly EdgePlan[], known: ReadonlyMap<KnownAttribute, Value>, run: Run) {
+  /** `known` has what each attribute may be, each value once. */
+  constructor(
+    edges: readonly EdgePlan[],
+    known: ReadonlyMap<KnownAttribute, readonly Value[]>,
+    run: Run,
+  ) {
     this.#sides = edges.flatMap(edgeSides).map((side) => ({
       ...side,
-      prefixes: prefixesOf(side.known.map((each) => valuesOf(each, known))),
+      fields: side.known.map((each) => known.get(each)!),
     }));
     this.#run = run;
   }
@@ -53,8 +61,9 @@ export class IndexNeighbours implements Neighbours {
     const { transaction, counters } = this.#run;
     const request = { batchRows: pageEdges };
     for (const side of this.#sides) {
-      for (const prefix of side.prefixes) {
-        const range = { equal: [vertex, ...prefix] };
+      for (const equal of combinations([vertex], side.fields)) {
+        if (side.fields.length > 0 && this.#run.pausable.work(rangeUnits)) await this.#run.pause();
+        const range = { equal };
         const { collection, index } = side;
         for await (const entries of transaction.scanIndex(collection, index, range, request)) {
           counters.scannedIndex += entries.length;
@@ -113,25 +122,15 @@ class IndexedEdge implements Edge {
 }
 
 interface ReadSide extends EdgeSide {
-  /** Values of the fields after the near end: one range of the index for each list. */
-  readonly prefixes: readonly (readonly Value[])[];
+  /** The values of each field after the near end: one range of the index for each combination. */
+  readonly fields: readonly (readonly Value[])[];
 }
 
-/** What the attribute may be, each value once; nothing where a list was expected and is none. */
-function valuesOf(
-  attribute: KnownAttribute,
-  known: ReadonlyMap<KnownAttribute, Value>,
-): readonly Value[] {
-  const value = known.get(attribute)!;
-  if (!attribute.many) return [value];
-  if (!isArray(value)) return [];
-  return value.filter((item, i) => value.findIndex((other) => equalValues(item, other)) === i);
-}
-
-function prefixesOf(fields: readonly (readonly Value[])[]): Value[][] {
-  let prefixes: Value[][] = [[]];
-  for (const values of fields) {
-    prefixes = prefixes.flatMap((prefix) => values.map((value) => [...prefix, value]));
-  }
-  return prefixes;
+function* combinations(
+  prefix: readonly Value[],
+  fields: readonly (readonly Value[])[],
+): Generator<readonly Value[], void> {
+  if (fields.length === 0) yield prefix;
+  else if (fields.every((values) => values.length > 0))
+    for (const value of fields[0]!) yield* combinations([...prefix, value], fields.slice(1));
 }

@@ -79,3 +79,16 @@ test('all of its edges are walked within little memory, and edges are read only 
     expect(await count('FILTER e.since == 3')).toEqual([[friends / 10], friends + 1]);
   });
 });
+
+test('long lists of wanted values can be interrupted', async () => {
+  await withHub(async (database) => {
+    const run = await database.start(
+      'FOR v, e, p IN 1..2 OUTBOUND "people/hub" knows FILTER p.edges[*].since ALL IN @list AND p.edges[*].kind ALL IN @list RETURN v',
+      { list: Array.from({ length: 30_000 }, (_, i) => i) },
+    );
+    const ended = run.all().catch((error: unknown) => error);
+    for (let turn = 0; turn < 10; turn++) await database.env.timers.yield();
+    run.kill();
+    expect(await ended).toMatchObject({ code: 'QUERY_KILLED' });
+  });
+});

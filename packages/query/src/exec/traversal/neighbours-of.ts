@@ -1,5 +1,6 @@
-import type { Value } from '@themisdb/base';
+import { isArray, type Value } from '@themisdb/base';
 import type { Evaluate } from '../../expression/contract.ts';
+import { unique } from '../../functions/array-set.ts';
 import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
 import type { Row, Run } from '../operator.ts';
 import { CountedNeighbours } from './counted-neighbours.ts';
@@ -33,9 +34,11 @@ async function readerOf(
   run: Run,
 ): Promise<Neighbours> {
   if (!run.transaction.indexesReadable) return new ScanNeighbours(edges, run, nodeId);
-  const values = new Map<KnownAttribute, Value>();
+  const values = new Map<KnownAttribute, readonly Value[]>();
   for (const [attribute, code] of known) {
-    values.set(attribute, await run.evaluate((context) => code(row, context)));
+    const value = await run.evaluate((context) => code(row, context));
+    if (!attribute.many) values.set(attribute, [value]);
+    else values.set(attribute, isArray(value) ? await run.finish(unique(value, run.pausable)) : []);
   }
   return new IndexNeighbours(edges, values, run);
 }

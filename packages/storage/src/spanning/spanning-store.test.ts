@@ -39,3 +39,14 @@ test('documents are spread over the shards and read as one collection', async ()
     after.rollback();
   });
 });
+
+test('a transaction whose writes cancel out commits', async () => {
+  await withShards(1, 2, async ({ store }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    await store.refresh();
+    const t = store.begin({ isolation: 'snapshot' });
+    await t.insert(books, doc({ _key: 'b' }));
+    await t.remove(books, idOf(books, 'b'));
+    expect(await t.commit()).toBe(t.readTimestamp);
+  });
+});

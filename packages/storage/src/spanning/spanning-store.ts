@@ -130,6 +130,8 @@ export class SpanningStore implements Store {
       local: this.#first.context,
       commit: async (state) => {
         const parts = splitByShard(state.snapshot() as SpanningSnapshot, state);
+        // The transaction removed again all that it had inserted.
+        if (parts.size === 0) return { index: 0, timestamp: state.view.timestamp };
         const timestamp = await this.#committer.commit(parts);
         this.#moments.observe(timestamp);
         if (timestamp > this.#lastCommit) this.#lastCommit = timestamp;

@@ -114,6 +114,9 @@ describe('a runaway query fails alone and the engine lives on', () => {
     'FOR i IN 1..100000000 SORT -i RETURN i',
     'FOR i IN 1..100000000 RETURN DISTINCT i',
     'LET x = 1..9000000 RETURN LENGTH(x)',
+    'RETURN LENGTH((1..1000)[* RETURN { "999": CURRENT }])',
+    'RETURN LENGTH((1..30000)[* RETURN UPPER(CONCAT(REPEAT("x", 900), CURRENT))])',
+    'RETURN LENGTH((1..30000)[* RETURN { [CURRENT]: 1 }])',
     'FOR i IN 1..100000000 COLLECT AGGREGATE all0 = PUSH(i) RETURN LENGTH(all0)',
     'FOR i IN 1..10 LET s = (FOR j IN 1..100000000 RETURN j) RETURN LENGTH(s)',
     'FOR d IN docs FOR e IN docs SORT d.n LIMIT 10000000 RETURN d',
@@ -143,6 +146,18 @@ describe('a runaway query fails alone and the engine lives on', () => {
         expect(await database.query(text)).toHaveLength(10);
       },
       { memoryBytesTotalMax: 60_000_000 },
+    );
+  });
+
+  test('by what unfinished expressions of all queries hold together', async () => {
+    await TestDatabase.with(
+      async (database) => {
+        const text = 'RETURN LENGTH((1..100000)[* RETURN [CURRENT]])';
+        const codes = await Promise.all([1, 2, 3].map(() => codeOf(database.query(text))));
+        expect(new Set(codes)).toEqual(new Set(['TOO_MANY_REQUESTS', 'no error']));
+        expect(await database.query(text)).toEqual([100_000]);
+      },
+      { memoryBytesTotalMax: 10_000_000 },
     );
   });
 

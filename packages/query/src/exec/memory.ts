@@ -16,9 +16,9 @@ export class MemoryPool {
     return this.#used;
   }
 
-  /** Whether so much more would be too much. Who asks last is refused: the others go on. */
-  isTooMuch(bytes: number): boolean {
-    return this.#used + bytes > this.#limit;
+  /** Who asks last is refused: the others go on. */
+  get isOverdrawn(): boolean {
+    return this.#used > this.#limit;
   }
 
   add(bytes: number): void {
@@ -56,13 +56,17 @@ export class Meter implements MemoryMeter {
   }
 
   charge(bytes: number): void {
+    if (this.#isClosed) return;
     this.#held += bytes;
     this.#pool.add(bytes);
     this.#check();
   }
 
   chargeTransient(bytes: number): void {
+    if (this.#isClosed) return;
     this.#transient += bytes;
+    // An expression may pause, and others run while it holds what it has made.
+    this.#pool.add(bytes);
     this.#check();
   }
 
@@ -70,6 +74,7 @@ export class Meter implements MemoryMeter {
   takeTransient(): number {
     const bytes = this.#transient;
     this.#transient = 0;
+    this.#pool.add(-bytes);
     return bytes;
   }
 
@@ -82,7 +87,7 @@ export class Meter implements MemoryMeter {
   /** Gives everything back. Operators that are closed later have nothing left to release. */
   close(): void {
     this.release(this.#held);
-    this.#transient = 0;
+    this.takeTransient();
     this.#isClosed = true;
   }
 
@@ -90,7 +95,7 @@ export class Meter implements MemoryMeter {
     const bytes = this.#held + this.#transient;
     if (bytes > this.#peak) this.#peak = bytes;
     if (bytes > this.#limit) throw overLimit(this.#limit);
-    if (this.#pool.isTooMuch(this.#transient)) throw this.#pool.refusal();
+    if (this.#pool.isOverdrawn) throw this.#pool.refusal();
   }
 }
 

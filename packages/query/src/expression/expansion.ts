@@ -1,10 +1,18 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { ArrayTest, Expansion, Expression, InlineLimit } from '@themisdb/aql';
+import {
+  children,
+  type ArrayTest,
+  type Expansion,
+  type Expression,
+  type InlineLimit,
+  type Node,
+} from '@themisdb/aql';
 import { dynamicCode, type Code, type Compiler } from './code.ts';
 import type { Evaluate, EvaluationContext, Row } from './contract.ts';
 import { toInteger, truthy } from './convert.ts';
 import { compileQuantifier } from './quantifier.ts';
 import { resume, settle, type Steps } from './steps.ts';
+import { numberedBytes, valueBytes } from './value-bytes.ts';
 
 /** `[*]` and its inline FILTER, LIMIT and RETURN ("Array expansion", "Inline expressions"). */
 export function compileExpansion(node: Expansion, compiler: Compiler): Code {
@@ -13,7 +21,7 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
   const item = compiler.scope.allocate();
   const inline = compiler.withVariable('CURRENT', current);
   const filter = node.filter && inline.compile(node.filter).run;
-  const projection = node.projection && inline.compile(node.projection).run;
+  const projection = node.projection && compileProjection(node.projection, inline);
   const limit = node.limit && compileLimit(node.limit, compiler);
   const body =
     node.body.type === 'ExpansionItem' ? undefined : compiler.withItem(item).compile(node.body).run;
@@ -35,6 +43,32 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
 }
 
 const shortLengthMax = 64;
+
+/** Functions account only for large results, but an expansion may keep millions of small ones. */
+function compileProjection(node: Expression, compiler: Compiler): Evaluate {
+  const { run, constant } = compiler.compile(node);
+  if (constant !== undefined || !hasCall(node)) return run;
+  return (row, context) => {
+    const value = run(row, context);
+    context.charge(smallBytes(value, 2, context));
+    return value;
+  };
+}
+
+function hasCall(node: Node): boolean {
+  return node.type === 'FunctionCall' || children(node).some(hasCall);
+}
+
+/** The bytes of the upper levels of a value, without long texts and long arrays. */
+function smallBytes(value: Value, levels: number, context: EvaluationContext): number {
+  if (typeof value === 'string' && value.length > 1024) return 0;
+  if (typeof value !== 'object' || value === null) return valueBytes(value);
+  if (levels === 0 || (isArray(value) && value.length > 128)) return 0;
+  const items = isArray(value) ? value : Object.values(value);
+  context.work(items.length);
+  const own = 56 + (isArray(value) ? 0 : numberedBytes(Object.keys(value)));
+  return items.reduce<number>((sum, item) => sum + 8 + smallBytes(item, levels - 1, context), own);
+}
 
 interface ElementParts {
   /** Register of CURRENT. */

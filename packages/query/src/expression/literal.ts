@@ -3,6 +3,7 @@ import type { ArrayLiteral, ObjectLiteral, Property } from '@themisdb/aql';
 import { bindMissing } from './access.ts';
 import { constantCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { toText } from './convert.ts';
+import { numberedBytes } from './value-bytes.ts';
 import { themisError } from '@themisdb/protocol';
 
 export function compileArray(node: ArrayLiteral, compiler: Compiler): Code {
@@ -22,7 +23,7 @@ export function compileObject(node: ObjectLiteral, compiler: Compiler): Code {
   const runs = values.map((value) => value.run);
   if (keys.every((key) => typeof key.constant === 'string')) {
     const names = keys.map((key) => key.constant as string);
-    const bytes = 56 + 8 * names.length;
+    const bytes = 56 + 8 * names.length + numberedBytes(names);
     return foldedCode(values, (row, context) => {
       context.charge(bytes);
       const out = makeObject();
@@ -31,11 +32,14 @@ export function compileObject(node: ObjectLiteral, compiler: Compiler): Code {
     });
   }
   return foldedCode([...keys, ...values], (row, context) => {
+    // With names that differ from row to row, each object has a hidden class or a hash table of its own.
+    context.charge(160 + 48 * runs.length);
     const out = makeObject();
     for (let i = 0; i < runs.length; i++) {
       const name = toText(keys[i]!.run(row, context));
       out[name] = runs[i]!(row, context);
     }
+    context.charge(numberedBytes(Object.keys(out)));
     return out;
   });
 }

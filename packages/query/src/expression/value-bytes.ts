@@ -24,13 +24,30 @@ export function valueBytes(value: Value): number {
         for (const item of value) bytes += valueBytes(item);
         return arrayHeader + value.length * pointer + bytes;
       }
+      let indexed = 0;
       // oxlint-disable-next-line typescript/no-for-in-array -- arrays were handled above; no keys array is made.
-      for (const name in value) bytes += pointer + valueBytes(value[name]!);
-      return objectHeader + bytes;
+      for (const name in value) {
+        bytes += pointer + valueBytes(value[name]!);
+        indexed = Math.max(indexed, indexBytes(name));
+      }
+      return objectHeader + indexed + bytes;
     }
     default:
       return 0;
   }
+}
+
+/** V8 keeps an attribute named "404" in an array that is half as long again as that number, up to about 1,024. */
+function indexBytes(name: string): number {
+  if (name.charCodeAt(0) > 0x39) return 0;
+  const index = Number(name);
+  if (!Number.isInteger(index) || index < 0) return 0;
+  return 160 + (index < 1024 ? index * 1.5 * pointer : 0);
+}
+
+/** What an object takes in addition because some of its names are numbers. */
+export function numberedBytes(names: readonly string[]): number {
+  return names.reduce((most, name) => Math.max(most, indexBytes(name)), 0);
 }
 
 const sampledLengthMin = 32;

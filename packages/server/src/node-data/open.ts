@@ -147,7 +147,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     : undefined;
   const store = ranges ?? replica.store;
   cipher.keyrings.catalog = () => store.catalog();
-  const memoryBytesTotalMax = Math.floor(getHeapStatistics().heap_size_limit * queryHeapShare);
+  const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * queryHeapShare);
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
   const queries = makeQueryEngine({ store, env, limits, onTurn: options.onTurn });
   return {
@@ -210,6 +210,12 @@ function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number
 
 /** The share of the heap that all queries together may use. Garbage, caches and answers need the rest. */
 const queryHeapShare = 0.4;
+
+/** V8's limit includes up to 192 MiB for young objects, where nothing can stay. */
+function oldSpaceBytes(): number {
+  const limit = getHeapStatistics().heap_size_limit;
+  return Math.max(limit / 3, limit - 192 * 2 ** 20);
+}
 
 interface OnEngine {
   readonly wal: Wal;

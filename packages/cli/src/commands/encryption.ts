@@ -49,6 +49,8 @@ Examples:
       } finally {
         await client.close();
       }
+      if (action === 'rotate')
+        terminal.stdout.write('Take a backup, so that one has the new keys.\n');
       if (action !== 'destroy') return;
       terminal.stdout.write(
         `Earlier backups can be read until you destroy the root keys that ${namespace} has used, too.\n`,

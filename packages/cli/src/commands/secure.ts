@@ -114,7 +114,7 @@ function extend(folder: ClusterFolder, flags: Flags, { stdout }: Terminal): void
   if (flags.add !== undefined) {
     const node = folder.addNode(placeOf(flags.add));
     stdout.write(
-      `${path}/node${node}: start it on ${flags.add}, add it to cluster.peers of the others, then to the members\n`,
+      `${path}/node${node}: start it on ${flags.add}, then run: themisdb node add ${node} --endpoint ${flags.add}\n(With a single shard, add it to cluster.peers of the others instead of giving --endpoint.)\n`,
     );
   }
   for (const kind of ['user', 'operator'] as const) {

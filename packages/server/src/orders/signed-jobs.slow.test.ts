@@ -19,9 +19,10 @@ const admin = certificates.client('operator', 'admin');
 const path = '/api/admin/rebalance';
 afterAll(() => rmSync(root, { recursive: true }));
 
-test('the next manager goes on with a signed job, until its operator is revoked', async () => {
+test('the next manager goes on with a key rotation, and with a move until its operator is revoked', async () => {
   const flags = {
     'cluster-shards': 2,
+    'encryption-keys-command': `echo ${Buffer.alloc(32, 1).toString('base64')}`,
     'cluster-manage-ms': 200,
     'cluster-election-ms': 3000,
     'cluster-leader-wait-ms': 30_000,
@@ -40,10 +41,13 @@ test('the next manager goes on with a signed job, until its operator is revoked'
       if (job !== undefined && fits(job)) return job;
     }
   };
-  await node.send('POST', '/collections', { json: { name: 'c' } });
-  await node.aql('FOR n IN 1..2000 INSERT { pad: REPEAT("x", 1000) } INTO c');
+  await node.send('POST', '/collections', {
+    json: { name: 'c', encryption: { fields: { '*': [] } } },
+  });
+  await node.aql('FOR n IN 1..2000 INSERT { n, pad: REPEAT("x", 1000) } INTO c');
   const olga = certificates.client('operator', 'olga', { capabilities: ['rebalance'] });
   await order(olga, path, { from: 'shard-002', to: 'shard-001', bytes_per_second: 4000 });
+  await order(admin, '/api/admin/encryption/rotate', { namespace: 'default' });
 
   await cluster.stopNode(await cluster.leader());
   node = await cluster.leader();
@@ -59,6 +63,17 @@ test('the next manager goes on with a signed job, until its operator is revoked'
     type: 'undo',
     order: { operator_id: 'admin' },
   });
+  while (
+    !(await node.send('GET', '/api/admin/encryption')).text.includes(
+      '"key_version":2,"state":"ready"',
+    )
+  )
+    await sleep(100);
+  for (const one of cluster.nodes.filter(({ running }) => running !== undefined)) {
+    expect(
+      (await one.aql('RETURN SUM(FOR d IN c FILTER d.n > 0 RETURN d.n)')).json.results,
+    ).toEqual([2_001_000]);
+  }
 }, 300_000);
 
 test('a job that was made up or changed in the metadata store is refused', async () => {

@@ -113,16 +113,16 @@ export const scenes: Readonly<Record<string, BoundedScene>> = {
   'a reader and two commits': {
     shards: two,
     programs: [writer('x', 'xy'), writer('y'), reader],
-    slow: 0,
+    slow: 1,
   },
   'a move, a writer and a reader': {
     shards: two,
     programs: [move('x', 0, 1), writer('x'), reader],
-    slow: 0,
+    slow: 1,
   },
   'a writer that seeks its moment during a move': {
     shards: two,
     programs: [move('x', 0, 1), { type: 'client', reads: 'xy', writes: 'x', moments }],
-    slow: 0,
+    slow: 1,
   },
 };

@@ -47,6 +47,8 @@ async function race(body: (race: Race) => Promise<void>): Promise<void> {
     const { participant } = groups[0]!.replicas[0]!.store;
     const decide = participant.decide.bind(participant);
     participant.decide = (...given) => carry('decide', () => decide(...given));
+    const begin = participant.expect.bind(participant);
+    participant.expect = () => carry('expect', begin);
     const books = await store.createCollection('default', { name: 'books' });
     await body({ env, store, books, hold: (name) => new Promise((held) => holds.set(name, held)) });
     await env.timers.sleep(5000);
@@ -166,6 +168,9 @@ test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
         fields: ['isbn'],
         unique: true,
       });
+      const held = hold('expect');
+      void store[change](books, index);
+      const goOnChanging = await held;
       let goOn: (() => void) | undefined;
       void hold('finish').then((given) => (goOn = given));
       // Sooner or later a value is claimed on another shard than that of its entity.
@@ -173,7 +178,7 @@ test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
         await runTransaction(store, {}, (t) => t.insert(books, doc({ isbn })));
         if (goOn !== undefined) break;
       }
-      void store[change](books, index);
+      goOnChanging();
       await env.timers.sleep(100);
       goOn();
     }),

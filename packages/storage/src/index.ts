@@ -32,6 +32,7 @@ export { waitUntil } from './transaction/right-of-way.ts';
 export { openLocalShards, type LocalShards } from './spanning/local-shards.ts';
 export {
   participantOf,
+  preparedOn,
   SpanningStore,
   type SpanningStoreOptions,
 } from './spanning/spanning-store.ts';

@@ -49,8 +49,10 @@ function describe({ bug, found }: Row): string {
   const seeds = found.map((each) => each?.seeds ?? Infinity).sort((a, b) => a - b);
   const median = seeds[Math.floor(seeds.length / 2)]!;
   const by = [...new Set(found.flatMap((each) => (each === undefined ? [] : [each.invariant])))];
-  const name =
-    bug.fixed === undefined ? bug.name : `${bug.name} (${Object.keys(bug.fixed).join(', ')} fixed)`;
+  const fixed = Object.entries(bug.fixed ?? {}).flatMap(([setting, value]) =>
+    value === 0 ? [] : [setting],
+  );
+  const name = fixed.length === 0 ? bug.name : `${bug.name} (${fixed.join(', ')} fixed)`;
   return `| ${name} | ${Number.isFinite(median) ? median : 'not found'} | ${seeds.join(', ')} | ${by.join('; ')} |`;
 }
 

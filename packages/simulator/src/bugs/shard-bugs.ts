@@ -1,4 +1,4 @@
-import type { SettingName } from '../run/settings.ts';
+import { canBeOff, type SettingName } from '../run/settings.ts';
 import { bug, type PlantedBug } from './planted-bug.ts';
 
 const participant = 'storage/src/participant/participant.ts';
@@ -8,23 +8,23 @@ const rules = 'storage/src/participant/rules.ts';
 const ledShard = 'cluster/src/shards/led-shard.ts';
 const transfer = 'storage/src/transfer/transfer.ts';
 
-/** Transactions that touch several shards most of the time. */
+/** Transactions that touch several shards most of the time. Other faults are off: they would leave few commits. */
 const spanning: Partial<Record<SettingName, number>> = {
+  ...Object.fromEntries(canBeOff.map((name) => [name, 0])),
+  commitFaultPercent: 10,
+  delayMs: 2,
+  engineMs: 2,
+  seconds: 10,
   shards: 3,
   nodes: 3,
   clients: 8,
   thinkMs: 20,
   lists: 3,
   bank: 1,
-  registers: 0,
-  texts: 0,
-  packs: 0,
-  keyed: 0,
-  churn: 0,
-  moveRange: 0,
 };
-const oldLeaders = { ...spanning, depose: 15, cutNode: 15 };
+const oldLeaders = { ...spanning, pause: 60, seconds: 20 };
 const newLeaders = { ...spanning, transfer: 40, kill: 10 };
+const skews = { ...spanning, bank: 0, clients: 12 };
 const moves = { ...spanning, moveRange: 60 };
 
 const spans = (
@@ -55,11 +55,11 @@ export const shardBugs: readonly PlantedBug[] = [
     'clock.observe(moment);',
     '',
   ]),
-  spans(spanning, 'a read does not wait for commits that are stamped below its moment', [
-    participant,
-    'await pipeline.visibleUpTo(moment);',
-    '',
-  ]),
+  spans(
+    { ...spanning, engineMs: 40, commitFaultPercent: 0, clients: 16 },
+    'a read does not wait for commits that are stamped below its moment',
+    [participant, 'await pipeline.visibleUpTo(moment);', ''],
+  ),
   spans(spanning, 'a read does not wait for what is prepared below its moment', [
     participant,
     'await this.#settled(moment);',
@@ -70,12 +70,12 @@ export const shardBugs: readonly PlantedBug[] = [
     'entry.isLocking = false;\n    return {',
     'entry.isLocking = false;\n    entry.settle();\n    return {',
   ]),
-  spans(spanning, 'what a prepared transaction has read is not locked', [
+  spans(skews, 'what a prepared transaction has read is not locked', [
     book,
     'new Set<KeyText>([...part.guards, ...(part.reads?.keys ?? [])])',
     'new Set<KeyText>(part.guards)',
   ]),
-  spans(spanning, 'who has read what is being written may commit', [
+  spans(skews, 'who has read what is being written may commit', [
     rules,
     ' || wanted.touches(held.written)',
     '',
@@ -115,12 +115,12 @@ export const shardBugs: readonly PlantedBug[] = [
     'return this.#proven(() => this.#shard.outcome(id));',
     'return this.#shard.outcome(id);',
   ]),
-  spans({ ...spanning, stall: 10, cutNode: 15 }, 'a decision on its way counts as none', [
+  spans(spanning, 'a decision on its way counts as none', [
     rules,
     "{ type: isExpected ? 'open' : 'aborted' }",
     "{ type: 'aborted' }",
   ]),
-  spans(oldLeaders, 'a leader decides what an earlier term of its own has begun', [
+  spans(spanning, 'a leader decides what an earlier term of its own has begun', [
     participant,
     'this.#expected.clear();',
     '',

@@ -46,6 +46,8 @@ const described = {
   depose: 'leaders cut off until another leads, and elected again, a minute',
   stall: 'engines of leaders that stand still while another is elected, a minute',
   moveRange: 'ranges of tokens that move to another shard, a minute',
+  commitFaultPercent:
+    'steps of commits over shards at which the leader changes, or the answer is lost',
 
   checkpointKb: 'log between checkpoints',
   logCacheKb: 'entries kept for peers that are behind',
@@ -160,6 +162,7 @@ export function drawSettings(
     texts: sometimes(0.3, 1, 2),
     shards: prng.chance(0.3) ? prng.between(2, 4) : 1,
     moveRange: sometimes(0.5, 5, 40),
+    commitFaultPercent: sometimes(0.5, 1, 15),
     // These have runs of their own, in which they get all the sessions.
     vectors: 0,
     places: 0,

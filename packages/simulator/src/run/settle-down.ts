@@ -1,4 +1,4 @@
-import { verify } from '@themisdb/storage';
+import { preparedOn, verify } from '@themisdb/storage';
 import { Session } from '../work/session.ts';
 import type { Repairs } from '../world/repairs.ts';
 import type { World } from '../world/world.ts';
@@ -32,6 +32,11 @@ export async function settleDown(
   if (!hasWritten || !hasCaughtUp) return;
   const isAnswered = await world.until(() => world.requests.underWay().length === 0, requestsMs);
   violations.check(isAnswered, 'requests end', () => world.requests.underWay().join('; '));
+  const isUnlocked = await world.until(
+    () => locks(world).length === 0 && allEqual(world),
+    catchUpMs,
+  );
+  violations.check(isUnlocked, 'no lock outlives its transaction', () => locks(world).join(', '));
   await world.compareStates();
   for (const { id, replicas } of world.running()) {
     const { faults } = await verify(...[...replicas.values()].map(({ store }) => store));
@@ -41,6 +46,11 @@ export async function settleDown(
       () => `node ${id}: ${JSON.stringify(faults)}`,
     );
   }
+}
+
+function locks(world: World): readonly string[] {
+  const leaders = world.shards.flatMap((shard) => world.leader(shard) ?? []);
+  return leaders.flatMap(({ replica }) => preparedOn(replica.store));
 }
 
 function heal(world: World): void {

@@ -9,7 +9,7 @@ import {
 } from '../check/index.ts';
 import type { NodeEnv } from '../world/node-env.ts';
 import type { World } from '../world/world.ts';
-import { collectionOf, put, readOf, reading, writing } from './documents.ts';
+import { collectionOf, put, readOf, reading, writing, type Committed } from './documents.ts';
 import type { Session } from './session.ts';
 import type { Workload } from './workload.ts';
 
@@ -34,6 +34,7 @@ export class Lists implements Workload {
   readonly #world: World;
   readonly #keys: readonly string[];
   readonly #done: Record<Isolation, Transaction[]> = { serializable: [], snapshot: [] };
+  readonly #serialized: Committed<Step[]>[] = [];
   #next = 1;
 
   constructor(world: World) {
@@ -64,6 +65,8 @@ export class Lists implements Workload {
             const body = (t: StoreTransaction): Promise<Step[]> => carryOut(t, plan, session, env);
             return writing(replica, plan.isolation, body, (commit) => session.inTime(commit, env));
           });
+      if (answer.type === 'ok' && !isReadOnly && plan.isolation === 'serializable')
+        this.#serialized.push(answer.value as Committed<Step[]>);
       const outcome = answer.type === 'ok' ? 'committed' : answer.type;
       this.#done[plan.isolation].push({
         process: session.id,
@@ -79,15 +82,37 @@ export class Lists implements Workload {
   #plan({ prng }: Session): Plan {
     const isolation = prng.pick(['serializable', 'snapshot'] as const);
     const odds = prng.pick([0, 0.5, 0.8]);
-    const steps = Array.from({ length: prng.between(1, 4) }, () => {
-      const type = prng.chance(odds) ? ('append' as const) : ('read' as const);
+    // Reading one list and appending to another is what write skew over two shards is made of.
+    const isSkewed = this.#world.settings.shards > 1 && prng.chance(0.5);
+    const steps = Array.from({ length: isSkewed ? 2 : prng.between(1, 4) }, (_, n) => {
+      const type = (isSkewed ? n === 1 : prng.chance(odds))
+        ? ('append' as const)
+        : ('read' as const);
       return { type, key: prng.pick(this.#keys) };
     });
     const values = steps.map(() => this.#next++);
     return { isolation, steps, values, isStrong: isolation === 'serializable' };
   }
 
+  /** A serializable transaction has read all that was appended with a lower version than its own. */
+  #checkVersions(): void {
+    const last = new Map<string, ListValue>();
+    for (const { value: steps, timestamp } of this.#serialized.sort((a, b) =>
+      Number(a.timestamp - b.timestamp),
+    ))
+      for (const step of steps) {
+        const appended = last.get(step.key);
+        if (step.type === 'append') last.set(step.key, step.value);
+        else if (appended !== undefined && !step.values!.includes(appended))
+          this.#world.violations.report(
+            'versions follow dependencies',
+            `${timestamp} has missed ${appended} in ${step.key}`,
+          );
+      }
+  }
+
   async check(): Promise<void> {
+    this.#checkVersions();
     const levels: Record<Isolation, IsolationLevel> = {
       // Over several shards, transactions that do not depend on each other may be ordered other than they happened.
       serializable: this.#world.settings.shards > 1 ? 'serializable' : 'strict-serializable',

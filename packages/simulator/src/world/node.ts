@@ -3,7 +3,7 @@ import { ShardAccess } from '@themisdb/cluster';
 import { indexKinds } from '@themisdb/models';
 import { NodeReplicas, type Replica } from '@themisdb/replication';
 import { equalArcs } from '@themisdb/sharding';
-import { SpanningStore } from '@themisdb/storage';
+import { SpanningStore, type Shard } from '@themisdb/storage';
 import { openWal, type WalRecord } from '@themisdb/wal';
 import type { Marks } from '../run/marks.ts';
 import type { Settings } from '../run/settings.ts';
@@ -34,6 +34,8 @@ export interface NodeParts {
   readonly enginePrng: Prng;
   /** Whether the disk is full for these records. */
   readonly refusesAppend: (node: SimNode, records: readonly WalRecord[]) => boolean;
+  /** Puts checks and faults between a node and a shard. */
+  readonly intercept: (shard: Shard, node: SimNode) => Shard;
   /** Called when the log or the state is damaged, so that the node cannot restart. */
   readonly onDamaged: (node: SimNode) => void;
 }
@@ -232,14 +234,14 @@ export class SimNode {
   /** Opens the store over all shards, as the server does. */
   async #span(end: Endpoint, replicas: ReadonlyMap<number, Replica>): Promise<Spanning> {
     const { env } = this;
-    const { wires, members } = this.#parts;
+    const { wires, members, intercept } = this.#parts;
     const nodes = shardCallsOver(wires, end, env);
     const { shards, server } = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
     const store = await SpanningStore.open({
       env,
       map: equalArcs(replicas.size),
       isMapKnown: members.length > 0,
-      shards,
+      shards: new Map([...shards].map(([id, shard]) => [id, intercept(shard, this)])),
       stores: new Map([...replicas].map(([shard, replica]) => [shard, replica.store])),
       catchUp: (timestamp) =>
         replicas.get(1)!.awaitReadable({ type: 'atLeast', timestamp }, { timeoutMs: catchUpMs }),

@@ -6,6 +6,12 @@ import type { World } from './world.ts';
  * in the middle: what has moved stays moved.
  */
 export async function moveRange(world: World, prng: Prng): Promise<void> {
+  // A manager that was deposed may still be moving when the next one begins.
+  const movers = prng.chance(0.4) ? 2 : 1;
+  await Promise.all(Array.from({ length: movers }, () => moveOne(world, prng)));
+}
+
+async function moveOne(world: World, prng: Prng): Promise<void> {
   const { spanning } = prng.pick([...world.nodes.values()]).service ?? {};
   if (spanning === undefined) return;
   const [from, to] = prng.shuffle([...world.shards]) as [number, number];

@@ -1,5 +1,6 @@
 import type { ShardCalls, ShardService } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
+import type { Shard } from '@themisdb/storage';
 import type { NodeEnv } from './node-env.ts';
 import type { Endpoint, Wires } from './wires.ts';
 
@@ -21,6 +22,16 @@ export function shardCallsOver(wires: Wires, end: Endpoint, { timers }: NodeEnv)
         service.spanning!.server.stream(shard, body.slice(), { ...context, signal }),
       ),
   };
+}
+
+/** The shard with some of its methods replaced. */
+export function overriding(shard: Shard, methods: Partial<Shard>): Shard {
+  return new Proxy(shard, {
+    get(_, name: keyof Shard) {
+      const member = methods[name] ?? shard[name];
+      return typeof member === 'function' ? member.bind(shard) : member;
+    },
+  });
 }
 
 const context: Parameters<ShardService['call']>[2] = {

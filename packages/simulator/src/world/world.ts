@@ -1,15 +1,17 @@
 import { crc32c, probes, Prng, utf8Encode } from '@themisdb/base';
 import { loadTokenHash } from '@themisdb/sharding';
 import type { Replica } from '@themisdb/replication';
-import type { LogEntry } from '@themisdb/storage';
+import type { LogEntry, Store } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 import { SimScheduler, Trace } from '@themisdb/testing';
 import { Marks } from '../run/marks.ts';
 import type { Settings } from '../run/settings.ts';
+import { CommitFaults } from './commit-faults.ts';
 import { stateOf } from './engine-state.ts';
 import { makeNodeEnv } from './node-env.ts';
 import { SimNode } from './node.ts';
 import { Requests } from './requests.ts';
+import { ShardPromises } from './shard-promises.ts';
 import { Violations } from './violation.ts';
 import { Watches } from './watches.ts';
 import { Wires } from './wires.ts';
@@ -52,6 +54,8 @@ export class World {
   /** Whether the disk of a node is full for these records. */
   refusesAppend: (node: SimNode, records: readonly WalRecord[]) => boolean = () => false;
   readonly #roundsAnew: number[] = [];
+  readonly #promises = new ShardPromises(this.violations, (shard) => this.#newestStore(shard));
+  readonly #commitFaults: CommitFaults;
 
   constructor(settings: Settings) {
     this.settings = settings;
@@ -60,6 +64,7 @@ export class World {
     this.watches = new Watches(this.shards, violations, this.marks);
     const prng = this.prng('wires');
     this.wires = new Wires({ scheduler, prng, settings, trace, watches: this.watches });
+    this.#commitFaults = new CommitFaults(this);
     this.firstMembers = Array.from({ length: settings.nodes }, (_, i) => i + 1);
     this.#nextId = settings.nodes + 1;
     probes.listener = (name, detail) => this.#probed(name, detail);
@@ -122,6 +127,7 @@ export class World {
       ...parts,
       enginePrng,
       refusesAppend,
+      intercept: (shard, which) => this.#commitFaults.afflict(this.#promises.watch(shard), which),
       prng: prng.fork(),
     });
     const drift = (settings.driftPercent / 100) * (2 * prng.float() - 1);
@@ -143,6 +149,12 @@ export class World {
       if (role === 'leader' && term > (best?.term ?? 0)) best = { node, replica, term };
     }
     return best;
+  }
+
+  #newestStore(shard: number): Store | undefined {
+    const { lastCommitted } = this.watches.of(shard);
+    const replicas = this.running().map((node) => node.replicas.get(shard)!);
+    return replicas.find((replica) => replica.status().appliedIndex >= lastCommitted)?.store;
   }
 
   note(what: string): void {

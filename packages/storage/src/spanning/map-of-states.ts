@@ -29,7 +29,7 @@ export class MapOfStates {
       return known.map;
     const ranges: OwnedRange[] = [];
     for (const [shard, state] of states)
-      for (const range of state.owned ?? this.#initial?.rangesOf(shard) ?? [])
+      for (const range of this.#knownToOwn(shard, state))
         ranges.push({ ...range, shard, epoch: 1 });
     if (this.#initial === undefined && sizeOf(ranges) < tokensEnd) throw notKnownYet();
     ranges.sort((a, b) => (a.start < b.start ? -1 : 1));
@@ -42,6 +42,11 @@ export class MapOfStates {
     return owned ?? this.#mustKnow().rangesOf(shard);
   }
 
+  /** A shard that was added later says nothing until it is taken into use, and owns nothing. */
+  #knownToOwn(shard: number, { owned }: OpenState): OwnedRanges {
+    return owned ?? this.#initial?.rangesOf(shard) ?? [];
+  }
+
   #mustKnow(): ShardMap {
     if (this.#initial !== undefined) return this.#initial;
     throw notKnownYet();
@@ -49,7 +54,7 @@ export class MapOfStates {
 
   /** Whether the shard has the same tokens by the map. */
   agrees(map: ShardMap, shard: number, state: OpenState): boolean {
-    return isSame(this.ownedBy(shard, state), map.rangesOf(shard));
+    return isSame(this.#knownToOwn(shard, state), map.rangesOf(shard));
   }
 }
 

@@ -470,6 +470,11 @@ export function participantOf(store: Store): Shard {
   return (store as ShardStore).participant;
 }
 
+/** The ids of the transactions that hold locks on a replica. */
+export function preparedOn(store: Store): readonly string[] {
+  return (store as ShardStore).context.prepared.all.map(({ id }) => id);
+}
+
 function notRefreshed(): never {
   throw new Error('refresh() comes before begin()');
 }

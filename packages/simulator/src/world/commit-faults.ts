@@ -1,0 +1,96 @@
+import { isThemisError, type Prng } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { Shard } from '@themisdb/storage';
+import type { SimNode } from './node.ts';
+import { overriding } from './shard-calls.ts';
+import type { World } from './world.ts';
+
+const heldMsMax = 150;
+const transferMsMax = 500;
+
+/**
+ * Faults aimed at the steps of commits over shards, which last milliseconds and are seldom hit by chance: a step is held
+ * up, the leader changes just before it, its answer is lost, or a deposed leader is asked about it.
+ */
+export class CommitFaults {
+  readonly #world: World;
+  readonly #prng: Prng;
+  /** How each node reaches each shard without these faults. */
+  readonly #plain = new Map<string, Shard>();
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#prng = world.prng('fault at commits');
+  }
+
+  afflict(shard: Shard, node: SimNode): Shard {
+    if (this.#world.settings.commitFaultPercent === 0) return shard;
+    this.#plain.set(`${node.id} ${shard.id}`, shard);
+    const hold = (): Promise<void> => node.env.timers.sleep(heldMsMax * this.#prng.float());
+    return overriding(shard, {
+      expect: async () => {
+        if (this.#strikes(3)) await hold();
+        return shard.expect();
+      },
+      prepare: async (...given) => {
+        if (this.#strikes()) await this.#transfer(shard.id, node);
+        return shard.prepare(...given);
+      },
+      decide: async (id, part, decision) => {
+        if (this.#strikes()) await shard.outcome(id).catch(ignoreRefusal);
+        if (this.#strikes()) {
+          const leader = this.#world.leader(shard.id)?.node.id;
+          await this.#transfer(shard.id, node);
+          await shard.outcome(id).catch(ignoreRefusal);
+          await this.#transfer(shard.id, node, leader);
+        }
+        const version = await shard.decide(id, part, decision);
+        this.#askDeposed(shard.id, (old) => old.outcome(id));
+        this.#askDeposed(shard.id, async (old) => (await old.openNow())?.release());
+        for (const other of decision.others)
+          this.#askDeposed(other, (old) => old.finish(id, version));
+        if (!this.#strikes()) return version;
+        throw themisError('UNKNOWN_OUTCOME', { message: 'the answer was lost' });
+      },
+      finish: async (id, version) => {
+        if (this.#strikes(3)) await hold();
+        return shard.finish(id, version);
+      },
+    });
+  }
+
+  #strikes(weight = 1): boolean {
+    const { isCalm, settings } = this.#world;
+    return !isCalm && this.#prng.chance((weight * settings.commitFaultPercent) / 100);
+  }
+
+  /** Waits by the timers of the node that asks, so that it does not go on after that node has died. */
+  async #transfer(shard: number, asking: SimNode, to?: number): Promise<void> {
+    const world = this.#world;
+    const old = world.leader(shard);
+    if (old === undefined || old.node.id === to) return;
+    old.node.ask(() => old.replica.transferLeadership(to)).catch(() => undefined);
+    const endMs = world.nowMs + transferMsMax;
+    while (world.nowMs < endMs && (world.leader(shard) ?? old).node === old.node)
+      await asking.env.timers.sleep(2);
+  }
+
+  #askDeposed(shard: number, ask: (old: Shard) => Promise<unknown>): void {
+    const leader = this.#world.leader(shard)?.node;
+    for (const node of this.#world.running()) {
+      const old = this.#plain.get(`${node.id} ${shard}`);
+      if (
+        old === undefined ||
+        node === leader ||
+        node.replicas.get(shard)!.status().role !== 'leader'
+      )
+        continue;
+      this.#world.marks.hit('a deposed leader was asked about a transaction');
+      ask(old).catch(ignoreRefusal);
+    }
+  }
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!isThemisError(error)) throw error;
+}

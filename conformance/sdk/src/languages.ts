@@ -108,6 +108,8 @@ const overHttp: readonly Language[] = [
     ],
     runner: [
       'java',
+      // The optimising compiler takes more time than it saves in so short a run.
+      '-XX:TieredStopAtLevel=1',
       '-cp',
       ['conformance/target/classes', 'conformance/target/lib/*'].join(delimiter),
       'org.themisdb.conformance.Main',

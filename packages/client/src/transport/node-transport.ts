@@ -1,4 +1,4 @@
-import { hasCode, utf8Decode, utf8Encode } from '@themisdb/base';
+import { hasCode, utf8Decode } from '@themisdb/base';
 import type { ShardChannel } from '@themisdb/channel';
 import { decodeAnswer, encodeRequest, themisError, type FramedAnswer } from '@themisdb/protocol';
 import { unlessAborted } from '../deadline.ts';
@@ -123,7 +123,7 @@ function frameOf(
   lasting: Readonly<Record<string, string>>,
 ): Uint8Array | undefined {
   if (isStream === true || othersWait === true) return undefined;
-  const bytes = body === undefined ? noBytes : typeof body === 'string' ? utf8Encode(body) : body;
+  const bytes = body === undefined ? noBytes : typeof body === 'string' ? Buffer.from(body) : body;
   if (!(bytes instanceof Uint8Array) || bytes.length > bodyBytesMax) return undefined;
   const own: Record<string, string> = {};
   for (const name of Object.keys(headers)) {

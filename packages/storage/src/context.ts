@@ -7,7 +7,7 @@ import type { CatalogHistory } from './catalog/catalog-history.ts';
 import type { NextIds } from './catalog/stored-ids.ts';
 import type { CollectionInfo, IndexInfo } from './contract/catalog.ts';
 import type { CollectionRules } from './contract/store.ts';
-import type { ShardRows, Timestamp } from './contract/transaction.ts';
+import type { ShardRows, StoredRecord, Timestamp } from './contract/transaction.ts';
 import type { EntryEncoder } from './index/entries.ts';
 import type { IndexKinds } from './index/kinds.ts';
 import type { IndexStatisticsBook } from './index/statistics.ts';
@@ -54,6 +54,10 @@ export interface TransactionContext {
     snapshot: KvSnapshot,
     collectionId: number,
   ) => Promise<string | undefined>;
+  /** Only in fragments, which just read: a whole scan from the page cache of their shard, if that shows their moment. */
+  readonly scanCached?: (
+    collection: CollectionInfo,
+  ) => AsyncIterable<{ readonly rows: StoredRecord[] }> | undefined;
   /** STORE_FAILED. */
   mustBeAlive(): void;
   /** See `CommitPipeline.visibleUpTo`. */

@@ -10,6 +10,8 @@ import { packRows, RecordPage } from './record-page.ts';
 
 const zero = new Uint8Array(1);
 
+type Reading = Pick<TransactionState, 'view' | 'snapshot'>;
+
 /** Rows of a scan, and the end of what was looked at for them (exclusive). */
 export interface PagedBatch {
   readonly rows: CommittedRecord[];
@@ -21,7 +23,7 @@ export interface PagedBatch {
  * from the engine between them; what the engine gave becomes pages.
  */
 export async function* pagedScan(
-  state: TransactionState,
+  state: Reading,
   shard: StoreContext,
   collection: CollectionInfo,
 ): AsyncIterableIterator<PagedBatch> {
@@ -42,7 +44,7 @@ export async function* pagedScan(
 }
 
 async function* readGap(
-  state: TransactionState,
+  state: Reading,
   shard: StoreContext,
   collection: CollectionInfo,
   gap: { readonly gte: Uint8Array; readonly lt: Uint8Array },
@@ -74,7 +76,7 @@ async function* readGap(
 
 /** Makes a page of what was read, unless a commit since the snapshot wrote there. */
 function keep(
-  state: TransactionState,
+  state: Reading,
   shard: StoreContext,
   collection: CollectionInfo,
   range: { readonly gte: Uint8Array; readonly lt: Uint8Array },

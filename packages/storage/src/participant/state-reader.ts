@@ -1,8 +1,9 @@
 import type { Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, uuidFromBytes } from '@themisdb/protocol';
+import { pagedScan, type PagedBatch } from '../cache/paged-scan.ts';
 import type { StoreContext } from '../context.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
+import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { SearchRequest } from '../contract/resident-index.ts';
 import type { OpenState, RecordHit } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -126,10 +127,18 @@ export class StateReader implements OpenState {
     // Whoever asked may release the state while this is still at work.
     views.holdAgain(view);
     try {
-      yield* this.#fragments!.run(keys.shard, { state: this, catalog: view.catalog }, fragment);
+      const held = { state: this, catalog: view.catalog, scanCached: this.#scanCached.bind(this) };
+      yield* this.#fragments!.run(keys.shard, held, fragment);
     } finally {
       views.release(view);
     }
+  }
+
+  /** Pages show the view, so they serve only where nothing is laid over it. */
+  #scanCached(collection: CollectionInfo): AsyncIterable<PagedBatch> | undefined {
+    if (this.#changesOf({ collectionId: collection.id }).length > 0) return undefined;
+    const { view } = this.#state;
+    return pagedScan({ view, snapshot: () => view.snapshot() }, this.#context, collection);
   }
 
   #edition(collectionId: number): Uint8Array | undefined {
@@ -146,8 +155,8 @@ export class StateReader implements OpenState {
     });
   }
 
-  /** Entities of the index's collection as they were at the moment, where the view differs. */
-  #changesOf({ collectionId }: IndexInfo): readonly EntityChange[] {
+  /** Entities of a collection as they were at the moment, where the view differs. */
+  #changesOf({ collectionId }: Pick<IndexInfo, 'collectionId'>): readonly EntityChange[] {
     const { view, overlay } = this.#state;
     const { gte, lt } = rangeOf(this.#context.keys.owned(space.record, collectionId));
     const collection = view.catalog.byId(collectionId)!;

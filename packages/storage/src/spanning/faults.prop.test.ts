@@ -4,6 +4,7 @@ import { themisError } from '@themisdb/protocol';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import type { Shard } from '../contract/shard.ts';
 import type { Change, ChangeToken, Store } from '../contract/store.ts';
+import type { Transaction } from '../contract/transaction.ts';
 import { attempt, checkHistory, makeWorkplace, type Attempt } from '../testing/serial-history.ts';
 import { openOverGroups, type Carry } from '../testing/coordinators.ts';
 import { checkSettled } from '../testing/settled.ts';
@@ -20,6 +21,7 @@ import type { SpanningStore } from './spanning-store.ts';
 // 5. Each token has one owner, and nothing stands where its token is not owned.
 // 6. Who follows the changes, now at this node and then at that one, hears of each transaction once, as a whole, and
 //    in the order of versions.
+// 7. Fragments, which scan cached pages, find what their transaction finds in the engines.
 
 const nodes = 2;
 const shards = [1, 2, 3];
@@ -53,6 +55,7 @@ class Coordinator {
   ): Promise<Coordinator> {
     const coordinator = new Coordinator(env, isFaulty);
     coordinator.store = await openOverGroups(groups, node, coordinator.#carry);
+    coordinator.store.fragments.runner = (transaction, id) => versionsIn(transaction, id as number);
     return coordinator;
   }
 
@@ -118,6 +121,24 @@ function checkChanges(changes: readonly Change[], attempts: readonly Attempt[]):
   }
   for (const { name, told, writes } of attempts)
     if (writes.size > 0 && typeof told === 'bigint') expect(marks.get(name), name).toBe(told);
+}
+
+async function* versionsIn(transaction: Transaction, id: number): AsyncGenerator<string[], void> {
+  for await (const batch of transaction.scan(transaction.catalog.byId(id)!))
+    yield batch.map(({ uuid, version }) => `${uuid} ${version}`);
+}
+
+async function checkFragments(store: Store): Promise<void> {
+  await store.refresh();
+  const transaction = store.begin({ readOnly: true });
+  for (const collection of transaction.catalog.collections('default')) {
+    const [whole, parts]: [string[], string[]] = [[], []];
+    for await (const batch of versionsIn(transaction, collection.id)) whole.push(...batch);
+    for (const { rows } of transaction.runOnShards(collection, collection.id))
+      for await (const batch of rows) parts.push(...(batch as string[]));
+    expect(parts.sort().join()).toBe(whole.sort().join());
+  }
+  transaction.rollback();
 }
 
 interface Outcome {
@@ -196,6 +217,7 @@ async function runFaults(env: SimEnv): Promise<Outcome> {
       await timers.sleep(prng.float() * 500);
       const { store, death } = prng.pick(coordinators);
       await Promise.race([follower.read(store, prng.between(1, 30)), death]);
+      await Promise.race([checkFragments(store), death]);
     }
   };
   const [steps] = await Promise.all([

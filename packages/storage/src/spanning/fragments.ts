@@ -30,10 +30,14 @@ export class Fragments {
   /** Runs a fragment on one shard, whose state the caller holds until the end. */
   async *run(
     shard: number,
-    held: { readonly state: OpenState; readonly catalog: CatalogView },
+    held: {
+      readonly state: OpenState;
+      readonly catalog: CatalogView;
+      readonly scanCached: NonNullable<TransactionContext['scanCached']>;
+    },
     fragment: Value,
   ): AsyncGenerator<Value, void> {
-    const { state, catalog } = held;
+    const { state, catalog, scanCached } = held;
     if (this.runner === undefined)
       throw themisError('NOT_IMPLEMENTED', { message: 'this node runs no queries' });
     const map = new ShardMap([{ start: 0n, end: tokensEnd, shard, epoch: 1 }]);
@@ -47,7 +51,10 @@ export class Fragments {
       },
       release: (released: View): void => released.release(),
     };
-    const transaction = new StoreTransaction({ ...this.#context, views }, { readOnly: true });
+    const transaction = new StoreTransaction(
+      { ...this.#context, views, scanCached },
+      { readOnly: true },
+    );
     try {
       yield* this.runner(transaction, fragment);
     } finally {

@@ -80,6 +80,15 @@ export async function* scanRecords(
     yield* scanPages(state, shard, collection, range);
     return;
   }
+  const cached = isWhole ? state.context.scanCached?.(collection) : undefined;
+  if (cached !== undefined) {
+    state.mustBeOpen();
+    for await (const { rows } of cached) {
+      yield rows;
+      state.mustBeOpen();
+    }
+    return;
+  }
   yield* trackedScan(state, range, request, {
     own,
     rowsAtOnce: shard?.pages.rowsAtOnce(collection.id) ?? rowsAtFirst,

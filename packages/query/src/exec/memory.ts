@@ -16,7 +16,7 @@ export class MemoryPool {
     return this.#used;
   }
 
-  /** Who asks last is refused: the others go on. */
+  /** The query that asks last is refused: the others go on. */
   get isOverdrawn(): boolean {
     return this.#used > this.#limit;
   }

@@ -15,6 +15,7 @@ wanted=(
   'mkfs.ext4 e2fsprogs power cuts on a disk image'
   'ip iproute2 network namespaces'
   'chromium chromium the web console in a browser'
+  'chromium-headless-shell chromium-headless-shell the same with less processor time'
   'javac default-jdk-headless the Java client'
   'mvn maven the Java client'
 )

@@ -1,16 +1,7 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { button, field, queryPath, see } from './find.ts';
 import { chromium, useConsole } from './fixture.ts';
-import { clipped, violations } from './judge.ts';
-
-// A browser and a node share the processor with whatever else runs.
-vi.setConfig({ testTimeout: 240_000 });
-
-/** A folder for a picture of every page, to be looked at beside the design. */
-const pictures = process.env['PICTURES'];
-
-const sizes = { wide: { width: 1280, height: 800 }, phone: { width: 390, height: 844 } };
+import { inspect, violations } from './judge.ts';
 
 /** What is there when the page is. */
 const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = {
@@ -22,7 +13,11 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
   graph: ['/graph/demo/routes', '.graph-zoom'],
   vectors: ['/vectors/demo/words?near=coffee', '.hits li'],
   series: ['/series/demo/weather', '.recharts-line'],
-  nodes: ['/nodes', 'text=One node holds everything'],
+  'moves-empty': ['/moves', 'text=Nothing is moving'],
+  'backups-empty': ['/backups', 'text=No backup was taken'],
+  'access-open': ['/access', 'text=Nobody has an account'],
+  'certificates-empty': ['/certificates', 'text=has no certificates'],
+  'shards-alone': ['/shards', 'text=One node holds everything'],
   metrics: ['/metrics', '.time-chart svg'],
   activity: ['/activity', 'text=No query runs now'],
   settings: ['/settings', 'text=These stay in this browser'],
@@ -32,11 +27,9 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
 describe.skipIf(chromium === undefined)('the console in a browser', () => {
   const it = useConsole();
 
-  afterEach(() => expect(it.faults.splice(0)).toEqual([]));
-
   /** A program beside the console. */
   const api = (method: string, path: string, body?: unknown): Promise<Response> =>
-    fetch(it.server.url + path, {
+    fetch(it.url + path, {
       method,
       headers: { 'content-type': 'application/json', 'x-themis-namespace': 'demo' },
       ...(body !== undefined && { body: JSON.stringify(body) }),
@@ -45,11 +38,11 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
   test('an empty database loads its demo data with one click, and is asked with the next', async () => {
     const page = await it.open('/');
     await page.getByText('It is empty').waitFor();
+    await inspect(page, 'start');
     await page.getByRole('button', { name: 'Load demo data' }).click();
     await page.getByRole('button', { name: 'The busiest airports' }).click();
     await page.getByRole('button', { name: /^Run/ }).click();
     await page.getByRole('gridcell', { name: 'William B Hartsfield-Atlanta Intl' }).waitFor();
-    await page.context().close();
   });
 
   test('a query is written, explained and run by keyboard alone, and its fault is shown where it is', async () => {
@@ -67,7 +60,6 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('gridcell', { name: 'The Godfather', exact: true }).waitFor();
     await page.keyboard.press('Control+Shift+Enter');
     await page.getByText(/by_rating \(rating > 9\)/).waitFor();
-    await page.context().close();
   });
 
   test('a document is found, changed and saved by keyboard; a change of somebody else is not lost', async () => {
@@ -84,10 +76,18 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await api('PATCH', '/entity/airports/ATL', { state: 'Theirs' });
     await page.keyboard.press('Control+S');
     await page.getByText('Somebody else changed this document').waitFor();
+    await inspect(page, 'conflict');
     await page.getByRole('button', { name: 'Take theirs' }).click();
-    expect(await city.inputValue()).toBe('Hotlanta');
+    await expect.poll(() => city.inputValue()).toBe('Hotlanta');
     expect(await page.getByRole('textbox', { name: 'state' }).inputValue()).toBe('Theirs');
-    await page.context().close();
+  });
+
+  test('a relation is followed from an edge to its document', async () => {
+    await it.client.put('routes/new', { _from: 'airports/ASE', _to: 'airports/DEN', flights: 1 });
+    const page = await it.open('/browse/demo/routes?key=new');
+    await page.getByRole('link', { name: 'Open airports/DEN' }).click();
+    await page.getByRole('heading', { name: 'Denver Intl' }).waitFor();
+    await it.client.delete('routes/new');
   });
 
   test('a deleted document comes back', async () => {
@@ -97,10 +97,9 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     expect((await api('GET', '/entity/cars/7')).status).toBe(404);
     await page.getByRole('button', { name: 'Undo' }).click();
     await expect.poll(async () => (await api('GET', '/entity/cars/7')).status).toBe(200);
-    await page.context().close();
   });
 
-  test('a collection is made, filled from a file, indexed and dropped', async () => {
+  test('a collection is made, filled from a dropped file, indexed and dropped', async () => {
     const page = await it.open('/schema/demo');
     await page.getByRole('button', { name: 'New collection' }).click();
     await page.getByRole('button', { name: 'documents' }).click();
@@ -108,14 +107,12 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('textbox', { name: 'Name' }).fill('people');
     await page.keyboard.press('Enter');
     await page.getByText('The collection is empty').waitFor();
-    await page.getByRole('button', { name: 'Import' }).click();
-    await page.getByLabel('Choose a file').setInputFiles({
-      name: 'people.csv',
-      mimeType: 'text/csv',
-      buffer: Buffer.from(
-        'name,born\nAda,1815\n"<img src=x onerror=alert(1)>",1906\nعلي 🐪,1950\n',
-      ),
-    });
+    const dataTransfer = await page.evaluateHandle((csv) => {
+      const dropped = new DataTransfer();
+      dropped.items.add(new File([csv], 'people.csv'));
+      return dropped;
+    }, 'name,born\nAda,1815\n"<img src=x onerror=alert(1)>",1906\nعلي 🐪,1950\n');
+    await page.getByText('The collection is empty').dispatchEvent('drop', { dataTransfer });
     await page.getByText('3 rows').waitFor();
     await page.getByRole('dialog').getByRole('button', { name: 'Import' }).click();
     await page.getByText('3 created').waitFor();
@@ -124,6 +121,7 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.keyboard.press('g');
     await page.keyboard.press('s');
     await page.getByRole('link', { name: 'people' }).click();
+    await button(page, 'New index').waitFor();
     await page.keyboard.press('n');
     await page.getByRole('textbox', { name: /^Fields/ }).fill('born');
     await page.keyboard.press('Enter');
@@ -133,29 +131,76 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.keyboard.press('Enter');
     await page.getByText('people dropped').waitFor();
     expect((await api('GET', '/collections/people')).status).toBe(404);
-    await page.context().close();
   });
 
-  test('a query that takes too long is stopped from elsewhere', async () => {
-    const page = await it.open('/activity');
-    const endless = api('POST', '/query/aql', {
-      query: 'FOR a IN 1..1000000 FOR b IN 1..1000000 FILTER a + b < 0 RETURN a',
+  test('each kind of index is made in the dialog, and encrypted fields are listed', async () => {
+    await it.client.createCollection({
+      name: 'shops',
+      encryption: { fields: { owner: ['equality'], phone: [] } },
     });
-    await page.getByRole('button', { name: 'Stop' }).click();
-    expect(await (await endless).json()).toMatchObject({ error: { code: 'QUERY_KILLED' } });
-    await page.context().close();
+    const page = await it.open('/schema/demo/shops');
+    for (const [kind, fields] of Object.entries({
+      'full text': 'about',
+      places: 'lat, lon',
+      vector: 'taste',
+    })) {
+      await button(page, 'New index').click();
+      await button(page, kind).click();
+      await field(page, /^Fields, sep/).fill(fields);
+      if (kind === 'vector') await field(page, 'Numbers in each vector').fill('3');
+      await button(page, 'Create').click();
+    }
+    await see(page, 'vector, 3, cosine');
+    expect(await it.client.request('GET', '/collections/shops')).toMatchObject({
+      indexes: [{ type: 'text' }, { type: 'geo', fields: ['lat', 'lon'] }, { type: 'vector' }],
+    });
+    await button(page, 'Encryption').click();
+    await see(page, 'which documents have the same value');
+    await inspect(page, 'encryption');
   });
 
-  test('what a node says no more is dated, and what was typed is kept', async () => {
-    const page = await it.open('/browse/demo/airports?key=ATL');
-    await page.getByRole('textbox', { name: 'city' }).fill('Typed in vain?');
-    await page.context().setOffline(true);
-    await page.keyboard.press('Control+S');
-    await page.getByText('The server does not answer').waitFor();
-    await page.context().setOffline(false);
-    await page.keyboard.press('Control+S');
-    await page.getByText('Saved').waitFor();
-    await page.context().close();
+  test('collections of vectors, points and rows are made, and a column is added', async () => {
+    const page = await it.open('/schema/made');
+    const kinds = [
+      ['vectors', /^Numbers in/, '3'],
+      ['time series', /^Days to keep/, '7'],
+      ['rows', /^Column name/, 'sku'],
+    ] as const;
+    for (const [n, [kind, label, typed]] of kinds.entries()) {
+      await button(page, 'New collection').click();
+      await field(page, 'Name').fill(`c${n}`);
+      await button(page, kind).click();
+      await field(page, label).fill(typed);
+      await button(page, 'Create').click();
+      await page.waitForURL(/browse/);
+      await page.goBack();
+    }
+    await page.getByRole('link', { name: 'c2' }).click();
+    await button(page, 'Change the columns').click();
+    await button(page, 'Add a column').click();
+    await field(page, 'Column name').last().fill('colour');
+    await page.keyboard.press('Enter');
+    await page.getByRole('cell', { name: 'colour' }).waitFor();
+    expect(await it.client.namespace('made').collections()).toMatchObject([
+      { vector: { dimension: 3 } },
+      { model: 'timeseries', retention: 'P7D' },
+      { model: 'relational' },
+    ]);
+  });
+
+  test('the builder shows a query with filters and totals', async () => {
+    const page = await it.open(
+      queryPath(`FOR m IN movies
+  FILTER m.rating >= 7
+  COLLECT genre = m.genre AGGREGATE films = COUNT(1), rating = AVG(m.rating)
+  SORT films DESC
+  RETURN { genre, films, rating }`),
+    );
+    await button(page, 'Builder').click();
+    await see(page, 'For each');
+    await button(page, /^Run/).click();
+    await see(page, 'Drama');
+    await inspect(page, 'builder');
   });
 
   test('a result is a table, JSON, a graph, a chart and a plan, each for all to read', async () => {
@@ -181,7 +226,6 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('button', { name: 'Graph', exact: true }).click();
     await page.getByRole('button', { name: /^DEN/ }).click();
     await page.getByText('Leads to').waitFor();
-    await page.context().close();
   });
 
   test('a way through the graph is found by keyboard, and asked again as a query', async () => {
@@ -199,7 +243,6 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('link', { name: 'Open in Query' }).click();
     await page.getByRole('button', { name: /^Run/ }).click();
     await page.getByText('4 rows').waitFor();
-    await page.context().close();
   });
 
   test('words like another are found by its vector, and those like them with the next click', async () => {
@@ -212,7 +255,8 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('button', { name: 'Table' }).click();
     await page.getByRole('gridcell', { name: 'lemon' }).waitFor();
     expect(new URL(page.url()).searchParams.get('near')).toBe('words/tea');
-    await page.context().close();
+    await page.goto(`${it.url}/ui/vectors/demo/words?near=no-such-word`);
+    await page.locator('.graph-zoom').waitFor();
   });
 
   test('the weather is drawn by city, and read as a table of the hottest months', async () => {
@@ -229,34 +273,28 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('link', { name: 'Open in Query' }).click();
     await page.getByRole('button', { name: /^Run/ }).click();
     await page.getByText('4 rows').waitFor();
-    await page.context().close();
   });
 
   test('the search leads to a collection, and everything is there in German', async () => {
     const page = await it.open('/', { locale: 'de-DE' });
     await page.getByText('Alles läuft.').waitFor();
     await page.keyboard.press('Control+K');
-    await page.keyboard.type('mov');
+    await page.keyboard.type('movies');
+    await page.getByRole('option', { name: 'movies' }).waitFor();
     expect(await violations(page)).toEqual([]);
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Nächste Seite' }).waitFor();
     expect(new URL(page.url()).pathname).toBe('/ui/browse/demo/movies');
-    for (const path of ['/query', '/schema/demo/movies', '/nodes', '/settings']) {
-      await page.goto(`${it.server.url}/ui${path}`);
-      await page.locator('main > *').first().waitFor();
-      expect(await clipped(page)).toEqual([]);
-    }
-    await page.context().close();
   });
 
   test('the first load stays small', async () => {
-    const html = await (await fetch(`${it.server.url}/ui/`)).text();
+    const html = await (await fetch(`${it.url}/ui/`)).text();
     const files = [...html.matchAll(/(?:src|href)="([^"]+\.(?:js|css))"/g)].map(
       ([, path]) => path!,
     );
     const sizes = await Promise.all(
       files.map(async (path) => {
-        const { headers } = await fetch(it.server.url + path, { method: 'HEAD' });
+        const { headers } = await fetch(it.url + path, { method: 'HEAD' });
         return Number(headers.get('content-length'));
       }),
     );
@@ -265,28 +303,11 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
   });
 
   test.each(Object.entries(pages))(
-    'the page %s suits all, light and dark, wide and narrow',
+    'the page %s suits all, English and German, light and dark, wide and narrow',
     async (name, [path, ready]) => {
       const page = await it.open(path);
       await page.locator(ready).first().waitFor();
-      const faults: string[] = [];
-      for (const [size, viewport] of Object.entries(sizes)) {
-        await page.setViewportSize(viewport);
-        for (const colorScheme of ['light', 'dark'] as const) {
-          await page.emulateMedia({ colorScheme });
-          // On a phone the light page has the elements of the dark one, and the colours of the wide one.
-          if (size === 'wide' || colorScheme === 'dark') {
-            const found = await violations(page);
-            faults.push(...found.map((fault) => `${size}, ${colorScheme}: ${fault}`));
-          }
-          if (pictures === undefined) continue;
-          mkdirSync(pictures, { recursive: true });
-          await page.screenshot({ path: join(pictures, `${name}-${size}-${colorScheme}.png`) });
-        }
-        faults.push(...(await clipped(page)).map((fault) => `${size}: ${fault}`));
-      }
-      expect(faults).toEqual([]);
-      await page.context().close();
+      await inspect(page, name);
     },
   );
 });

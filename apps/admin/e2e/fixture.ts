@@ -1,8 +1,11 @@
-import { existsSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, vi } from 'vitest';
 import { findChromium, launch } from './browser.ts';
-import { startNode, type DemoServer } from './demo-server.ts';
+import { takePicture } from './judge.ts';
+import { oneNode, patienceMs, type Servers } from './servers.ts';
 
 /** Undefined where there is no Chromium: then the tests are skipped. */
 export const chromium: string | undefined = findChromium();
@@ -10,51 +13,59 @@ if (chromium === undefined) {
   console.warn('apps/admin/e2e is skipped: no Chromium on PATH, nor in CHROMIUM');
 }
 
-export interface Console {
-  readonly server: DemoServer;
-  readonly browser: Browser;
-  /** What pages did that they must not do: errors, and requests to elsewhere. */
-  readonly faults: string[];
+export interface Console extends Servers {
+  readonly folder: string;
+  /** Starts the nodes that do not run, and waits until data is served. */
+  start(): Promise<void>;
+  /** Opens a page without cookies or settings. It is closed after the test. */
   open(path: string, options?: BrowserContextOptions): Promise<Page>;
 }
 
-/** One node and one browser for the tests of a file. */
-export function useConsole(): Console {
-  let server: DemoServer;
+/** Servers and a browser for the tests of a suite. A test fails if a page logs an error or asks another host. */
+export function useConsole(makeServers = oneNode): Console {
   let browser: Browser;
   const faults: string[] = [];
-  beforeAll(async () => {
-    if (!existsSync(new URL('../dist/index.html', import.meta.url)))
-      throw new Error('the console is not built: "npm test" and "npm start" build it');
-    [server, browser] = await Promise.all([startNode(), launch(chromium!)]);
-  });
-  afterAll(async () => {
-    await browser?.close();
-    await server?.stop();
-  });
-  return {
-    get server() {
-      return server;
+  const it = {
+    async start() {
+      for (const node of it.nodes) if (!node.isRunning) node.start();
+      const patience = { timeout: patienceMs, interval: 250 };
+      for (const node of it.nodes)
+        await vi.waitFor(() => expect(node.log).toContain('Stop with Ctrl-C'), patience);
+      await vi.waitFor(() => it.client.collections(), patience);
     },
-    get browser() {
-      return browser;
-    },
-    faults,
     async open(path, options) {
-      const context = await browser.newContext({
+      const page = await browser.newPage({
         viewport: { width: 1280, height: 800 },
         locale: 'en-GB',
         reducedMotion: 'reduce',
+        ignoreHTTPSErrors: true,
         ...options,
       });
-      const page = await context.newPage();
-      // Only a page that hangs takes so long, also on a busy machine.
-      page.setDefaultTimeout(120_000);
-      watch(page, server.url, faults);
-      await page.goto(`${server.url}/ui${path}`);
+      page.setDefaultTimeout(patienceMs);
+      watch(page, it.url, faults);
+      await page.goto(`${it.url}/ui${path}`);
       return page;
     },
-  };
+  } as Console;
+  beforeAll(async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'themis-e2e-'));
+    browser = await launch(chromium!);
+    Object.assign(it, { folder }, await makeServers(folder));
+    await it.start();
+  });
+  afterEach(async ({ task }) => {
+    for (const page of browser.contexts().flatMap((context) => context.pages())) {
+      if (task.result?.state === 'fail')
+        await takePicture(page, `failed-${task.name.replaceAll(/\W+/g, '-').slice(0, 30)}`);
+      await page.context().close();
+    }
+    expect(faults.splice(0)).toEqual([]);
+  });
+  afterAll(async () => {
+    await Promise.all([browser.close(), it.client.close(), ...it.nodes.map((node) => node.kill())]);
+    rmSync(it.folder, { recursive: true, force: true });
+  });
+  return it;
 }
 
 function watch(page: Page, origin: string, faults: string[]): void {

@@ -5,11 +5,10 @@ import { createRoot } from 'react-dom/client';
 import './look/index.css';
 import { theme } from './look/theme.ts';
 import { queryClient } from './server/client.ts';
-import { logInByCode } from './server/log-in.ts';
+import { startSession } from './server/session.ts';
 import { Shell } from './shell/shell.tsx';
 
-// Before anything asks the server, which would make the browser ask for a password.
-await logInByCode();
+await startSession();
 
 createRoot(document.getElementById('root')!).render(
   <StrictMode>

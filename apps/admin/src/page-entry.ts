@@ -9,7 +9,7 @@ export interface PageEntry {
   readonly name: Words<string>;
   readonly icon: IconName;
   /** Its group in the navigation; without one it stands at the top, or, for `end`, at the bottom. */
-  readonly group?: 'data' | 'cluster' | 'end';
+  readonly group?: 'data' | 'cluster' | 'security' | 'end';
   /** Opens it after `G`. */
   readonly key?: string;
   /** One of the four that a phone shows at the bottom. */

@@ -185,7 +185,8 @@ export async function freePorts(count: number): Promise<number[]> {
 /** The first of `count` free ports in a row, below those that the system hands out by itself. */
 export async function freePortRange(count: number): Promise<number> {
   for (;;) {
-    const first = 10_000 + Math.floor(Math.random() * 15_000);
+    // Browsers and `fetch` refuse port 10080.
+    const first = 10_100 + Math.floor(Math.random() * 15_000);
     const servers = Array.from({ length: count }, (_, n) =>
       createServer().listen(first + n, '127.0.0.1'),
     );

@@ -2,7 +2,7 @@ import { useEffect, useState, type ReactElement, type ReactNode } from 'react';
 import { Icon } from '../look/icon.tsx';
 import { useWords } from '../words/language.ts';
 import { copy } from './copy.ts';
-import { errorTitle, factsOf } from './error-words.ts';
+import { errorDetail, errorTitle, factsOf } from './error-words.ts';
 
 const words = {
   en: { again: 'Try again', copy: 'Copy details', loading: 'Loading' },
@@ -58,6 +58,7 @@ interface FailureProps {
 export function Failure({ error, onRetry, children }: FailureProps): ReactElement {
   const text = useWords(words);
   const facts = factsOf(error);
+  const detail = useWords(errorDetail(error));
   const title = useWords(errorTitle(facts.code));
   return (
     <div className="void" role="alert">
@@ -65,7 +66,7 @@ export function Failure({ error, onRetry, children }: FailureProps): ReactElemen
         <Icon name="broken" className="bad" />
         {title}
       </h2>
-      <p className="dim wrapped">{facts.message}</p>
+      <p className="dim wrapped">{detail}</p>
       <p className="cap mono">{[facts.code, facts.requestId].filter(Boolean).join(' · ')}</p>
       <div className="row">
         {children}
@@ -90,7 +91,8 @@ export function FailureBar({
   readonly error: unknown;
   readonly children?: ReactNode;
 }): ReactElement {
-  const { code, message } = factsOf(error);
+  const { code } = factsOf(error);
+  const message = useWords(errorDetail(error));
   const title = useWords(errorTitle(code));
   return (
     <div className="note-bar bad" role="alert">

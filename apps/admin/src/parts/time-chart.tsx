@@ -100,7 +100,9 @@ export function TimeChart<T extends Moment>({
               width={44}
               tickCount={isFromZero ? 3 : 5}
               domain={[isFromZero ? 0 : 'auto', 'auto']}
-              tickFormatter={(value: number) => format.short(value)}
+              tickFormatter={(value: number) =>
+                Math.abs(value) < 10 ? format.number(value, 2) : format.short(value)
+              }
             />
             <Tooltip
               isAnimationActive={false}
@@ -133,7 +135,13 @@ export function TimeChart<T extends Moment>({
                   dataKey={name}
                   stroke={stroke}
                   strokeWidth={1.5}
-                  dot={false}
+                  dot={
+                    rows.some((_, at) => isAlone(rows, name, at)) &&
+                    (({ cx, cy, index }) =>
+                      isAlone(rows, name, index) && (
+                        <circle key={index} cx={cx} cy={cy} r={2} fill={stroke} />
+                      ))
+                  }
                   isAnimationActive={false}
                 />
               );
@@ -147,6 +155,12 @@ export function TimeChart<T extends Moment>({
 }
 
 type Row = Readonly<Record<string, number | null>>;
+
+/** A value between two gaps is part of no line, and needs a dot to be seen. */
+function isAlone(rows: readonly Row[], name: string, at: number): boolean {
+  const has = (index: number): boolean => typeof rows[index]?.[name] === 'number';
+  return has(at) && !has(at - 1) && !has(at + 1);
+}
 
 function rowsOf<T extends Moment>(
   points: readonly T[],

@@ -1,5 +1,6 @@
 import Snackbar from '@mui/material/Snackbar';
 import { useEffect, useState, type ReactElement } from 'react';
+import { factsOf } from './error-words.ts';
 import { makeStore, useStore } from './store.ts';
 
 interface Toast {
@@ -12,6 +13,10 @@ const current = makeStore<Toast | undefined>(undefined);
 /** Tells what was done, for some seconds; `action` is the way back. */
 export function say(text: string, action?: Toast['action']): void {
   current.set({ text, action });
+}
+
+export function sayFailure(error: unknown): void {
+  say(factsOf(error).message);
 }
 
 export function Toasts(): ReactElement | null {

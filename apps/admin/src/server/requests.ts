@@ -18,10 +18,19 @@ export const lastRequest = makeStore<SentRequest | undefined>(undefined);
 /** Whether the last request reached the server. */
 export const isOnline = makeStore(true);
 
+/** Whether the server wants to know who is there before it answers. */
+export const needsSignIn = makeStore(false);
+
+/** A refusal of a request from before the last sign-in says nothing about the session now. */
+let sessionChangedMs = 0;
+needsSignIn.subscribe(() => (sessionChangedMs = performance.now()));
+
 /** Sent with requests that repeat by themselves, so that they do not push the last one out of sight. */
 export const quietHeader = 'x-console-quiet';
 
 const bodyMax = 100_000;
+/** The bodies of these requests may hold passwords, and are not kept. */
+const confidential = /^\/(auth|api\/admin\/users)\b/;
 
 /** The client's own transport, with a note of what passes. */
 export function watchedTransport(): Transport {
@@ -38,6 +47,9 @@ export function watchedTransport(): Transport {
       try {
         const response = await inner.send({ ...request, headers });
         note(response.status);
+        // Under /auth/ the status means a wrong password.
+        const isSignedOut = response.status === 401 && !request.path.startsWith('/auth/');
+        if (isSignedOut && started >= sessionChangedMs) needsSignIn.set(true);
         return response;
       } catch (error) {
         if (request.signal?.aborted !== true) note(undefined);
@@ -50,20 +62,26 @@ export function watchedTransport(): Transport {
 
 function noteOf(request: TransportRequest, ms: number, status: number | undefined): SentRequest {
   const { method, path, headers, body } = request;
-  const text = typeof body === 'string' && body.length <= bodyMax ? body : undefined;
+  const text =
+    typeof body === 'string' && body.length <= bodyMax && !confidential.test(path)
+      ? body
+      : undefined;
   return { method, path, namespace: headers['x-themis-namespace'], body: text, ms, status };
 }
 
 /** The same request for a terminal. */
 export function asCurl({ method, path, namespace, body }: SentRequest, origin: string): string {
-  const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
   const parts = ['curl'];
   if (method !== 'GET') parts.push('-X', method);
-  parts.push(quoted(origin + path));
+  parts.push(shellWord(origin + path));
   if (namespace !== undefined && namespace !== 'default') {
-    parts.push('-H', quoted(`x-themis-namespace: ${namespace}`));
+    parts.push('-H', shellWord(`x-themis-namespace: ${namespace}`));
   }
   if (body !== undefined)
-    parts.push('-H', quoted('content-type: application/json'), '-d', quoted(body));
+    parts.push('-H', shellWord('content-type: application/json'), '-d', shellWord(body));
   return parts.join(' ');
+}
+
+export function shellWord(text: string): string {
+  return `'${text.replaceAll("'", `'\\''`)}'`;
 }

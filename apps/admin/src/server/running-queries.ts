@@ -1,5 +1,6 @@
 import type { RunningQueryBody } from '@themisdb/protocol';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
+import { unlessDenied } from './api.ts';
 import { clientOf, queryClient } from './client.ts';
 import { useNamespaces } from './namespaces.ts';
 import { quietHeader } from './requests.ts';
@@ -22,7 +23,7 @@ export function useRunningQueries(): UseQueryResult<readonly RunningQueryBody[]>
         .flatMap(({ queries }) => queries)
         .sort((a, b) => (a.started < b.started ? -1 : 1));
     },
-    refetchInterval: 2_000,
+    refetchInterval: unlessDenied(2_000),
   });
 }
 

@@ -1,6 +1,6 @@
-import { useQuery, type UseQueryResult } from '@tanstack/react-query';
-import { clientOf } from './client.ts';
-import { quietHeader } from './requests.ts';
+import type { UseQueryResult } from '@tanstack/react-query';
+import type { TokenRange } from '../parts/ring/arcs.ts';
+import { useAnswer } from './api.ts';
 
 export interface MemberBody {
   readonly id: number;
@@ -17,6 +17,8 @@ export interface NodeBody {
   readonly id: number;
   readonly url?: string;
   readonly is_reachable: boolean;
+  readonly datacenter?: string;
+  readonly rack?: string;
   readonly version?: string;
   readonly role?: Role;
   readonly term?: number;
@@ -36,10 +38,13 @@ export interface ReplicaBody {
   readonly shard_id: string;
   readonly role: Role;
   readonly lag_entries: number;
+  readonly commit_index?: number;
+  readonly members?: readonly MemberBody[];
 }
 
 export interface ShardBody {
   readonly shard_id: string;
+  readonly ranges: readonly TokenRange[];
   readonly leader: number | null;
 }
 
@@ -57,14 +62,5 @@ export interface TopologyBody {
 
 /** Asked again every few seconds while the page is seen. */
 export function useTopology(): UseQueryResult<TopologyBody> {
-  return useQuery({
-    queryKey: ['topology'],
-    queryFn: ({ signal }) =>
-      clientOf('default').request<TopologyBody>('GET', '/api/admin/topology', {
-        signal,
-        timeoutMs: 5_000,
-        headers: { [quietHeader]: '1' },
-      }),
-    refetchInterval: 3_000,
-  });
+  return useAnswer('/api/admin/topology', { everyMs: 3_000, isQuiet: true });
 }

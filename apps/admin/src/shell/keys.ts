@@ -30,6 +30,19 @@ export function useKeys(keys: Keys): void {
   }, []);
 }
 
+/** J and K choose the next and the previous row; the choice stands in the address. */
+export function useRowKeys<Row>(
+  rows: readonly Row[],
+  chosen: Row | undefined,
+  placeOf: (row: Row) => string,
+): void {
+  const step = (by: number): void => {
+    const next = rows[chosen === undefined ? 0 : rows.indexOf(chosen) + by];
+    if (next !== undefined) go(placeOf(next), { replace: true });
+  };
+  useKeys({ j: () => step(1), k: () => step(-1) });
+}
+
 const inputs = 'input, textarea, select, [contenteditable="true"], .monaco-editor';
 /** They have a use for Enter, Space and arrows of their own. */
 const operable = 'a, button, [role="tab"], [role="menuitem"], [role="option"]';

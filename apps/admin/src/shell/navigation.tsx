@@ -9,8 +9,22 @@ import { openDialog } from './keys.ts';
 import { Link } from './link.tsx';
 
 const words = {
-  en: { data: 'Data', cluster: 'Cluster', main: 'Main', more: 'More', local: 'local' },
-  de: { data: 'Daten', cluster: 'Cluster', main: 'Hauptnavigation', more: 'Mehr', local: 'lokal' },
+  en: {
+    data: 'Data',
+    cluster: 'Cluster',
+    security: 'Security',
+    main: 'Main',
+    more: 'More',
+    local: 'local',
+  },
+  de: {
+    data: 'Daten',
+    cluster: 'Cluster',
+    security: 'Sicherheit',
+    main: 'Hauptnavigation',
+    more: 'Mehr',
+    local: 'lokal',
+  },
 };
 
 interface CurrentPage {
@@ -31,7 +45,7 @@ export function Navigation({ current }: CurrentPage): ReactElement {
         <span className="t grow cut">{name}</span>
       </Link>
       {entries(undefined)}
-      {(['data', 'cluster'] as const).map((group) => (
+      {(['data', 'cluster', 'security'] as const).map((group) => (
         <Group key={group} title={text[group]}>
           {entries(group)}
         </Group>

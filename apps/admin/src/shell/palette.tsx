@@ -8,6 +8,7 @@ import { collectionIcon, useAllCollections } from '../server/collections.ts';
 import { setLanguage, useLanguage, useWords } from '../words/language.ts';
 import { go, pathTo } from './address.ts';
 import { openDialog } from './keys.ts';
+import { builderShown } from './preferences.ts';
 import { search, type Finding } from './search.ts';
 import { documentPlace } from './urn-place.ts';
 
@@ -25,6 +26,8 @@ const words = {
     language: 'Auf Deutsch anzeigen',
     keys: 'Show all keys',
     document: 'Open the document',
+    build: 'Build a query without AQL',
+    plan: 'Plan a move',
   },
   de: {
     label: 'Suchen oder ausführen',
@@ -39,6 +42,8 @@ const words = {
     language: 'Show in English',
     keys: 'Alle Tasten zeigen',
     document: 'Dokument öffnen',
+    build: 'Abfrage ohne AQL bauen',
+    plan: 'Umzug planen',
   },
 };
 
@@ -196,6 +201,22 @@ function useFindings(): readonly Finding[] {
         title: text.language,
         also: 'language sprache english deutsch german',
         run: () => setLanguage(language === 'de' ? 'en' : 'de'),
+      },
+      {
+        group: 'do',
+        icon: 'query',
+        title: text.build,
+        run: () => {
+          builderShown.set(true);
+          go(pathTo(['query']));
+        },
+      },
+      {
+        group: 'do',
+        icon: 'move',
+        title: text.plan,
+        also: 'split merge rebalance',
+        run: () => go(pathTo(['moves'], { plan: 'rebalance' })),
       },
       { group: 'do', icon: 'help', title: text.keys, run: () => openDialog.set('keys') },
     ];

@@ -4,3 +4,5 @@ export const isFolded = makeStoredStore('folded', false);
 
 /** Single letters as keys can be switched off (WCAG 2.1.4). */
 export const hasLetterKeys = makeStoredStore('letter-keys', true);
+
+export const builderShown = makeStoredStore('query-builder', false);

@@ -3,7 +3,9 @@ import type { PageEntry } from '../page-entry.ts';
 import { pages } from '../pages.ts';
 import { Toasts } from '../parts/toast.tsx';
 import { useStore } from '../parts/store.ts';
-import { useMetricsCollection } from '../server/metrics/past.ts';
+import { unsignedOrder } from '../server/orders.ts';
+import { needsSignIn } from '../server/requests.ts';
+import { caller } from '../server/session.ts';
 import { useWords } from '../words/language.ts';
 import { useAddress } from './address.ts';
 import { Crashed } from './crashed.tsx';
@@ -14,18 +16,31 @@ import { NotFound } from './not-found.tsx';
 import { Page } from './page.tsx';
 import { Palette } from './palette.tsx';
 import { isFolded } from './preferences.ts';
+import { SignDialog } from './sign-dialog.tsx';
+import { SignIn } from './sign-in.tsx';
 
 const components = new Map<PageEntry, ComponentType>(
   pages.map((page) => [page, lazy(async () => ({ default: await page.load() }))]),
 );
 
-/** Navigation and the page; menus and dialogs lie above. */
 export function Shell(): ReactElement {
+  const isStranger = useStore(caller)?.type === 'stranger';
+  const isAsked = useStore(needsSignIn);
+  return (
+    <>
+      {!isStranger && <Console />}
+      {isAsked && <SignIn />}
+    </>
+  );
+}
+
+/** Navigation and the page; menus and dialogs lie above. */
+function Console(): ReactElement {
   const { parts } = useAddress();
   const page = pages.find(({ path }) => path === (parts[0] ?? ''));
   const Component = page === undefined ? NotFound : components.get(page)!;
   useEffect(listenForKeys, []);
-  useMetricsCollection();
+  const order = useStore(unsignedOrder);
   return (
     <div className={`app ${useStore(isFolded) ? 'rail' : ''}`}>
       <a className="skip" href="#main">
@@ -40,6 +55,7 @@ export function Shell(): ReactElement {
       <TabBar current={page} />
       <Palette />
       <KeyHelp />
+      {order !== undefined && <SignDialog order={order} />}
       <Toasts />
     </div>
   );

@@ -50,11 +50,11 @@ export function StatusBar({ keys }: { readonly keys: readonly KeyHint[] }): Reac
   );
 }
 
-function Health(): ReactElement {
+function Health(): ReactElement | null {
   const text = useWords(words);
-  const { data } = useTopology();
+  const { data, isError } = useTopology();
   if (!useStore(isOnline)) return <Status state="broken">{text.offline}</Status>;
-  if (data === undefined) return <Status state="working">{text.asking}</Status>;
+  if (data === undefined) return isError ? null : <Status state="working">{text.asking}</Status>;
   const without = leaderlessOf(data).length;
   if (without > 0) {
     const isWhole = without === data.shards.length;

@@ -2,6 +2,7 @@ import { useColorScheme } from '@mui/material/styles';
 import type { ReactElement, ReactNode } from 'react';
 import { Icon } from '../look/icon.tsx';
 import { useWords } from '../words/language.ts';
+import { Account } from './account.tsx';
 import { keyLabel, openDialog } from './keys.ts';
 
 const words = {
@@ -9,17 +10,11 @@ const words = {
     find: 'Search or run',
     toDark: 'Switch to dark',
     toLight: 'Switch to light',
-    open: 'open',
-    openHint:
-      'There is no sign-in: every program on this machine may connect, no other machine can.',
   },
   de: {
     find: 'Suchen oder ausführen',
     toDark: 'Dunkel anzeigen',
     toLight: 'Hell anzeigen',
-    open: 'offen',
-    openHint:
-      'Ohne Anmeldung: Jedes Programm auf diesem Rechner kann sich verbinden, kein anderer Rechner.',
   },
 };
 
@@ -42,9 +37,7 @@ export function TopBar({ title, place, actions }: TopBarProps): ReactElement {
         <span>{text.find}</span> <kbd>{keyLabel('Ctrl K')}</kbd>
       </button>
       <ThemeButton toDark={text.toDark} toLight={text.toLight} />
-      <span className="tag warn hide-s" title={text.openHint}>
-        {text.open}
-      </span>
+      <Account />
     </header>
   );
 }

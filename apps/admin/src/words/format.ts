@@ -6,18 +6,21 @@ export interface Format {
   number(value: number | bigint, digits?: number): string;
   /** 231 k, 1.7 M: where there is no room. */
   short(value: number): string;
+  /** From a share of 0 to 1. */
+  percent(share: number): string;
   bytes(value: number): string;
   /** From milliseconds: `14 ms`, `2.1 s`, `3 min`. */
   duration(ms: number): string;
   time(date: Date, hasSeconds?: boolean): string;
+  date(date: Date): string;
   dateTime(date: Date): string;
   /** As exact as an axis over `spanMs` needs; `isWhole` names day and year. Days are those of UTC, like buckets of time. */
   moment(date: Date, spanMs: number, isWhole?: boolean): string;
-  /** `12 min ago`. */
+  /** `12 min ago`, `in 9 days`. */
   ago(date: Date, now?: number): string;
 }
 
-const dayMs = 86_400_000;
+export const dayMs = 86_400_000;
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
 export function makeFormat(language: Language): Format {
@@ -38,6 +41,7 @@ export function makeFormat(language: Language): Format {
       if (value < 100_000) return number(value);
       return value < 1_000_000 ? `${number(value / 1000)} k` : `${number(value / 1_000_000, 1)} M`;
     },
+    percent: (share) => `${number(100 * share, share < 0.1 ? 1 : 0)} %`,
     bytes(value) {
       const step = value < 1 ? 0 : Math.min(4, Math.floor(Math.log2(value) / 10));
       const scaled = value / 1024 ** step;
@@ -64,13 +68,14 @@ export function makeFormat(language: Language): Format {
         ...((isWhole || spanMs >= 300 * dayMs) && { year: 'numeric' }),
       });
     },
+    date: (date) => date.toLocaleDateString(locale, { dateStyle: 'medium' }),
     dateTime: (date) => date.toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' }),
     ago(date, now = Date.now()) {
       const relative = new Intl.RelativeTimeFormat(locale, { numeric: 'auto', style: 'short' });
       const seconds = (date.getTime() - now) / 1000;
-      if (seconds > -60) return relative.format(Math.round(seconds), 'second');
-      if (seconds > -3600) return relative.format(Math.round(seconds / 60), 'minute');
-      return seconds > -86_400
+      if (Math.abs(seconds) < 60) return relative.format(Math.round(seconds), 'second');
+      if (Math.abs(seconds) < 3600) return relative.format(Math.round(seconds / 60), 'minute');
+      return Math.abs(seconds) < 86_400
         ? relative.format(Math.round(seconds / 3600), 'hour')
         : relative.format(Math.round(seconds / 86_400), 'day');
     },

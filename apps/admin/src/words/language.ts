@@ -31,6 +31,12 @@ export function chosenLanguage(): Language | undefined {
 
 document.documentElement.lang = current();
 
+// A choice made in another tab holds here, too.
+addEventListener('storage', () => {
+  const stored = read<Language | undefined>('language', undefined);
+  if (stored !== chosen) setLanguage(stored);
+});
+
 export function useLanguage(): Language {
   return useSyncExternalStore((listener) => {
     listeners.add(listener);

@@ -5,6 +5,6 @@ export const activity: PageEntry = {
   name: { en: 'Activity', de: 'Aktivität' },
   icon: 'activity',
   group: 'cluster',
-  key: 't',
+  key: 'y',
   load: async () => (await import('./activity-page.tsx')).ActivityPage,
 };

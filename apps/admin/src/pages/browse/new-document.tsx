@@ -2,6 +2,7 @@ import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { FailureBar } from '../../parts/states.tsx';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { clientOf, queryClient } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
@@ -59,14 +60,15 @@ export function NewDocument({ collection, onClose, onCreated }: NewDocumentProps
           <JsonField typed={typed} onChange={setTyped} />
           <div className="row save-bar">
             <span className="cap grow cut bad">{'fault' in parsed && parsed.fault}</span>
-            <button
+            <GuardedButton
+              needs="entity:write"
               className="btn sm main-act"
               disabled={'fault' in parsed}
               onClick={() => void create()}
             >
               {text.create}
               <kbd>{keyLabel('Ctrl S')}</kbd>
-            </button>
+            </GuardedButton>
           </div>
         </section>
       </div>

@@ -1,4 +1,5 @@
 import type { ReactElement, ReactNode } from 'react';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { keyLabel } from '../../shell/keys.ts';
 import { useWords } from '../../words/language.ts';
 import { words } from './words.ts';
@@ -18,10 +19,15 @@ export function SaveBar({ isFaulty, onSave, onDiscard, children }: SaveBarProps)
       <button className="btn quiet sm" onClick={onDiscard}>
         {text.discard}
       </button>
-      <button className="btn sm main-act" disabled={isFaulty} onClick={onSave}>
+      <GuardedButton
+        needs="entity:write"
+        className="btn sm main-act"
+        disabled={isFaulty}
+        onClick={onSave}
+      >
         {text.save}
         <kbd>{keyLabel('Ctrl S')}</kbd>
-      </button>
+      </GuardedButton>
     </div>
   );
 }

@@ -1,14 +1,13 @@
+import type { MetricsPoint, RequestKind } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { useStore } from '../../parts/store.ts';
-import { past } from '../../server/metrics/past.ts';
-import type { Kind, Point } from '../../server/metrics/sample.ts';
+import { useMetrics } from '../../server/metrics.ts';
 import type { TopologyBody } from '../../server/topology.ts';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
 import { Spark } from './spark.tsx';
 import { words } from './words.ts';
 
-const total = ({ rates }: Point): number => rates.reads + rates.writes + rates.queries;
+const total = ({ rates }: MetricsPoint): number => rates.reads + rates.writes + rates.queries;
 
 export function Figures({
   topology,
@@ -17,11 +16,11 @@ export function Figures({
 }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const points = useStore(past);
+  const points = useMetrics(60).data?.points ?? [];
   const last = points.at(-1);
   const followers = topology?.nodes.filter(({ id }) => id !== topology.leader) ?? [];
   const behindMs = Math.max(0, ...followers.map(({ lag_ms = 0 }) => lag_ms));
-  const latency = (title: string, kind: Kind): ReactElement => {
+  const latency = (title: string, kind: RequestKind): ReactElement => {
     const known = points.filter(({ p99 }) => p99[kind] !== undefined);
     const ms = known.at(-1)?.p99[kind];
     return (
@@ -61,19 +60,19 @@ export function Figures({
   );
 }
 
-function Memory({ points }: { readonly points: readonly Point[] }): ReactElement {
+function Memory({ points }: { readonly points: readonly MetricsPoint[] }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   const last = points.at(-1);
   const [value = '–', unit = ''] =
-    last === undefined ? [] : format.bytes(last.memoryBytes).split(' ');
+    last === undefined ? [] : format.bytes(last.memory_bytes).split(' ');
   return (
     <Figure
       title={text.memory}
       value={value}
       unit={unit}
       note={text.cpu(format.number(last?.cpu ?? 0))}
-      values={points.map(({ memoryBytes }) => memoryBytes)}
+      values={points.map(({ memory_bytes }) => memory_bytes)}
     />
   );
 }

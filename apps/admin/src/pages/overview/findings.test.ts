@@ -16,7 +16,7 @@ const cluster = (nodes: NodeBody[], leader: number | null = 1): TopologyBody => 
   role: 'leader',
   term: 1,
   leader,
-  shards: [{ shard_id: 'shard-001', leader }],
+  shards: [{ shard_id: 'shard-001', leader, ranges: [] }],
   nodes,
 });
 const titles = (topology: TopologyBody): string[] =>
@@ -44,6 +44,10 @@ test('what keeps people from writing comes first', () => {
 });
 
 test('a shard without leader is named, as the others go on', () => {
-  const shards = [1, null].map((leader, n) => ({ shard_id: `shard-00${n + 1}`, leader }));
+  const shards = [1, null].map((leader, n) => ({
+    shard_id: `shard-00${n + 1}`,
+    leader,
+    ranges: [],
+  }));
   expect(titles({ ...cluster([node(1), node(2)]), shards })).toEqual(['No node leads shard-002']);
 });

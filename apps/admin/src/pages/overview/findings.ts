@@ -108,3 +108,24 @@ function mixed(versions: readonly string[]): Finding {
     },
   };
 }
+
+export function expiryFinding(holder: string, daysLeft: number): Finding {
+  const days = Math.floor(daysLeft);
+  return {
+    state: 'attention',
+    title:
+      days < 0
+        ? {
+            en: `The certificate of ${holder} has expired`,
+            de: `Das Zertifikat von ${holder} ist abgelaufen`,
+          }
+        : {
+            en: `The certificate of ${holder} has ${days} d left`,
+            de: `Das Zertifikat von ${holder} gilt noch ${days} d`,
+          },
+    meaning: {
+      en: 'The command that renews it is under Certificates.',
+      de: 'Der Befehl zum Erneuern steht unter Zertifikate.',
+    },
+  };
+}

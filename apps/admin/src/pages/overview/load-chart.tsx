@@ -1,14 +1,13 @@
 import type { ReactElement } from 'react';
-import { useStore } from '../../parts/store.ts';
 import { TimeChart } from '../../parts/time-chart.tsx';
-import { past, unseenMs } from '../../server/metrics/past.ts';
+import { useMetrics } from '../../server/metrics.ts';
 import { useWords } from '../../words/language.ts';
 import { words } from './words.ts';
 
-/** Requests of the last hour, as far as this browser has seen it. */
+/** Requests of the last hour. */
 export function LoadChart(): ReactElement {
   const text = useWords(words);
-  const points = useStore(past);
+  const points = useMetrics(60).data?.points ?? [];
   const [first] = points;
   if (first === undefined || points.length < 3)
     return (
@@ -27,7 +26,6 @@ export function LoadChart(): ReactElement {
       start={first.at}
       end={points.at(-1)!.at}
       isStacked
-      gapMs={unseenMs}
       series={[
         { name: text.reads, color: 'ramp-5', valueOf: ({ rates }) => rates.reads },
         { name: text.writes, color: 'ramp-4', valueOf: ({ rates }) => rates.writes },

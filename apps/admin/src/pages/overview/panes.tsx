@@ -2,11 +2,13 @@ import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement, ReactNode } from 'react';
 import { AqlText } from '../../parts/aql-text.tsx';
 import { Icon } from '../../look/icon.tsx';
+import { errorDetail } from '../../parts/error-words.ts';
+import { Ring } from '../../parts/ring/ring.tsx';
 import { Status } from '../../parts/status.tsx';
 import { collectionIcon } from '../../server/collections.ts';
 import { useRunningQueries } from '../../server/running-queries.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
-import { pathTo } from '../../shell/address.ts';
+import { go, pathTo } from '../../shell/address.ts';
 import { Link } from '../../shell/link.tsx';
 import { useFormat } from '../../words/format.ts';
 import { useLanguage, useWords } from '../../words/language.ts';
@@ -66,16 +68,21 @@ export function Attention({ findings }: { readonly findings: readonly Finding[] 
 export function Nodes({ topology }: { readonly topology: TopologyBody | undefined }): ReactElement {
   const text = useWords(words);
   return (
-    <ListPane title={text.nodes} more={{ label: text.openNodes, page: 'nodes' }}>
-      <ul className="plain">
-        {topology?.nodes.slice(0, shownMax).map((node) => (
-          <li key={node.id}>
-            <Icon name="node" />
-            <span className="grow">{node.id}</span>
-            <NodeState node={node} />
-          </li>
-        ))}
-      </ul>
+    <ListPane title={text.nodes} more={{ label: text.openNodes, page: 'shards' }}>
+      <div className="row wide overview-ring">
+        {topology !== undefined && topology.shards.length > 1 && (
+          <Ring shards={topology.shards} moves={[]} onChoose={(id) => go(pathTo(['shards', id]))} />
+        )}
+        <ul className="plain grow">
+          {topology?.nodes.slice(0, shownMax).map((node) => (
+            <li key={node.id}>
+              <Icon name="node" />
+              <span className="grow">{node.id}</span>
+              <NodeState node={node} />
+            </li>
+          ))}
+        </ul>
+      </div>
     </ListPane>
   );
 }
@@ -127,14 +134,17 @@ export function Collections({
 export function Running(): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const { data = [] } = useRunningQueries();
+  const language = useLanguage();
+  const { data = [], error } = useRunningQueries();
   return (
     <ListPane
       title={text.running}
       count={data.length}
       more={{ label: text.activity, page: 'activity' }}
     >
-      {data.length === 0 && <p className="dim">{text.noneRunning}</p>}
+      {data.length === 0 && (
+        <p className="dim">{error === null ? text.noneRunning : errorDetail(error)[language]}</p>
+      )}
       <ul className="plain">
         {data.slice(0, shownMax).map((query) => (
           <li key={`${query.namespace}/${query.id}`}>

@@ -1,7 +1,15 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { lazy, Suspense, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
+import { useMay } from '../../parts/guarded-button.tsx';
 import { useStore } from '../../parts/store.ts';
+import {
+  byExpiry,
+  daysLeft,
+  holderOf,
+  soonDays,
+  useCertificates,
+} from '../../server/certificates.ts';
 import { isOnline } from '../../server/requests.ts';
 import { soleLeaderOf } from '../../server/leaders.ts';
 import { useTopology } from '../../server/topology.ts';
@@ -10,7 +18,7 @@ import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
 import { Figures } from './figures.tsx';
 import { Demo } from './demo-pane.tsx';
-import { findingsOf } from './findings.ts';
+import { expiryFinding, findingsOf, type Finding } from './findings.ts';
 import { Attention, Collections, Nodes, Running } from './panes.tsx';
 import { words } from './words.ts';
 
@@ -24,7 +32,12 @@ interface StateOfThingsProps {
 export function StateOfThings({ collections }: StateOfThingsProps): ReactElement {
   const text = useWords(words);
   const { data: topology } = useTopology();
-  const findings = topology === undefined ? [] : findingsOf(topology);
+  const certificates = useCertificates(useMay('server:manage') === true).data?.certificates ?? [];
+  const expiring = byExpiry(certificates).filter((one) => daysLeft(one) < soonDays);
+  const findings = [
+    ...(topology === undefined ? [] : findingsOf(topology)),
+    ...expiring.map((one) => expiryFinding(holderOf(one), daysLeft(one))),
+  ];
   return (
     <Page
       title={text.title}
@@ -33,7 +46,7 @@ export function StateOfThings({ collections }: StateOfThingsProps): ReactElement
         ['?', useWords({ en: 'all keys', de: 'alle Tasten' })],
       ]}
     >
-      <Verdict collections={collections} />
+      <Verdict findings={findings} collections={collections} />
       <Figures topology={topology} />
       <div className="panes pair">
         <Attention findings={findings} />
@@ -49,11 +62,13 @@ export function StateOfThings({ collections }: StateOfThingsProps): ReactElement
   );
 }
 
-function Verdict({ collections }: StateOfThingsProps): ReactElement {
+function Verdict({
+  collections,
+  findings,
+}: StateOfThingsProps & { readonly findings: readonly Finding[] }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   const { data } = useTopology();
-  const findings = data === undefined ? [] : findingsOf(data);
   const hasAnswer = useStore(isOnline);
   const isBroken = !hasAnswer || findings.some(({ state }) => state === 'broken');
   const documents = collections.reduce((sum, { count }) => sum + count, 0);

@@ -9,7 +9,9 @@ import { currentNamespace, meetNamespace } from '../../server/namespaces.ts';
 import { useAddress } from '../../shell/address.ts';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
+import { builderShown } from '../../shell/preferences.ts';
 import { useWords } from '../../words/language.ts';
+import { Builder } from './builder/builder.tsx';
 import { editorHandle } from './editor/handle.ts';
 import { history, remember } from './kept.ts';
 import { ParameterFields } from './parameter-fields.tsx';
@@ -36,6 +38,7 @@ export function QueryPage(): ReactElement {
   const runner = runnerOf(tab.id);
   const result = useStore(runner.result);
   const [view, setView] = useState<ResultTab>('table');
+  const hasBuilder = useStore(builderShown);
   const change = (next: Partial<QueryTab>): void =>
     tabs.set((before) => withChange(before, tab.id, next));
   useQueryOfAddress();
@@ -86,6 +89,13 @@ export function QueryPage(): ReactElement {
             <QueryTabs />
             <div className="grow" />
             <SaveButton tab={tab} />
+            <button
+              className="btn"
+              aria-pressed={hasBuilder}
+              onClick={() => builderShown.set(!hasBuilder)}
+            >
+              {text.builder}
+            </button>
             <button className="btn hide-s" onClick={explain}>
               {text.explain}
             </button>
@@ -109,6 +119,14 @@ export function QueryPage(): ReactElement {
               </button>
             )}
           </div>
+          {hasBuilder && (
+            <Builder
+              key={tab.id}
+              namespace={namespace}
+              query={tab.text}
+              onChange={(next) => change({ text: next })}
+            />
+          )}
           <div
             className={`ed ${parameters.length === 0 ? 'alone' : ''}`}
             style={{ height: heightFor(tab.text, parameters.length) }}

@@ -81,6 +81,7 @@ export const words = {
     leaveKey: 'Tab leaves the editor',
     warnings: (count: number) => (count === 1 ? '1 warning' : `${count} warnings`),
     jsonCut: 'The beginning is shown. An export holds all.',
+    builder: 'Builder',
   },
   de: {
     title: 'Abfrage',
@@ -165,5 +166,6 @@ export const words = {
     leaveKey: 'Tab verlässt den Editor',
     warnings: (count: number) => (count === 1 ? '1 Warnung' : `${count} Warnungen`),
     jsonCut: 'Gezeigt ist der Anfang. Ein Export enthält alles.',
+    builder: 'Baukasten',
   },
 };

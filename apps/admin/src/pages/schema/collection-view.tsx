@@ -2,16 +2,18 @@ import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { collectionIcon } from '../../server/collections.ts';
+import { go, pathTo, useAddress } from '../../shell/address.ts';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
 import { Columns } from './columns-pane.tsx';
 import { DangerZone } from './danger-zone.tsx';
+import { Encryption } from './encryption.tsx';
 import { FieldsPane } from './fields-pane.tsx';
 import { IndexesPane } from './indexes-pane.tsx';
 import { Validation } from './validation.tsx';
 import { words } from './words.ts';
 
-type Tab = 'overview' | 'validation';
+const tabs = ['overview', 'validation', 'encryption'] as const;
 
 export function CollectionView({
   collection,
@@ -20,7 +22,9 @@ export function CollectionView({
 }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const [tab, setTab] = useState<Tab>('overview');
+  const { parts, query } = useAddress();
+  const tab = tabs.find((known) => known === query.get('tab')) ?? 'overview';
+  const setTab = (next: typeof tab): void => go(pathTo(parts, { tab: next }), { replace: true });
   /** A rule made of the fields that were seen, not saved yet. */
   const [proposal, setProposal] = useState<object>();
   const { name, model, type, count, indexes, schema } = collection;
@@ -47,7 +51,7 @@ export function CollectionView({
         </div>
       </div>
       <div className="tabs">
-        {(['overview', 'validation'] as const).map((entry) => (
+        {tabs.map((entry) => (
           <button
             key={entry}
             aria-current={tab === entry ? 'true' : undefined}
@@ -60,7 +64,7 @@ export function CollectionView({
           </button>
         ))}
       </div>
-      {tab === 'overview' ? (
+      {tab === 'overview' && (
         <>
           <IndexesPane collection={collection} />
           {collection.columns !== undefined && <Columns collection={collection} />}
@@ -73,9 +77,9 @@ export function CollectionView({
           />
           <DangerZone collection={collection} />
         </>
-      ) : (
-        <Validation collection={collection} proposal={proposal} />
       )}
+      {tab === 'encryption' && <Encryption collection={collection} />}
+      {tab === 'validation' && <Validation collection={collection} proposal={proposal} />}
     </>
   );
 }

@@ -1,19 +1,46 @@
 import type { CollectionBody } from '@themisdb/protocol';
-import type { ReactElement } from 'react';
+import { useState, type ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
+import { FormDialog } from '../../parts/form-dialog.tsx';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { clientOf } from '../../server/client.ts';
+import { collectionsChanged } from '../../server/collections.ts';
 import { useWords } from '../../words/language.ts';
+import { ColumnInputs } from './column-inputs.tsx';
 import { words } from './words.ts';
 
 /** What rows of the collection are declared to hold. */
 export function Columns({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const text = useWords(words);
   const { columns = [], foreignKeys = [] } = collection;
+  const [draft, setDraft] = useState<typeof columns>();
+  const save = async (): Promise<void> => {
+    const path = `/collections/${encodeURIComponent(collection.name)}`;
+    await clientOf(collection.namespace).request('PATCH', path, { json: { columns: draft } });
+    await collectionsChanged(collection.namespace);
+    setDraft(undefined);
+  };
   return (
     <section className="pane flush">
       <div className="ph">
         <h2>{text.columns}</h2>
         <span className="tag">{columns.length}</span>
+        <div className="end">
+          <GuardedButton
+            needs="collection:manage"
+            className="btn sm"
+            onClick={() => setDraft(columns)}
+          >
+            {text.changeColumns}
+          </GuardedButton>
+        </div>
       </div>
+      {draft !== undefined && (
+        <FormDialog title={text.changeColumns} onClose={() => setDraft(undefined)} onSubmit={save}>
+          <p className="dim">{text.changeColumnsWhy}</p>
+          <ColumnInputs value={draft} onChange={setDraft} />
+        </FormDialog>
+      )}
       <div className="tw" tabIndex={0} role="region" aria-label={text.columns}>
         <table>
           <thead>

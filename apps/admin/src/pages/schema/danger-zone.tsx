@@ -2,6 +2,7 @@ import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { DangerDialog } from '../../parts/danger-dialog.tsx';
 import { say } from '../../parts/toast.tsx';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { go, pathTo } from '../../shell/address.ts';
@@ -33,12 +34,20 @@ export function DangerZone({ collection }: { readonly collection: CollectionBody
   return (
     <section className="pane" aria-label={text.danger}>
       <div className="row wrap">
-        <button className="btn danger" onClick={() => setAsked('empty')}>
+        <GuardedButton
+          needs="collection:manage"
+          className="btn danger"
+          onClick={() => setAsked('empty')}
+        >
           {text.empty} …
-        </button>
-        <button className="btn danger" onClick={() => setAsked('drop')}>
+        </GuardedButton>
+        <GuardedButton
+          needs="collection:manage"
+          className="btn danger"
+          onClick={() => setAsked('drop')}
+        >
           {text.drop} …
-        </button>
+        </GuardedButton>
       </div>
       {asked === 'drop' && (
         <DangerDialog

@@ -1,17 +1,16 @@
-import Dialog from '@mui/material/Dialog';
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
-import { useState, type FormEvent, type ReactElement } from 'react';
+import { useState, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { factsOf } from '../../parts/error-words.ts';
-import { FailureBar } from '../../parts/states.tsx';
 import { Status } from '../../parts/status.tsx';
 import { say } from '../../parts/toast.tsx';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
-import { useFields } from '../../server/fields.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
+import { NewIndex } from './new-index.tsx';
 import { words } from './words.ts';
 
 interface WithCollection {
@@ -29,10 +28,14 @@ export function IndexesPane({ collection }: WithCollection): ReactElement {
         <h2>{text.indexes}</h2>
         <span className="tag">{indexes.length}</span>
         <div className="end">
-          <button className="btn sm main-act" onClick={() => setMaking(true)}>
+          <GuardedButton
+            needs="collection:manage"
+            className="btn sm main-act"
+            onClick={() => setMaking(true)}
+          >
             <Icon name="plus" isSmall />
             {text.newIndex}
-          </button>
+          </GuardedButton>
         </div>
       </div>
       {indexes.length === 0 ? (
@@ -88,7 +91,16 @@ function IndexRow({
     }
     await collectionsChanged(collection.namespace);
   };
-  const traits = [type, unique && text.unique, sparse && 'sparse'].filter(Boolean);
+  const kinds: Readonly<Record<string, string>> = text.indexKinds;
+  const { analyzer, params } = index;
+  const traits = [
+    kinds[type] ?? type,
+    typeof analyzer === 'string' && analyzer,
+    params?.['dimension'],
+    params?.['metric'],
+    unique && text.unique,
+    sparse && 'sparse',
+  ].filter(Boolean);
   return (
     <tr>
       <td className="mono m">
@@ -104,119 +116,16 @@ function IndexRow({
       <td className="r">{format.number(entries)}</td>
       <td className="r hide-s">{format.number(selectivity * 100, 1)} %</td>
       <td className="r">
-        <button
+        <GuardedButton
+          needs="collection:manage"
           className="btn quiet sm ic"
           aria-label={text.dropIndex(name)}
           title={text.dropIndex(name)}
           onClick={() => void drop()}
         >
           <Icon name="trash" isSmall />
-        </button>
+        </GuardedButton>
       </td>
     </tr>
-  );
-}
-
-function NewIndex({
-  collection,
-  onClose,
-}: WithCollection & { readonly onClose: () => void }): ReactElement {
-  const text = useWords(words);
-  const { data: known = [] } = useFields(collection.namespace, collection.name);
-  const [fields, setFields] = useState('');
-  const [name, setName] = useState('');
-  const [isUnique, setUnique] = useState(false);
-  const [isSparse, setSparse] = useState(false);
-  const [error, setError] = useState<unknown>();
-  const [isBusy, setBusy] = useState(false);
-  const names = fields
-    .split(',')
-    .map((field) => field.trim())
-    .filter(Boolean);
-  const create = async (event: FormEvent): Promise<void> => {
-    event.preventDefault();
-    if (names.length === 0) return;
-    setBusy(true);
-    try {
-      await clientOf(collection.namespace)
-        .collection(collection.name)
-        .createIndex({
-          fields: names,
-          unique: isUnique,
-          sparse: isSparse,
-          ...(name.trim() !== '' && { name: name.trim() }),
-        });
-      await collectionsChanged(collection.namespace);
-      onClose();
-    } catch (reason) {
-      setError(reason);
-      setBusy(false);
-    }
-  };
-  return (
-    <Dialog open onClose={onClose} aria-labelledby="new-index">
-      <form className="ask" onSubmit={(event) => void create(event)}>
-        <h2 id="new-index">{text.newIndex}</h2>
-        <p className="dim">{text.newIndexWhy}</p>
-        {error !== undefined && <FailureBar error={error} />}
-        <label className="l">
-          {text.indexFields}
-          <input
-            className="field mono"
-            autoFocus
-            autoComplete="off"
-            value={fields}
-            onChange={(event) => setFields(event.target.value)}
-          />
-        </label>
-        <div className="row wrap tight">
-          {known
-            .filter((field) => !names.includes(field.name))
-            .slice(0, 12)
-            .map((field) => (
-              <button
-                key={field.name}
-                type="button"
-                className="btn sm"
-                onClick={() => setFields([...names, field.name].join(', '))}
-              >
-                <bdi>{field.name}</bdi>
-              </button>
-            ))}
-        </div>
-        <label className="l">
-          {text.indexName}
-          <input
-            className="field mono"
-            value={name}
-            onChange={(event) => setName(event.target.value)}
-          />
-        </label>
-        <label className="check">
-          <input
-            type="checkbox"
-            checked={isUnique}
-            onChange={(event) => setUnique(event.target.checked)}
-          />
-          {text.unique}
-        </label>
-        <label className="check">
-          <input
-            type="checkbox"
-            checked={isSparse}
-            onChange={(event) => setSparse(event.target.checked)}
-          />
-          {text.sparse}
-        </label>
-        <div className="row ask-acts">
-          <button type="button" className="btn quiet" onClick={onClose}>
-            {text.cancel}
-          </button>
-          <button className="btn main-act" disabled={isBusy || names.length === 0}>
-            {isBusy ? text.building : text.createAction}
-          </button>
-        </div>
-      </form>
-    </Dialog>
   );
 }

@@ -4,6 +4,7 @@ import { Icon } from '../../look/icon.tsx';
 import { CollectionPlace } from '../../parts/collection-menu.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { useStore } from '../../parts/store.ts';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { collectionIcon, useCollections } from '../../server/collections.ts';
 import { currentNamespace, meetNamespace } from '../../server/namespaces.ts';
 import { go, pathTo, useAddress } from '../../shell/address.ts';
@@ -40,10 +41,14 @@ export function SchemaPage(): ReactElement {
       place={<CollectionPlace page="schema" namespace={namespace} collection={name} />}
       actions={
         collection === undefined ? (
-          <button className="btn" onClick={() => setCreating(true)}>
+          <GuardedButton
+            needs="collection:manage"
+            className="btn"
+            onClick={() => setCreating(true)}
+          >
             <Icon name="plus" isSmall />
-            <span className="hide-s">{text.create}</span>
-          </button>
+            <span className="sr-s">{text.create}</span>
+          </GuardedButton>
         ) : (
           <Link className="btn hide-s" href={pathTo(['browse', namespace, collection.name])}>
             <Icon name="table" isSmall />
@@ -64,9 +69,13 @@ export function SchemaPage(): ReactElement {
         (error === null ? <Loading /> : <Failure error={error} onRetry={refetch} />)}
       {data?.length === 0 && (
         <Empty title={text.none} why={text.noneWhy}>
-          <button className="btn main-act" onClick={() => setCreating(true)}>
+          <GuardedButton
+            needs="collection:manage"
+            className="btn main-act"
+            onClick={() => setCreating(true)}
+          >
             {text.create}
-          </button>
+          </GuardedButton>
         </Empty>
       )}
       {data !== undefined && data.length > 0 && collection === undefined && (

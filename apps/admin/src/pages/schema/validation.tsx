@@ -3,6 +3,7 @@ import { useState, type ReactElement } from 'react';
 import { parseJson, stringifyJson } from '@themisdb/client';
 import { FailureBar } from '../../parts/states.tsx';
 import { say } from '../../parts/toast.tsx';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { useKeys } from '../../shell/keys.ts';
@@ -83,9 +84,9 @@ export function Validation({ collection, proposal }: ValidationProps): ReactElem
         />
       </label>
       <div className="row">
-        <button className="btn main-act" onClick={save}>
+        <GuardedButton needs="collection:manage" className="btn main-act" onClick={save}>
           {text.save}
-        </button>
+        </GuardedButton>
         {schema !== undefined && (
           <button className="btn quiet" onClick={() => void change(null, text.removed)}>
             {text.removeRule}

@@ -22,7 +22,7 @@ export function VectorsPage(): ReactElement {
   const last = useStore(currentNamespace);
   const namespace = parts[1] ?? last;
   const { data, error, refetch } = useCollections(namespace);
-  const fitting = data?.filter(hasVectors) ?? [];
+  const fitting = data?.filter(hasVectors).sort((a, b) => b.count - a.count) ?? [];
   const collection =
     parts[2] === undefined ? fitting[0] : fitting.find(({ name }) => name === parts[2]);
   useEffect(() => meetNamespace(namespace), [namespace]);

@@ -64,7 +64,9 @@ export function GraphCanvas({
 
   useEffect(() => {
     const near =
-      chosen === undefined ? undefined : new Set([chosen, ...arranged.neighbors(chosen)]);
+      chosen === undefined || !arranged.hasNode(chosen)
+        ? undefined
+        : new Set([chosen, ...arranged.neighbors(chosen)]);
     const along = new Set(path);
     const steps = new Set(path?.slice(1).map((to, i) => `${path[i]!} ${to}`));
     arranged.updateEachNodeAttributes((id, attributes) => ({

@@ -1,0 +1,199 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ThemisClient } from '@themisdb/client';
+import type { Page } from 'playwright-core';
+import { beforeAll, describe, expect, test, vi } from 'vitest';
+import type { TopologyBody } from '../src/server/topology.ts';
+import { button, field, link, see } from './find.ts';
+import { chromium, useConsole } from './fixture.ts';
+import { hands, mouse, type Hand } from './hands.ts';
+import { inspect } from './judge.ts';
+import { patienceMs, securedCluster } from './servers.ts';
+
+/** At 1 KiB a second, half of a shard takes longer to move than any test may. */
+const documents = 2000;
+const documentBytes = 4000;
+
+describe.skipIf(chromium === undefined)('three processes with certificates', () => {
+  const it = useConsole(securedCluster);
+
+  beforeAll(async () => {
+    await it.client.createCollection({ name: 'orders' });
+    const text = 'x'.repeat(documentBytes);
+    for (let done = 0; done < documents; done += 200)
+      await it.client.query('FOR i IN 1..200 INSERT { text: @text } INTO orders', { text }).all();
+  });
+
+  /** Opens a page as `themis-admin console` does. */
+  async function open(path: string): Promise<Page> {
+    const { code } = await it.client.request<{ code: string }>('POST', '/auth/codes');
+    return it.open(`${path}#code=${code}`);
+  }
+
+  async function chooseKey(
+    page: Page,
+    hand: Hand,
+    operator: string,
+    names = ['client.crt', 'client.key'],
+  ): Promise<void> {
+    const [chooser] = await Promise.all([
+      page.waitForEvent('filechooser'),
+      hand.press(field(page, /^Certificate and key/)),
+    ]);
+    await chooser.setFiles(names.map((name) => join(it.folder, operator, name)));
+  }
+
+  async function sign(page: Page, hand: Hand): Promise<void> {
+    await hand.press(button(page, 'Sign and send'));
+    await expect.poll(() => page.locator('[role="dialog"]').count()).toBe(0);
+  }
+
+  async function ownership(): Promise<unknown> {
+    const { shards } = await it.client.request<TopologyBody>('GET', '/api/admin/topology');
+    return shards.map(({ ranges }) => ranges);
+  }
+
+  async function expectAllDocuments(): Promise<void> {
+    const query = 'FOR o IN orders FILTER o.text != null COLLECT WITH COUNT INTO n RETURN n';
+    await expect.poll(() => it.client.query(query).all()).toEqual([documents]);
+  }
+
+  test.each(hands)('11. start a signed move, pause it and undo it, by $name', async (hand) => {
+    const { press, fill, choose } = hand;
+    const before = await ownership();
+    const page = await open('/shards');
+    const dialog = page.getByRole('dialog');
+    await press(link(page, 'shard-002'));
+    await press(button(page, 'Plan a move'));
+    await choose(field(page, 'To'), 'shard-004');
+    await fill(field(page, /^At most/), '0.001');
+    await press(button(page, 'Show what would move'));
+    await press(button(page, 'Start the move'));
+    await chooseKey(page, hand, 'admin');
+    await sign(page, hand);
+    await see(page, 'A part of shard-002 is moving to shard-004');
+    await see(page, /about .* left/);
+    await press(button(page, 'Pause'));
+    await sign(page, hand);
+    await see(page, 'The move is paused');
+    await expect.poll(ownership).not.toEqual(before);
+    await press(button(page, 'Change the limit'));
+    await fill(field(page, /^At most/), '50');
+    await press(button(dialog, 'Change the limit'));
+    await sign(page, hand);
+    await press(button(page, 'Undo …'));
+    await press(button(dialog, 'Undo the last move'));
+    await sign(page, hand);
+    await see(page, 'Nothing is moving');
+    await expect.poll(ownership).toEqual(before);
+    await expectAllDocuments();
+  });
+
+  test.each(hands)('12. revoke a certificate, by $name', async (hand) => {
+    const holder = new ThemisClient({
+      url: it.url,
+      certs: join(it.folder, hand.name),
+      retry: { attemptsMax: 1 },
+    });
+    const isLetIn = (): Promise<boolean> =>
+      holder.request('GET', '/api/admin/topology').then(
+        () => true,
+        () => false,
+      );
+    expect(await isLetIn()).toBe(true);
+    const page = await open('/certificates');
+    await hand.press(link(page, hand.name));
+    await hand.press(button(page, 'Revoke …'));
+    await hand.fill(field(page, /^Type /), hand.name);
+    await hand.fill(field(page, 'Reason'), `${hand.name} was lost`);
+    await hand.press(button(page, 'Revoke'));
+    await chooseKey(page, hand, 'admin');
+    await sign(page, hand);
+    await see(page, `${hand.name} was lost`);
+    await expect.poll(isLetIn).toBe(false);
+    await holder.close();
+  });
+
+  test('half a key, or one that may not sign, is refused; no key is sent or stored', async () => {
+    const page = await open('/moves?plan=merge&from=shard-003&to=shard-004');
+    const leaving: unknown[] = [];
+    page.on('request', (request) => leaving.push(request.postData(), request.headers()));
+    await button(page, 'Show what would move').click();
+    await see(page.getByRole('dialog'), '25 %');
+    await inspect(page, 'move-plan');
+    await button(page, 'Start the move').click();
+    await chooseKey(page, mouse, 'admin', ['client.crt']);
+    await button(page, 'Sign and send').click();
+    await see(page, 'give the file client.key');
+    await chooseKey(page, mouse, 'watcher');
+    await button(page, 'Sign and send').click();
+    await see(page, 'This certificate may not sign that');
+    await inspect(page, 'sign');
+    leaving.push(await page.context().storageState());
+    const [, , secret] = readFileSync(join(it.folder, 'watcher/client.key'), 'utf8').split('\n');
+    expect(JSON.stringify(leaving)).toContain('signature-input');
+    expect(JSON.stringify(leaving)).not.toContain(secret);
+    expect(await it.client.request('GET', '/api/admin/rebalance')).toMatchObject({ ranges: [] });
+  });
+
+  describe('during a move', () => {
+    beforeAll(async () => {
+      const post = (path: string, json: object): Promise<unknown> =>
+        it.client.request('POST', path, { json });
+      for (const [name, role, namespace] of [
+        ['lena', 'admin', '*'],
+        ['jonas', 'editor', 'demo'],
+        ['mara', 'operator', '*'],
+      ])
+        await post('/api/admin/users', { name, grants: [{ role, namespaces: [namespace] }] });
+      await post('/api/admin/api-keys', {
+        user: 'jonas',
+        label: 'nightly import 🌙 <b>لیل</b>',
+        expires_in_ms: 3e8,
+      });
+      for await (const _ of it.client.backup());
+      await post('/api/v1/reshard/split', {
+        from: 'shard-002',
+        to: 'shard-004',
+        bytes_per_second: 300,
+      });
+    });
+
+    test.each([
+      ['cluster', '/shards/shard-002', 'is moving to shard-004'],
+      ['move', '/moves', 'What your users notice'],
+      ['overview-cluster', '/', 'The certificate of node-3 has 9 d left'],
+      ['certificates', '/certificates', 'The next to expire is node-3'],
+      ['access', '/access', 'nightly import 🌙 <b>'],
+      ['audit', '/audit', 'is as it was written'],
+      ['backups', '/backups', 'Last backup from this node'],
+    ])('the page %s suits all', async (name, path, ready) => {
+      const page = await open(path);
+      await see(page, ready);
+      await inspect(page, name);
+    });
+
+    test('nodes die: the page names them, dates what it knows, and goes on when they are back', async () => {
+      const page = await open('/shards');
+      await see(page, 'is moving to shard-004');
+      await it.nodes[2]!.kill();
+      await page.getByRole('row', { name: /^3 no answer/ }).waitFor();
+      await see(page, 'If one more fails');
+      await link(page, 'Moves').click();
+      await page.getByRole('progressbar').waitFor();
+      await it.nodes[0]!.kill();
+      await see(page.getByRole('alert'), 'The server does not answer');
+      await see(page, /as of \d/);
+      expect(await page.getByRole('progressbar').count()).toBe(1);
+      await inspect(page, 'move-offline');
+      await it.start();
+      const json = { bytes_per_second: 1e8 };
+      await vi.waitFor(() => it.client.request('POST', '/api/admin/rebalance/throttle', { json }), {
+        timeout: patienceMs,
+        interval: 1000,
+      });
+      await page.getByRole('row', { name: /split done/ }).waitFor();
+      await expectAllDocuments();
+    });
+  });
+});

@@ -1,0 +1,36 @@
+import Dialog from '@mui/material/Dialog';
+import type { ReactElement } from 'react';
+import { Copyable } from '../../parts/copyable.tsx';
+import { useWords } from '../../words/language.ts';
+import { words } from './words.ts';
+
+interface SecretDialogProps {
+  readonly title: string;
+  readonly secret: string;
+  readonly onClose: () => void;
+}
+
+/** Shows a secret for the only time, so a stray click beside it does not close it. */
+export function SecretDialog({ title, secret, onClose }: SecretDialogProps): ReactElement {
+  const text = useWords(words);
+  return (
+    <Dialog
+      open
+      aria-labelledby="secret"
+      onClose={(_, reason) => reason === 'escapeKeyDown' && onClose()}
+    >
+      <div className="ask form">
+        <h2 id="secret" className="wrapped">
+          {title}
+        </h2>
+        <p className="dim">{text.once}</p>
+        <Copyable text={secret} />
+        <div className="row ask-acts">
+          <button className="btn main-act" onClick={onClose}>
+            {text.done}
+          </button>
+        </div>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,10 @@
+import type { PageEntry } from '../../page-entry.ts';
+
+export const audit: PageEntry = {
+  path: 'audit',
+  name: { en: 'Audit', de: 'Protokoll' },
+  icon: 'audit',
+  group: 'security',
+  key: 'l',
+  load: async () => (await import('./audit-page.tsx')).AuditPage,
+};

@@ -1,0 +1,182 @@
+import { useState, type ReactElement } from 'react';
+import { Icon } from '../../look/icon.tsx';
+import { Copyable } from '../../parts/copyable.tsx';
+import { downloadFrom } from '../../parts/download.ts';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { TextInput } from '../../parts/inputs.tsx';
+import { OtherNodes } from '../../parts/other-nodes.tsx';
+import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
+import { Status } from '../../parts/status.tsx';
+import { Table } from '../../parts/table.tsx';
+import { say } from '../../parts/toast.tsx';
+import { useAudit, type AuditSearch } from '../../server/audit.ts';
+import { shellWord } from '../../server/requests.ts';
+import { Page } from '../../shell/page.tsx';
+import { useFormat } from '../../words/format.ts';
+import { useWords } from '../../words/language.ts';
+
+const words = {
+  en: {
+    title: 'Backups',
+    download: 'Download a backup',
+    downloading: 'The browser is saving the backup',
+    never: 'No backup was taken from this node yet.',
+    last: (ago: string) => `Last backup from this node: ${ago}`,
+    why: 'A backup is the whole database at one moment. Reads and writes go on meanwhile.',
+    taken: 'Completed backups',
+    renew: 'Look again',
+    none: 'A backup is listed here once its last line was sent.',
+    ended: 'Ended',
+    holds: 'Holds',
+    full: 'everything',
+    changes: 'what changed',
+    who: 'Taken by',
+    size: 'Size',
+    took: 'Took',
+    schedule: 'Back up every hour',
+    scheduleWhy:
+      'Put this line into the crontab of another machine. The first run copies everything, later ones what has changed.',
+    folder: 'Folder of the backup',
+    restore: 'Restore',
+    restoreWhy:
+      'A restore fills a new data folder and never touches the running database. A downloaded file can stand in place of the folder.',
+    moment: 'As it was at; the latest state when empty',
+  },
+  de: {
+    title: 'Sicherungen',
+    download: 'Sicherung herunterladen',
+    downloading: 'Der Browser speichert die Sicherung',
+    never: 'Von diesem Knoten gibt es noch keine Sicherung.',
+    last: (ago: string) => `Letzte Sicherung von diesem Knoten: ${ago}`,
+    why: 'Eine Sicherung ist die ganze Datenbank zu einem Zeitpunkt. Lesen und Schreiben gehen dabei weiter.',
+    taken: 'Fertige Sicherungen',
+    renew: 'Neu laden',
+    none: 'Eine Sicherung steht hier, sobald ihre letzte Zeile gesendet ist.',
+    ended: 'Beendet',
+    holds: 'Enthält',
+    full: 'alles',
+    changes: 'Änderungen',
+    who: 'Von',
+    size: 'Größe',
+    took: 'Dauer',
+    schedule: 'Stündlich sichern',
+    scheduleWhy:
+      'Diese Zeile gehört in die Crontab eines anderen Rechners. Der erste Lauf kopiert alles, spätere die Änderungen.',
+    folder: 'Ordner der Sicherung',
+    restore: 'Wiederherstellen',
+    restoreWhy:
+      'Dabei entsteht ein neuer Datenordner; die laufende Datenbank bleibt unberührt. Statt des Ordners geht auch eine heruntergeladene Datei.',
+    moment: 'Stand vom; leer für den neuesten',
+  },
+};
+
+export function BackupsPage(): ReactElement {
+  const text = useWords(words);
+  const backups = useAudit({ event: 'BACKUP_COMPLETED', limit: '10' });
+  const download = (): void => {
+    const time = new Date().toISOString().slice(0, 16).replace(':', '');
+    downloadFrom('/api/admin/backup', `themisdb-${time}.jsonl`);
+    say(text.downloading);
+  };
+  return (
+    <Page
+      title={text.title}
+      actions={
+        <GuardedButton needs="server:backup" className="btn main-act" onClick={download}>
+          <Icon name="download" isSmall />
+          <span className="sr-s">{text.download}</span>
+        </GuardedButton>
+      }
+    >
+      <Loaded query={backups}>
+        {({ entries }) => <Taken entries={entries} onRenew={() => void backups.refetch()} />}
+      </Loaded>
+      <Commands />
+    </Page>
+  );
+}
+
+function Taken({
+  entries,
+  onRenew,
+}: Pick<AuditSearch, 'entries'> & { readonly onRenew: () => void }): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const [last] = entries;
+  return (
+    <>
+      <Headline
+        sentence={last === undefined ? text.never : text.last(format.ago(new Date(last.time)))}
+        detail={
+          <>
+            {text.why} <OtherNodes />
+          </>
+        }
+      />
+      <Pane
+        isFlush
+        title={text.taken}
+        actions={
+          <button className="btn sm" onClick={onRenew}>
+            {text.renew}
+          </button>
+        }
+      >
+        <Table
+          label={text.taken}
+          rows={entries}
+          keyOf={({ n }) => n}
+          empty={text.none}
+          columns={[
+            {
+              title: text.ended,
+              cell: ({ time }) => <Status state="fine">{format.dateTime(new Date(time))}</Status>,
+            },
+            { title: text.holds, cell: ({ kind }) => (kind === 'full' ? text.full : text.changes) },
+            { title: text.who, cell: ({ who }) => String(who) },
+            { title: text.size, className: 'r', cell: ({ bytes }) => format.bytes(Number(bytes)) },
+            {
+              title: text.took,
+              className: 'r',
+              cell: ({ duration_ms }) => format.duration(Number(duration_ms)),
+            },
+          ]}
+        />
+      </Pane>
+    </>
+  );
+}
+
+function Commands(): ReactElement {
+  const text = useWords(words);
+  const [folder, setFolder] = useState('/backups/themisdb');
+  const [moment, setMoment] = useState('');
+  const to = Number.isNaN(Date.parse(moment)) ? '' : ` --to ${new Date(moment).toISOString()}`;
+  return (
+    <div className="panes halves">
+      <Pane title={text.schedule}>
+        <div className="stack">
+          <p className="dim">{text.scheduleWhy}</p>
+          <TextInput label={text.folder} value={folder} onChange={setFolder} />
+          <Copyable
+            text={`0 * * * * npx themisdb backup ${shellWord(folder)} --url ${location.origin}`}
+          />
+        </div>
+      </Pane>
+      <Pane title={text.restore}>
+        <div className="stack">
+          <p className="dim">{text.restoreWhy}</p>
+          <TextInput
+            label={text.moment}
+            type="datetime-local"
+            value={moment}
+            onChange={setMoment}
+          />
+          <Copyable
+            text={`npx themisdb restore ${shellWord(folder)} --data ./restored${to}\nnpx themisdb start --data ./restored`}
+          />
+        </div>
+      </Pane>
+    </div>
+  );
+}

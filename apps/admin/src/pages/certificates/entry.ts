@@ -1,0 +1,10 @@
+import type { PageEntry } from '../../page-entry.ts';
+
+export const certificates: PageEntry = {
+  path: 'certificates',
+  name: { en: 'Certificates', de: 'Zertifikate' },
+  icon: 'certificate',
+  group: 'security',
+  key: 'z',
+  load: async () => (await import('./certificates-page.tsx')).CertificatesPage,
+};

@@ -1,0 +1,103 @@
+import { useState, type ReactElement } from 'react';
+import { FormDialog } from '../../parts/form-dialog.tsx';
+import { TextInput } from '../../parts/inputs.tsx';
+import { Loaded, Pane } from '../../parts/pane.tsx';
+import { Table } from '../../parts/table.tsx';
+import { useAnswer } from '../../server/api.ts';
+import { holderOf, type Certificate } from '../../server/certificates.ts';
+import { sendOrder } from '../../server/orders.ts';
+import { shellWord } from '../../server/requests.ts';
+import { useFormat } from '../../words/format.ts';
+import { useWords } from '../../words/language.ts';
+import { words } from './words.ts';
+
+interface Revocation {
+  readonly serial_number: string;
+  readonly reason?: string;
+  readonly revoked: string;
+}
+
+const path = '/api/admin/revocations';
+
+export function Revocations(): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const answer = useAnswer<{ readonly revocations: readonly Revocation[] }>(path, {
+    isQuiet: true,
+  });
+  return (
+    <Pane
+      isFlush
+      title={text.revocations}
+      count={answer.data?.revocations.length}
+      actions={<RevokeButton />}
+    >
+      <Loaded query={answer}>
+        {({ revocations }) => (
+          <Table
+            label={text.revocations}
+            rows={revocations}
+            keyOf={(row) => row.serial_number}
+            empty={text.noRevocations}
+            columns={[
+              { title: text.serial, cell: (row) => <code>{row.serial_number}</code> },
+              { title: text.when, cell: (row) => format.dateTime(new Date(row.revoked)) },
+              { title: text.reason, cell: (row) => <bdi>{row.reason ?? '–'}</bdi> },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Pane>
+  );
+}
+
+/** Revokes a certificate of the list once its name is typed, or any other by its serial number. */
+export function RevokeButton({
+  certificate,
+}: {
+  readonly certificate?: Certificate;
+}): ReactElement {
+  const text = useWords(words);
+  const [form, setForm] = useState<{ readonly typed: string; readonly reason: string }>();
+  const name = certificate && holderOf(certificate);
+  const title = name === undefined ? text.revokeOne : text.revokeNamed(name);
+  const revoke = async (serial_number: string, reason: string): Promise<void> => {
+    const command = `revoke ${shellWord(serial_number)} --reason ${shellWord(reason)}`;
+    if (await sendOrder({ title, path, json: { serial_number, reason }, command }))
+      setForm(undefined);
+  };
+  return (
+    <>
+      <button className="btn sm danger" onClick={() => setForm({ typed: '', reason: '' })}>
+        {name === undefined ? title : text.revoke} …
+      </button>
+      {form !== undefined && (
+        <FormDialog
+          isDangerous
+          title={title}
+          action={text.revoke}
+          isReady={name === undefined || form.typed === name}
+          onClose={() => setForm(undefined)}
+          onSubmit={() => revoke(certificate?.serial_number ?? form.typed, form.reason)}
+        >
+          <p>
+            {text.loss} {certificate?.kind === 'node' && text.nodeLoss}
+          </p>
+          <TextInput
+            label={name === undefined ? text.serialInput : text.typeName(name)}
+            required
+            autoFocus
+            value={form.typed}
+            onChange={(typed) => setForm({ ...form, typed: typed.trim() })}
+          />
+          <TextInput
+            label={text.reason}
+            maxLength={200}
+            value={form.reason}
+            onChange={(reason) => setForm({ ...form, reason })}
+          />
+        </FormDialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,10 @@
+import type { PageEntry } from '../../page-entry.ts';
+
+export const moves: PageEntry = {
+  path: 'moves',
+  name: { en: 'Moves', de: 'Umzüge' },
+  icon: 'move',
+  group: 'cluster',
+  key: 'm',
+  load: async () => (await import('./moves-page.tsx')).MovesPage,
+};

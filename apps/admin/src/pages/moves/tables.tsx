@@ -1,0 +1,121 @@
+import type { ReactElement } from 'react';
+import { Loaded, Pane } from '../../parts/pane.tsx';
+import { rangeText, shareOf } from '../../parts/ring/arcs.ts';
+import { ShardChip } from '../../parts/ring/ring.tsx';
+import { Status, type State } from '../../parts/status.tsx';
+import { Table } from '../../parts/table.tsx';
+import { useJobs, type Job, type RangeMove } from '../../server/moves.ts';
+import { useFormat } from '../../words/format.ts';
+import { useWords } from '../../words/language.ts';
+import { ConfirmedOrder } from './controls.tsx';
+import { words } from './words.ts';
+
+const looks: Readonly<Record<Job['state'], State>> = {
+  running: 'working',
+  paused: 'off',
+  stuck: 'attention',
+  done: 'fine',
+  cancelled: 'off',
+};
+
+function routeOf({ from, to }: RangeMove): ReactElement {
+  return (
+    <>
+      <ShardChip id={from} /> → <ShardChip id={to} />
+    </>
+  );
+}
+
+export function Ranges({
+  label,
+  ranges,
+}: {
+  readonly label: string;
+  readonly ranges: readonly RangeMove[];
+}): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  return (
+    <Table
+      label={label}
+      rows={ranges}
+      keyOf={({ last }) => last}
+      empty={text.even}
+      columns={[
+        { title: text.route, cell: routeOf },
+        {
+          title: text.range,
+          className: 'hide-s',
+          cell: (range) => <code>{rangeText(range)}</code>,
+        },
+        { title: text.share, className: 'r', cell: (range) => format.percent(shareOf([range])) },
+      ]}
+    />
+  );
+}
+
+export function Jobs(): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const answer = useJobs();
+  return (
+    <Pane
+      isFlush
+      title={text.jobs}
+      actions={
+        Boolean(answer.data?.jobs.length) && <ConfirmedOrder verb="undo" className="btn sm" />
+      }
+    >
+      <Loaded query={answer}>
+        {({ jobs }) => (
+          <Table
+            label={text.jobs}
+            rows={jobs}
+            keyOf={({ id }) => id}
+            empty={text.noJobs}
+            columns={[
+              {
+                title: text.job,
+                cell: ({ id, type, is_automatic }) => (
+                  <>
+                    <b className="m">{id}</b> {text.types[type]}{' '}
+                    {is_automatic && <span className="tag">{text.automatic}</span>}
+                  </>
+                ),
+              },
+              {
+                title: text.state,
+                cell: ({ state }) => <Status state={looks[state]}>{text.states[state]}</Status>,
+              },
+              {
+                title: text.route,
+                cell: ({ ranges: [first, ...more] }) => (
+                  <>
+                    {first && routeOf(first)} {more.length > 0 && `+${more.length}`}
+                  </>
+                ),
+              },
+              {
+                title: text.size,
+                className: 'r',
+                cell: ({ progress }) => format.bytes(progress.bytes),
+              },
+              {
+                title: text.took,
+                className: 'r',
+                cell: ({ created, ended }) =>
+                  ended === undefined
+                    ? '–'
+                    : format.duration(Date.parse(ended) - Date.parse(created)),
+              },
+              {
+                title: text.ended,
+                cell: ({ ended }) => (ended === undefined ? '–' : format.dateTime(new Date(ended))),
+              },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Pane>
+  );
+}

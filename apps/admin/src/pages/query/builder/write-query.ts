@@ -1,0 +1,118 @@
+import { stringifyJson } from '@themisdb/client';
+import { aqlName } from '../../../parts/aql-name.ts';
+import { valueOf } from '../../../parts/typed-value.ts';
+import { stepsOf, type Condition, type Output, type QueryForm, type Total } from './form.ts';
+
+/** The AQL of a form; empty until it has a collection. */
+export function writeQuery(form: QueryForm): string {
+  if (form.collection === '') return '';
+  const tests = form.conditions.filter(hasField).map((condition) => testOf(form, condition));
+  const filters = form.junction === 'OR' && tests.length > 0 ? [tests.join(' OR ')] : tests;
+  const clauses = [
+    ...filters.map((test) => `FILTER ${test}`),
+    ...(isGrouped(form) ? groupedClauses(form) : plainClauses(form)),
+  ];
+  const loop = `FOR ${aqlName(form.variable)} IN ${aqlName(form.collection)}`;
+  return [...form.comments, loop, ...clauses.map((clause) => `  ${clause}`)].join('\n');
+}
+
+export function isGrouped({ totals }: QueryForm): boolean {
+  return totals.some(isComplete);
+}
+
+interface ResultColumn {
+  readonly name: string;
+  readonly expression: string;
+  readonly isTotal: boolean;
+}
+
+/** The columns of the result, each with a name of its own. */
+export function resultColumns(form: QueryForm): readonly ResultColumn[] {
+  const taken = new Set(isGrouped(form) ? [form.variable, form.collection] : []);
+  const unique = (wanted: string): string => {
+    let name = wanted;
+    for (let n = 2; taken.has(name); n++) name = `${wanted}_${n}`;
+    taken.add(name);
+    return name;
+  };
+  const columns = form.columns.filter(hasField).map(({ field, name }) => ({
+    name: unique(name ?? stepsOf(field).at(-1)!),
+    expression: attributeOf(form, field),
+    isTotal: false,
+  }));
+  const totals = form.totals.filter(isComplete).map(({ aggregate, field, name }) => {
+    const isCount = aggregate === 'COUNT';
+    return {
+      name: unique(
+        name ?? (isCount ? 'count' : `${aggregate.toLowerCase()}_${stepsOf(field).at(-1)}`),
+      ),
+      expression: `${aggregate}(${isCount ? '1' : attributeOf(form, field)})`,
+      isTotal: true,
+    };
+  });
+  return [...columns, ...totals];
+}
+
+function plainClauses(form: QueryForm): string[] {
+  const shown = resultColumns(form).map(
+    ({ name, expression }) => `${aqlName(name)}: ${expression}`,
+  );
+  const keys = form.orders
+    .filter(hasField)
+    .map(({ field, direction }) => `${attributeOf(form, field)} ${direction}`);
+  const result = shown.length === 0 ? aqlName(form.variable) : `{ ${shown.join(', ')} }`;
+  return lastClauses(form, keys, result);
+}
+
+function groupedClauses(form: QueryForm): string[] {
+  const columns = resultColumns(form);
+  const names = columns.map(({ name }) => name);
+  const assignments = (isTotal: boolean): string =>
+    columns
+      .filter((column) => column.isTotal === isTotal)
+      .map(({ name, expression }) => ` ${aqlName(name)} = ${expression}`)
+      .join(',');
+  const keys = form.orders
+    .filter(({ field }) => names.includes(field))
+    .map(({ field, direction }) => `${aqlName(field)} ${direction}`);
+  return [
+    `COLLECT${assignments(false)} AGGREGATE${assignments(true)}`,
+    ...lastClauses(form, keys, `{ ${names.map(aqlName).join(', ')} }`),
+  ];
+}
+
+function lastClauses({ limit }: QueryForm, sortKeys: readonly string[], result: string): string[] {
+  return [
+    ...(sortKeys.length === 0 ? [] : [`SORT ${sortKeys.join(', ')}`]),
+    ...(limit.trim() === '' ? [] : [`LIMIT ${literalOf(limit)}`]),
+    `RETURN ${result}`,
+  ];
+}
+
+function testOf(form: QueryForm, { field, comparison, value }: Condition): string {
+  const isBareList = comparison.endsWith('IN') && !/^\s*[[@]/.test(value);
+  const right = isBareList
+    ? `[${value
+        .split(',')
+        .map((entry) => literalOf(entry.trim()))
+        .join(', ')}]`
+    : literalOf(value);
+  return `${attributeOf(form, field)} ${comparison} ${right}`;
+}
+
+/** What was typed for a value, as AQL. Nothing that is typed becomes anything but a value or a parameter. */
+export function literalOf(typed: string): string {
+  return /^@[A-Za-z]\w*$/.test(typed) ? typed : stringifyJson(valueOf(typed)?.value ?? null);
+}
+
+function attributeOf({ variable }: QueryForm, field: string): string {
+  return [variable, ...stepsOf(field)].map(aqlName).join('.');
+}
+
+function hasField({ field }: Output): boolean {
+  return stepsOf(field).length > 0;
+}
+
+function isComplete(total: Total): boolean {
+  return total.aggregate === 'COUNT' || hasField(total);
+}

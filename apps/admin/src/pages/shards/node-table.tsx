@@ -1,0 +1,84 @@
+import type { ReactElement } from 'react';
+import { Icon } from '../../look/icon.tsx';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { Pane } from '../../parts/pane.tsx';
+import { Status } from '../../parts/status.tsx';
+import { Table } from '../../parts/table.tsx';
+import { say, sayFailure } from '../../parts/toast.tsx';
+import { soleLeaderOf } from '../../server/leaders.ts';
+import { sendOrder } from '../../server/orders.ts';
+import type { NodeBody, TopologyBody } from '../../server/topology.ts';
+import { useFormat } from '../../words/format.ts';
+import { useWords } from '../../words/language.ts';
+import { words } from './words.ts';
+
+export function NodeTable({ topology }: { readonly topology: TopologyBody }): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const { nodes, shards } = topology;
+  const stateOf = ({ failure, is_reachable }: NodeBody): ReactElement =>
+    failure === undefined && is_reachable ? (
+      <Status state="fine">{text.up}</Status>
+    ) : (
+      <Status state="broken">{is_reachable ? text.failed : text.down}</Status>
+    );
+  const roleOf = ({ id, role }: NodeBody): string => {
+    if (role === undefined) return '–';
+    const led = shards.filter(({ leader }) => leader === id).length;
+    return shards.length === 1 ? text.roles[role] : text.leadsSome(led, shards.length);
+  };
+  const lead = async (to: number): Promise<void> => {
+    if (await sendOrder({ title: text.lead, path: '/api/admin/transfer', json: { to } }))
+      say(text.leading(to));
+  };
+  return (
+    <Pane isFlush title={text.nodes} count={nodes.length}>
+      <Table
+        label={text.nodes}
+        rows={nodes}
+        keyOf={({ id }) => id}
+        columns={[
+          {
+            title: text.node,
+            cell: ({ id }) => (
+              <>
+                <Icon name="node" /> <b className="m">{id}</b>{' '}
+                {id === topology.node && <span className="dim">{text.here}</span>}
+              </>
+            ),
+          },
+          { title: text.state, cell: stateOf },
+          { title: text.role, cell: roleOf },
+          {
+            title: text.place,
+            cell: ({ datacenter, rack }) => [datacenter, rack].filter(Boolean).join(', ') || '–',
+          },
+          { title: text.address, cell: ({ url }) => <code>{url ?? '–'}</code> },
+          {
+            title: text.behind,
+            className: 'r',
+            cell: ({ lag_ms }) => (lag_ms === undefined ? '–' : format.duration(lag_ms)),
+          },
+          {
+            title: text.version,
+            className: 'hide-s',
+            cell: ({ version }) => <code>{version ?? '–'}</code>,
+          },
+          {
+            cell: ({ id, role }) =>
+              role === 'follower' &&
+              soleLeaderOf(topology) !== null && (
+                <GuardedButton
+                  needs="server:manage"
+                  className="btn quiet sm"
+                  onClick={() => void lead(id).catch(sayFailure)}
+                >
+                  {text.lead}
+                </GuardedButton>
+              ),
+          },
+        ]}
+      />
+    </Pane>
+  );
+}

@@ -1,0 +1,98 @@
+import type { ReactElement } from 'react';
+import { Icon } from '../../look/icon.tsx';
+import { Pane } from '../../parts/pane.tsx';
+import { shareOf } from '../../parts/ring/arcs.ts';
+import { ShardChip } from '../../parts/ring/ring.tsx';
+import { Status } from '../../parts/status.tsx';
+import { Table } from '../../parts/table.tsx';
+import type { TopologyBody } from '../../server/topology.ts';
+import { pathTo } from '../../shell/address.ts';
+import { Link } from '../../shell/link.tsx';
+import { useFormat } from '../../words/format.ts';
+import { useWords } from '../../words/language.ts';
+import { copiesByShard, isServing, type Copy } from './copies.ts';
+import { words } from './words.ts';
+
+interface ReplicaMatrixProps {
+  readonly topology: TopologyBody;
+  readonly chosen: string | undefined;
+  readonly rates: ReadonlyMap<string, number>;
+}
+
+/** Shards × nodes. */
+export function ReplicaMatrix({ topology, chosen, rates }: ReplicaMatrixProps): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const rows = copiesByShard(topology).map((row, at) => ({ ...row, ...topology.shards[at]! }));
+  type Row = (typeof rows)[number];
+  const health = ({ leader, copies }: Row): ReactElement => {
+    const all = copies.filter(({ state }) => state !== 'none').length;
+    const serving = copies.filter(isServing).length;
+    if (leader === null) return <Status state="broken">{text.leaderless}</Status>;
+    return (
+      <Status state={serving === all ? 'fine' : 'attention'}>{text.serving(serving, all)}</Status>
+    );
+  };
+  return (
+    <Pane isFlush title={text.copies} note={text.copiesWhy}>
+      <Table
+        label={text.copies}
+        rows={rows}
+        keyOf={({ id }) => id}
+        chosen={chosen}
+        columns={[
+          {
+            title: text.shard,
+            cell: ({ id }) => (
+              <Link className="plain-link" href={pathTo(['shards', id])}>
+                <ShardChip id={id} />
+              </Link>
+            ),
+          },
+          ...topology.nodes.map(({ id }, at) => ({
+            title: `${text.node} ${id}`,
+            className: 'c',
+            cell: ({ copies }: Row) => <CopyCell copy={copies[at]!} />,
+          })),
+          {
+            title: text.share,
+            className: 'r',
+            cell: ({ ranges }) => format.percent(shareOf(ranges)),
+          },
+          {
+            title: text.logRate,
+            className: 'r',
+            cell: ({ id }) => (rates.has(id) ? `${format.number(rates.get(id)!)}/s` : '–'),
+          },
+          { title: text.state, className: 'r', cell: health },
+        ]}
+      />
+    </Pane>
+  );
+}
+
+function CopyCell({ copy: { state, behind } }: { readonly copy: Copy }): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  switch (state) {
+    case 'leads':
+      return (
+        <span className="rep L">
+          <Icon name="star" isSmall />
+          {text.holds}
+        </span>
+      );
+    case 'none':
+      return <span className="dim">·</span>;
+    case 'gone':
+      return <span className="rep W">{text.gone}</span>;
+    case 'joining':
+      return <span className="rep N">{text.joining}</span>;
+    case 'follows':
+      return (
+        <span className="rep">
+          {behind === 0 ? text.same : text.entries(format.number(behind))}
+        </span>
+      );
+  }
+}

@@ -1,0 +1,81 @@
+import type { ReactElement } from 'react';
+import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { Headline, Loaded } from '../../parts/pane.tsx';
+import { leaderlessOf } from '../../server/leaders.ts';
+import { useTopology, type TopologyBody } from '../../server/topology.ts';
+import { go, pathTo, useAddress } from '../../shell/address.ts';
+import { useKeys, useRowKeys } from '../../shell/keys.ts';
+import { Page } from '../../shell/page.tsx';
+import { useWords } from '../../words/language.ts';
+import { spareOf } from './copies.ts';
+import { NodeTable } from './node-table.tsx';
+import { ReplicaMatrix } from './replica-matrix.tsx';
+import { RingPane } from './ring-pane.tsx';
+import { useLogRates } from './use-log-rates.ts';
+import { words } from './words.ts';
+import './shards.css';
+
+/** `/shards/<chosen shard>`. */
+export function ShardsPage(): ReactElement {
+  const text = useWords(words);
+  const answer = useTopology();
+  const rates = useLogRates();
+  const shards = answer.data?.shards ?? [];
+  const [, id] = useAddress().parts;
+  const chosen = shards.find(({ shard_id }) => shard_id === id);
+  const plan = (): void =>
+    go(pathTo(['moves'], { plan: chosen === undefined ? 'rebalance' : 'split', from: id }));
+  useRowKeys(shards, chosen, ({ shard_id }) => pathTo(['shards', shard_id]));
+  useKeys({ m: plan });
+  return (
+    <Page
+      title={text.title}
+      keys={[
+        ['J K', text.shard],
+        ['M', text.plan],
+      ]}
+      actions={
+        <GuardedButton needs="server:manage" className="btn" onClick={plan}>
+          {text.plan}
+        </GuardedButton>
+      }
+    >
+      <Loaded query={answer}>
+        {(topology) => (
+          <>
+            <Verdict topology={topology} />
+            <div className="panes ring-and-replicas">
+              <RingPane shards={shards} chosen={chosen} rates={rates} />
+              <ReplicaMatrix topology={topology} chosen={id} rates={rates} />
+            </div>
+            <NodeTable topology={topology} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Verdict({ topology }: { readonly topology: TopologyBody }): ReactElement {
+  const text = useWords(words);
+  const { leader, nodes, shards } = topology;
+  const without = leaderlessOf(topology).length;
+  if (nodes.length === 1)
+    return (
+      <Headline
+        sentence={text.oneCopy}
+        detail={
+          <>
+            {text.oneCopyWhy} <code>{text.guide}</code>
+          </>
+        }
+      />
+    );
+  const whoLeads = leader === null ? text.noLeader : text.leads(leader);
+  return (
+    <Headline
+      sentence={shards.length === 1 ? whoLeads : text.led(without, shards.length)}
+      detail={without === 0 && text.spare(spareOf(topology))}
+    />
+  );
+}

@@ -1,0 +1,60 @@
+import type { UseQueryResult } from '@tanstack/react-query';
+import type { TokenRange } from '../parts/ring/arcs.ts';
+import { useAnswer } from './api.ts';
+
+export interface RangeMove extends TokenRange {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Ranges of tokens that move one after the other. */
+export interface Job {
+  readonly id: number;
+  readonly type: 'rebalance' | 'move' | 'split' | 'merge' | 'undo';
+  readonly state: 'running' | 'paused' | 'stuck' | 'done' | 'cancelled';
+  readonly is_automatic: boolean;
+  readonly ranges: readonly RangeMove[];
+  /** The rate limit. */
+  readonly bytes_per_second: number;
+  readonly created: string;
+  readonly ended?: string;
+  readonly progress: {
+    readonly entities: number;
+    readonly bytes: number;
+    /** From 0 to 1. */
+    readonly done: number;
+    readonly left_ms?: number;
+    readonly bytes_per_second?: number;
+    readonly is_held_back?: boolean;
+  };
+}
+
+export interface Balance {
+  readonly state: 'balanced' | 'moving' | 'paused' | 'stuck';
+  /** What has not moved yet. */
+  readonly ranges: readonly RangeMove[];
+  /** The job that runs, or ran last. */
+  readonly job?: Job;
+  readonly replicas: readonly {
+    readonly shard_id: string;
+    readonly type: 'add' | 'add-learner' | 'remove' | 'replace';
+    readonly id: number;
+    readonly by?: number;
+  }[];
+  readonly suggestions: readonly {
+    readonly type: 'split' | 'merge';
+    readonly from: string;
+    readonly to?: string;
+    readonly reason: string;
+  }[];
+  readonly problem?: string;
+}
+
+export function useBalance(): UseQueryResult<Balance> {
+  return useAnswer('/api/admin/rebalance', { everyMs: 1_500 });
+}
+
+/** The last jobs, newest first. */
+export function useJobs(): UseQueryResult<{ readonly jobs: readonly Job[] }> {
+  return useAnswer('/api/admin/jobs', { everyMs: 3_000, isQuiet: true });
+}

@@ -1,0 +1,8 @@
+// `npm run screenshots`: the browser tests, with a picture of every page and state that they judge.
+import { join } from 'node:path';
+import { root } from './lib/prepare.mjs';
+
+process.env.PICTURES ??= join(root, 'screenshots');
+console.error(`The pictures go to ${process.env.PICTURES}`);
+process.argv.push('--exclude', '**/tasks.int.test.ts');
+await import('./test-browser.mjs');

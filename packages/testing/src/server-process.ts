@@ -175,18 +175,21 @@ function secondsIn(path: string): number {
 }
 
 export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as { port: number }).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
+  const first = await freePortRange(count);
+  return Array.from({ length: count }, (_, n) => first + n);
 }
+
+// Browsers and `fetch` refuse port 10080.
+const portMin = 10_100;
+const portCount = 18_000;
+/** Counts on from a random start, so that a port is not given again while its server is being restarted. */
+let portsGiven = Math.floor(Math.random() * portCount);
 
 /** The first of `count` free ports in a row, below those that the system hands out by itself. */
 export async function freePortRange(count: number): Promise<number> {
   for (;;) {
-    // Browsers and `fetch` refuse port 10080.
-    const first = 10_100 + Math.floor(Math.random() * 15_000);
+    const first = portMin + (portsGiven % portCount);
+    portsGiven += count;
     const servers = Array.from({ length: count }, (_, n) =>
       createServer().listen(first + n, '127.0.0.1'),
     );

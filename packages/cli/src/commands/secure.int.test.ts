@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
+import { freePorts } from '@themisdb/testing/server-process';
 import { isCommandBuilt, until } from '../testing/processes.ts';
 
 const command = fileURLToPath(new URL('../../dist/bin/themis.js', import.meta.url));
@@ -28,7 +29,7 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
 
   /** The commands of docs/how-to/secure.md, in their order; no file is edited. */
   test('makes three nodes a cluster in which people log in', async () => {
-    const addresses = [29_181, 29_182, 29_183].map((port) => `127.0.0.1:${port}`);
+    const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     const made = await themis('secure', '--cluster', 'shop', ...addresses);
     expect(made).toMatch(/Passphrase of shop\/ca, shown once: {3}(\w{4}-){4}\w{4}\n/);
     for (const node of ['node1', 'node2', 'node3']) {
@@ -61,7 +62,7 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
     expect(await client.collection('films').get('alien')).toMatchObject({ year: 1979 });
     await client.close();
     expect(await themis('console')).toMatch(
-      /^ {2}https:\/\/127\.0\.0\.1:29181\/ui#code=thc_\w+_[\w-]{43} {3}good for one login within 60 s\n$/,
+      /^ {2}https:\/\/127\.0\.0\.1:\d+\/ui#code=thc_\w+_[\w-]{43} {3}good for one login within 60 s\n$/,
     );
   });
 

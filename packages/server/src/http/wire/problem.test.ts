@@ -103,7 +103,7 @@ test('a defect in a handler is answered, logged under its request id, and surviv
     metrics: new ServerMetrics(),
     access: { identify: () => anyone },
     isAllowed,
-    cluster: {},
+    cluster: { shards: new Map() },
     data: { replica: { isAlone: true }, shards: new Map() },
     stopping: new AbortController().signal,
     stopNow: new AbortController().signal,

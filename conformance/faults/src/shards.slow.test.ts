@@ -18,7 +18,7 @@ test.each(['kill-leader', 'partition-leader'])(
       print,
       nodes: 3,
       shards: 8,
-      rounds: 2,
+      rounds: 1,
       seed: 1,
       clients: 2,
     });

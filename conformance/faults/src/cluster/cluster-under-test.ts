@@ -59,7 +59,8 @@ export class ClusterUnderTest {
     if (this.#isSupervised) {
       this.#supervisor = setInterval(() => this.#startFailed(), superviseMs);
     }
-    await this.untilHealthy();
+    // On a very busy machine, starting alone can take a minute.
+    await this.untilHealthy(180_000);
   }
 
   /** Every node ready, and one of them leading. */

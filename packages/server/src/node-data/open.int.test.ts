@@ -11,9 +11,9 @@ import { openData } from './open.ts';
 test('a node that joined and is damaged asks the nodes of its configuration for the state', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-open-'));
   const mark = join(folder, 'state.damaged');
-  writeFileSync(mark, '');
   const asked: number[] = [];
   const transport = {
+    send: () => undefined,
     // eslint-disable-next-line require-yield, typescript/require-await
     async *fetchSnapshot(from: number): AsyncGenerator<Uint8Array> {
       asked.push(from);
@@ -21,6 +21,9 @@ test('a node that joined and is damaged asks the nodes of its configuration for 
     },
   } as unknown as RaftTransport;
   const member = { nodeId: 3, members: [], peers: [2], transport };
+  // Its log has to say that it was a member once.
+  await (await openData(folder, { member: { ...member, members: [3] } })).close();
+  writeFileSync(mark, '');
   await expect(openData(folder, { member })).rejects.toMatchObject({ code: 'STORE_FAILED' });
   expect(asked).toEqual([2]);
   expect(existsSync(mark)).toBe(true);

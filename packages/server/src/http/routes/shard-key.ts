@@ -63,7 +63,7 @@ export const shardKeyRoutes: readonly Route[] = [
     runs: placementOfQuery,
     summary: 'Run AQL on the shard that owns a key.',
     description:
-      'All rows come in one answer. There is one shard, `shard-001`, so the query sees the same data as with `POST /query/aql`.',
+      'All rows come in one answer. The answer names the shard of the key, but the query is not limited to it: it sees the same data as with `POST /query/aql`.',
     headers: ['Idempotency-Key', 'X-Themis-Transaction'],
     body: { schema: request },
     answers: {

@@ -9,6 +9,9 @@ import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
 
 const [source, target] = [2, 3];
 
+/** A client writes at most so often. Old versions move, too, so clients without a limit would set the size of the move. */
+const roundMs = 100;
+
 interface Balance {
   readonly state: string;
   readonly problem?: string;
@@ -67,6 +70,8 @@ async function measure(cluster: ThemisCluster, context: ClusterContext): Promise
   const forecasts: Forecast[] = [];
   const beganMs = performance.now();
   const moving = merge(client, source, target, async (forecast) => {
+    if (Math.floor(10 * forecast.done) > Math.floor(10 * (forecasts.at(-1)?.done ?? 0)))
+      console.log(`  ${percent(forecast)} after ${Math.round((forecast.atMs - beganMs) / 1000)} s`);
     forecasts.push(forecast);
     if (forecast.done >= (victims[0]?.at ?? Infinity))
       await killLeader(cluster, victims.shift()!.shard, forecast);
@@ -162,6 +167,7 @@ async function trafficDuring(
         await ledger.write(n);
         writes.add(performance.now() - startedMs);
         await ledger.read(n);
+        await sleep(Math.max(0, startedMs + roundMs - performance.now()));
       } catch (error) {
         if (!isThemisError(error)) throw error;
         failures.push(error.code);

@@ -11,7 +11,7 @@ test('it gives way while users are slow, never stops, and comes back', () => {
   const pace = new Pace(100_000_000, 50);
   const full = pace.stepBytes;
   for (let n = 0; n < 20; n++) pace.observe(80);
-  expect([pace.isHeldBack, pace.stepBytes, pace.pauseMs(1000, 10)]).toEqual([true, full / 4, 30]);
+  expect([pace.isHeldBack, pace.stepBytes, pace.pauseMs(1000, 10)]).toEqual([true, full / 2, 10]);
   for (let n = 0; n < 6; n++) pace.observe(20);
   expect([pace.isHeldBack, pace.stepBytes, pace.pauseMs(1000, 10)]).toEqual([false, full, 0]);
 });

@@ -1,12 +1,16 @@
 import { stepBytesMax } from '@themisdb/storage';
 
-/** A move never stands still: slow requests may have other causes, and the move may be their remedy. */
-const shareMin = 1 / 4;
+/**
+ * At worst a move is four times slower. Slow requests may have other causes, and a move that crawls never catches up with
+ * what is written into its range.
+ */
+const shareMin = 1 / 2;
+const shareKept = 3 / 4;
 const shareRegained = 1 / 8;
 const stepBytesMin = 4096;
 
 /**
- * How fast ranges move: no faster than the operator's limit, and more gently while users suffer. It halves its share
+ * How fast ranges move: no faster than the operator's limit, and more gently while users suffer. It cuts its share
  * of the time, and the size of its steps, when their latency is above the goal, and regains them slowly, like TCP.
  */
 export class Pace {
@@ -29,7 +33,7 @@ export class Pace {
   }
 
   observe(p99Ms: number): void {
-    const share = p99Ms > this.#goalMs ? this.#share / 2 : this.#share + shareRegained;
+    const share = p99Ms > this.#goalMs ? this.#share * shareKept : this.#share + shareRegained;
     this.#share = Math.min(1, Math.max(shareMin, share));
   }
 

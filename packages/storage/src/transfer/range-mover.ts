@@ -42,6 +42,7 @@ export interface RangeMoverParts {
 
 /** The size that steps aim at, unless they are asked to be smaller. Users of the shard wait until one is done. */
 export const stepBytesMax: number = 512 * 1024;
+const scansAtOnce = 16;
 const stepsFirst = 256n;
 const attemptsMax = 200;
 const retryMs = 10;
@@ -62,7 +63,10 @@ export class RangeMover {
   }
 
   /** Moves the first tokens of the range that the one shard still has; undefined when it has none any more. */
-  async step({ from, to, range }: RangeMove, bytes: number = stepBytesMax): Promise<MovedPart | undefined> {
+  async step(
+    { from, to, range }: RangeMove,
+    bytes: number = stepBytesMax,
+  ): Promise<MovedPart | undefined> {
     this.#stepBytes = bytes;
     const { env } = this.#parts;
     for (let attempt = 1; ; attempt++) {
@@ -146,7 +150,8 @@ export class RangeMover {
     const isOneToken = range.end - range.start === 1n;
     const keys = new KeySpace(from);
     const content: Content = { puts: [], deletes: [], counts: new Map(), entities: 0, bytes: 0 };
-    for (const { gte, lt } of keyRangesOf(keys, catalog, range)) {
+    const isTooMuch = (): boolean => content.bytes > this.#stepBytes * 4 && !isOneToken;
+    const read = async (gte: Uint8Array, lt: Uint8Array): Promise<void> => {
       let hasPoints = false;
       for await (const batch of source.scan({ gte, lt }, { batchEntries: 256 })) {
         for (const { key, value } of batch) {
@@ -160,12 +165,20 @@ export class RangeMover {
           if (spaceOf(key) === space.record) this.#addEntries(content, { key, value }, what);
           if (spaceOf(key) === space.dedup) addExpiry(content, { key, value }, what);
         }
-        if (content.bytes > this.#stepBytes * 4 && !isOneToken) return 'too much';
+        if (isTooMuch()) return;
       }
       // Points are written anew in the background, under other keys than those that were read.
       if (hasPoints) content.deletes.push({ type: 'deleteRange', gte, lt });
+    };
+    // There are three ranges for each collection, most of them empty, and each costs a round trip.
+    const waiting = [...keyRangesOf(keys, catalog, range)];
+    while (waiting.length > 0 && !isTooMuch()) {
+      const reads = waiting.splice(0, scansAtOnce).map(({ gte, lt }) => read(gte, lt));
+      // The state is released after a failure, so no scan may still be under way then.
+      await Promise.allSettled(reads);
+      await Promise.all(reads);
     }
-    return content;
+    return isTooMuch() ? 'too much' : content;
   }
 
   #addEntries(content: Content, record: Entry, { from, to, catalog }: ReadWhat): void {

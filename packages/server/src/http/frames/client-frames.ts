@@ -11,7 +11,8 @@ import {
 import type { Principal } from '@themisdb/database';
 import { decodeAnswer, encodeRequest, framesPath, framesProtocol } from '@themisdb/protocol';
 import type { Carrier } from '../wire/carrier.ts';
-import { FrameCarrier, type FrameClient } from './frame-carrier.ts';
+import { refuseConnection } from '../wire/malformed.ts';
+import { FrameCarrier, type FrameClient, type Gathered } from './frame-carrier.ts';
 
 export interface ClientFramesOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -31,6 +32,7 @@ const ofOpening = ['connection', 'upgrade', 'content-length', 'transfer-encoding
 export class ClientFrames {
   readonly #options: ClientFramesOptions;
   readonly #channels = new Set<ShardChannel>();
+  readonly #gathered: Gathered = { bytes: 0 };
   #isClosing = false;
 
   constructor(options: ClientFramesOptions) {
@@ -72,9 +74,9 @@ export class ClientFrames {
     const { status, body } = decodeAnswer(await this.#answer(whoIsAsking, atOpening, client));
     const isStranger = status === 200 && Buffer.from(body).includes('"type":"stranger"');
     if (isStranger || status !== 200) {
-      return void socket.end(headOf(isStranger ? 401 : status, 'Refused', 'close'));
+      return refuseConnection(socket, `${isStranger ? 401 : status} Refused`, env.timers);
     }
-    socket.write(headOf(101, 'Switching Protocols', `upgrade\r\nupgrade: ${framesProtocol}`));
+    socket.write(switching);
     if (rest.length > 0) socket.unshift(rest);
     let channel: ShardChannel;
     const request: CallHandler = async (frame, context) => {
@@ -100,7 +102,7 @@ export class ClientFrames {
   }
 
   #answer(frame: Uint8Array, context: CallContext, client: FrameClient): Promise<Uint8Array> {
-    const carrier = new FrameCarrier(frame, context, client);
+    const carrier = new FrameCarrier(frame, context, client, this.#gathered);
     void this.#options.handle(carrier).then(() => carrier.release());
     return carrier.answer;
   }
@@ -123,9 +125,7 @@ const atOpening: CallContext = {
   remainingMs: () => undefined,
 };
 
-function headOf(status: number, reason: string, connection: string): string {
-  return `HTTP/1.1 ${status} ${reason}\r\nconnection: ${connection}\r\n\r\n`;
-}
+const switching = `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${framesProtocol}\r\n\r\n`;
 
 /**
  * The request as it came, but for its wish to change the protocol, which a server may ignore (RFC 9110,

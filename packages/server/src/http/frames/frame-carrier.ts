@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { CallContext } from '@themisdb/channel';
+import { defaultLimits, type CallContext } from '@themisdb/channel';
 import type { Principal } from '@themisdb/database';
 import { decodeRequest, encodeAnswer, themisError } from '@themisdb/protocol';
 import { tooLarge } from '../wire/body.ts';
@@ -13,6 +13,13 @@ export interface FrameClient {
   /** The headers of the request that opened the connection. They hold for each request that has no others. */
   readonly headers: IncomingHttpHeaders;
 }
+
+/** The pieces of streamed answers that all frames of a server hold at the moment. */
+export interface Gathered {
+  bytes: number;
+}
+
+const gatheredBytesMax = 4 * defaultLimits.messageBytesMax;
 
 /** Not sent with an answer: the frame has its length, and a body is JSON unless another type is named. */
 const known = new Set(['content-length']);
@@ -36,10 +43,13 @@ export class FrameCarrier implements Carrier {
   #reject!: (reason: Error) => void;
   #begun: { readonly status: number; readonly head: string[] } | undefined;
   readonly #pieces: Uint8Array[] = [];
+  readonly #gathered: Gathered;
+  #piecesBytes = 0;
+  #isTooLarge = false;
   #isSent = false;
 
   /** PROTOCOL_ERROR if the frame holds no request. */
-  constructor(frame: Uint8Array, context: CallContext, client: FrameClient) {
+  constructor(frame: Uint8Array, context: CallContext, client: FrameClient, gathered: Gathered) {
     const { method, path, headers, body } = decodeRequest(frame);
     this.method = method;
     this.url = path;
@@ -57,6 +67,7 @@ export class FrameCarrier implements Carrier {
     this.headers = all;
     this.#body = body;
     this.#context = context;
+    this.#gathered = gathered;
     this.answer = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
@@ -64,7 +75,7 @@ export class FrameCarrier implements Carrier {
   }
 
   get isGone(): boolean {
-    return this.#signal?.aborted === true;
+    return this.#isTooLarge || this.#signal?.aborted === true;
   }
 
   get hasBegun(): boolean {
@@ -111,7 +122,22 @@ export class FrameCarrier implements Carrier {
 
   /** Pieces are gathered: who wants an answer piece by piece asks over HTTP. */
   write(piece: string | Uint8Array): undefined {
-    this.#pieces.push(bytesOf(piece));
+    const bytes = bytesOf(piece);
+    this.#pieces.push(bytes);
+    this.#piecesBytes += bytes.length;
+    this.#gathered.bytes += bytes.length;
+    if (
+      this.#piecesBytes <= defaultLimits.messageBytesMax &&
+      this.#gathered.bytes <= gatheredBytesMax
+    )
+      return;
+    this.#isTooLarge = true;
+    this.#reject(
+      themisError('BODY_TOO_LARGE', {
+        message: `frames have no room for this answer beyond ${this.#piecesBytes} bytes; ask over HTTP, which streams it`,
+      }),
+    );
+    this.#closed();
   }
 
   finish(): void {
@@ -131,6 +157,7 @@ export class FrameCarrier implements Carrier {
 
   /** Called when the request is over. Settles `answer` if there is none. */
   release(): void {
+    this.#gathered.bytes -= this.#piecesBytes;
     if (this.#isSent) return;
     this.#reject(
       themisError('REQUEST_CANCELLED', { message: 'the client gave up before the answer' }),

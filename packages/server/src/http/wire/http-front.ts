@@ -133,6 +133,8 @@ function makeServer(
   });
   certificates.onChange(({ context }) => server.setSecureContext(context));
   server.on('secureConnection', (socket: TLSSocket) => {
+    // A connection comes here again after each upgrade that is declined.
+    if (principals.has(socket)) return;
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return;
     const principal = socket.authorized ? principalOf(certificate, certificates) : undefined;

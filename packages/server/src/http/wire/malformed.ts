@@ -10,21 +10,29 @@ const statusOf: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 };
 
-/**
- * Answers bytes that are not valid HTTP, and closes the connection. For a moment, it still reads and
- * discards what the client sends: closing a socket with unread data resets the connection, and the answer
- * would be lost.
- */
+/** Answers bytes that are not valid HTTP, and closes the connection. */
 export function refuseMalformed(
   error: NodeJS.ErrnoException,
   socket: Socket,
   timers: Pick<Timers, 'after'>,
 ): void {
-  if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
+  if (error.code === 'ECONNRESET') socket.destroy();
+  else refuseConnection(socket, statusOf[error.code ?? ''] ?? '400 Bad Request', timers);
+}
+
+/**
+ * Answers with a status and closes the connection. For a moment, it still reads and discards what the client
+ * sends: closing a socket with unread data resets the connection, and the answer would be lost.
+ */
+export function refuseConnection(
+  socket: Socket,
+  status: string,
+  timers: Pick<Timers, 'after'>,
+): void {
+  if (!socket.writable) return void socket.destroy();
   // Removes the parser, which would fail again on every chunk.
   socket.removeAllListeners('data').on('data', () => undefined);
   const timer = timers.after(lingerMs, () => socket.destroy());
   socket.once('close', () => timer.cancel());
-  const status = statusOf[error.code ?? ''] ?? '400 Bad Request';
   socket.end(`HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
 }

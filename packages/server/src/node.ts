@@ -199,7 +199,7 @@ export class DatabaseNode {
       shards ??= new ShardAccess({ env, nodes, replicas: data.shards, leaderWaitMs });
       const audit =
         config.engine === 'memory'
-          ? await AuditLog.on(new MemoryFile(), env)
+          ? await AuditLog.on(new MemoryFile().open, env)
           : await AuditLog.open(env);
       endWhenReplicaFails(data.shards.values(), env, onReplicaFailed);
       watchdog?.start();

@@ -84,28 +84,32 @@ async function logsOfNodes(
 async function verify(logs: readonly Log[], { stdout }: Terminal): Promise<number> {
   let code: number = exitCodes.ok;
   for (const { name, lines, known } of logs) {
-    const { entries, fault } = await check(lines, known);
-    stdout.write(`  ${name}   ${fault ?? `${entries} entries, each fits the one before it`}\n`);
+    const audit = new AuditCheck(known);
+    const fault = await faultOf(lines, audit);
+    const { entries, removed } = audit;
+    const gone = removed === 0 ? '' : `; the first ${removed} of them were removed`;
+    stdout.write(
+      `  ${name}   ${fault ?? `${entries} entries, each fits the one before it${gone}`}\n`,
+    );
     if (fault !== undefined) code = exitCodes.failed;
   }
   return code;
 }
 
-async function check(
+async function faultOf(
   lines: AsyncIterable<string>,
-  known: readonly AuditHead[],
-): Promise<{ readonly entries: number; readonly fault: string | undefined }> {
-  const audit = new AuditCheck(known);
+  audit: AuditCheck,
+): Promise<string | undefined> {
   try {
     for await (const line of lines) {
       const fault = audit.add(line);
-      if (fault !== undefined) return { entries: audit.entries, fault };
+      if (fault !== undefined) return fault;
     }
   } catch (error) {
     if (!isThemisError(error)) throw error;
-    return { entries: audit.entries, fault: `cannot be read: ${error.message}` };
+    return `cannot be read: ${error.message}`;
   }
-  return { entries: audit.entries, fault: audit.end() };
+  return audit.end();
 }
 
 /** Merges the logs by the time of their entries. Says which cannot be read, and leaves them out. */

@@ -70,8 +70,8 @@ export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly token: string;
   readonly members: readonly MemberBody[];
   readonly failure?: string;
-  /** The newest entry in the audit log of the node, and its hash. */
-  readonly audit?: { readonly n: number; readonly hash: string };
+  /** The newest entry in the audit log of the node, its hash, and when the log was opened. */
+  readonly audit?: { readonly n: number; readonly hash: string; readonly opened_ms: number };
 }
 
 export interface MemberBody {
@@ -203,7 +203,9 @@ export async function statusOfNode(
   const peer = nodes.peerOf(id);
   if (peer === undefined) return undefined;
   try {
-    const body = await peer.call('status', emptyBytes, { deadlineMs: peer.state === 'up' ? deadlineMs : patienceMs });
+    const body = await peer.call('status', emptyBytes, {
+      deadlineMs: peer.state === 'up' ? deadlineMs : patienceMs,
+    });
     return (JSON.parse(utf8Decode(body)) as NodeStatus | null) ?? undefined;
   } catch (error) {
     // The node is down, too slow, or runs a version without this call.

@@ -29,12 +29,20 @@ export function hashOfLine(line: string): string {
 /** Checks the lines of one log in their order. */
 export class AuditCheck {
   /** The hashes that others know, by the number of the entry. */
-  readonly #known: ReadonlyMap<number, string>;
+  readonly #known = new Map<number, string>();
+  #first: number | undefined;
   #last: AuditHead | undefined;
 
   /** `known` says how far the log had got at some moments, according to others. */
   constructor(known: readonly AuditHead[] = []) {
-    this.#known = new Map(known.map(({ n, hash }) => [n, hash]));
+    // No line fits an entry that is known with two hashes.
+    for (const { n, hash } of known)
+      this.#known.set(n, (this.#known.get(n) ?? hash) === hash ? hash : '');
+  }
+
+  /** How many entries were removed from the beginning. */
+  get removed(): number {
+    return (this.#first ?? 1) - 1;
   }
 
   get entries(): number {
@@ -49,6 +57,7 @@ export class AuditCheck {
     if (entry === undefined) return `the line after entry ${last?.n ?? 0} is no entry`;
     if (entry.n !== next) return `entry ${next} is missing: entry ${entry.n} stands in its place`;
     if (last !== undefined && entry.previous !== last.hash) return `entry ${last.n} was changed`;
+    this.#first ??= entry.n;
     this.#last = { n: entry.n, hash: hashOfLine(line) };
     if ((this.#known.get(entry.n) ?? this.#last.hash) === this.#last.hash) return undefined;
     return `entry ${entry.n} or one before it was changed, and all after it were written anew`;

@@ -12,11 +12,13 @@ export interface KnownHead extends AuditHead {
   readonly node: number;
 }
 
+type ReportedHead = KnownHead & { readonly opened_ms: number };
+
 export interface AuditHeadsOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly database: OpenDatabase;
   /** Asks all nodes how far they are; empty on a node that does not lead. */
-  readonly ask: () => Promise<readonly KnownHead[]>;
+  readonly ask: () => Promise<readonly ReportedHead[]>;
 }
 
 const collection = 'audit';
@@ -24,7 +26,8 @@ const everyMs = 10_000;
 
 /**
  * Keeps in the database how far the audit log of each node has got: one record an hour, written anew while
- * the hour lasts. Whoever cuts or rewrites a log on one machine cannot change what the others know.
+ * the hour lasts. Whoever cuts or rewrites a log on one machine cannot change what the others know. A node
+ * that starts believes its file, so each start has records of its own.
  */
 export class AuditHeads {
   readonly #options: AuditHeadsOptions;
@@ -61,7 +64,7 @@ export class AuditHeads {
     for (const head of heads) await this.#keepOne(head);
   }
 
-  async #keepOne({ node, n, hash }: KnownHead): Promise<void> {
+  async #keepOne({ node, n, hash, opened_ms }: ReportedHead): Promise<void> {
     const newest = this.#newest.get(node);
     if (n === 0 || newest?.hash === hash) return;
     const { clock, log } = this.#options.env;
@@ -74,7 +77,9 @@ export class AuditHeads {
     }
     const hour = new Date(clock.nowMs()).toISOString().slice(0, 13);
     await this.#database.createCollection({ name: collection }, { ifNotExists: true });
-    await this.#database.collection(collection).put(`${node}-${hour}`, { node, n, hash });
+    await this.#database
+      .collection(collection)
+      .put(`${node}-${hour}-${opened_ms}`, { node, n, hash });
     this.#newest.set(node, { n, hash });
   }
 

@@ -15,7 +15,7 @@ const env = {
 };
 
 async function openLog(file: MemoryFile): Promise<AuditLog> {
-  return AuditLog.on(file, env);
+  return AuditLog.on(file.open, env);
 }
 
 async function tenEntries(): Promise<{
@@ -56,7 +56,8 @@ test('a line changed, removed or moved is named, and so are an end cut off or wr
   expect(faultOf(lines.toSpliced(6, 1), [head])).toMatch(/^entry 7 is missing/);
   expect(faultOf(swapped, [head])).toMatch(/^entry 4 is missing/);
   expect(faultOf(lines.slice(0, 8), [head])).toMatch(/^the end is missing: there were 10 entries/);
-  expect(faultOf(anew, [head])).toMatch(/^entry 10 or one before it was changed/);
+  const headAnew = { n: 10, hash: previous };
+  expect(faultOf(anew, [head, headAnew])).toMatch(/^entry 10 or one before it was changed/);
 });
 
 test('the chain goes on after a restart, without an entry that a crash has cut short', async () => {

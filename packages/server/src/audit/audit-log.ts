@@ -28,6 +28,8 @@ export type AuditEvent = (typeof auditEvents)[number];
 
 type AuditEnv = Pick<Env, 'clock' | 'timers' | 'log'>;
 
+type OpenFile = () => Promise<DiskFile>;
+
 export type AuditFacts = Readonly<Record<string, unknown>>;
 
 /** A page of the log. */
@@ -47,16 +49,21 @@ const kindsMax = 20;
 /**
  * The audit log of this node. Entries of one moment share a sync of the disk. Refusals are counted and
  * written once a second, so nobody can fill the disk with them.
+ *
+ * The file is opened anew for each use. An editor replaces it with another one, and a handle that stayed open would
+ * go on showing the untouched lines, and write where nobody can read.
  */
 export class AuditLog {
-  readonly #file: DiskFile;
+  readonly openedMs: number;
+  readonly #open: OpenFile;
   readonly #env: AuditEnv;
   /** Told of every event, for metrics. */
   onEvent: (event: AuditEvent) => void = () => undefined;
   /** The newest entry, and the newest one on disk. */
   #last: AuditHead;
   #head: AuditHead;
-  #end: number;
+  /** Where a write began that has not succeeded yet. */
+  #unfinishedAt: number | undefined;
   #isClosed = false;
   #waiting: string[] = [];
   /** The next write; it has not begun. */
@@ -64,33 +71,24 @@ export class AuditLog {
   #lastWrite: Promise<void> = Promise.resolve();
   #counted = new Map<string, { event: AuditEvent; facts: AuditFacts; times: number }>();
 
-  private constructor(file: DiskFile, env: AuditEnv, at: { head: AuditHead; end: number }) {
-    this.#file = file;
+  private constructor(open: OpenFile, env: AuditEnv, head: AuditHead) {
+    this.#open = open;
     this.#env = env;
-    this.#last = this.#head = at.head;
-    this.#end = at.end;
+    this.#last = this.#head = head;
+    this.openedMs = env.clock.nowMs();
   }
 
   /** Opens the log in the folder `audit` of the data folder. An entry cut short by a crash is removed. */
   static async open(env: Pick<Env, 'clock' | 'timers' | 'log' | 'disk'>): Promise<AuditLog> {
     await env.disk.makeDirectory(folder);
-    const file = await env.disk.open(path, { create: true });
+    const log = await AuditLog.on(() => env.disk.open(path, { create: true }), env);
     await env.disk.syncDirectory(folder);
-    return AuditLog.on(file, env);
+    return log;
   }
 
-  /** Continues the log in an open file. */
-  static async on(file: DiskFile, env: AuditEnv): Promise<AuditLog> {
-    const size = await file.size();
-    const start = Math.max(0, size - pageBytes);
-    const bytes = await file.read(start, size - start);
-    const end = start + bytes.lastIndexOf(newline) + 1;
-    if (end < size) await file.truncate(end);
-    const last = utf8Decode(bytes.subarray(0, end - start))
-      .trimEnd()
-      .split('\n')
-      .at(-1)!;
-    return new AuditLog(file, env, { head: last === '' ? emptyHead : headOf(last), end });
+  /** Continues the log in a file. */
+  static async on(open: OpenFile, env: AuditEnv): Promise<AuditLog> {
+    return new AuditLog(open, env, await withFile(open, recover));
   }
 
   /** The newest entry on disk. */
@@ -119,18 +117,20 @@ export class AuditLog {
   /** Reads the entries from a position on, which is 0 or the `next` of the page before. */
   async read(position: number): Promise<AuditPage> {
     await this.#lastWrite;
-    const bytes = await this.#file.read(position, Math.min(pageBytes, this.#end - position));
-    const length = bytes.lastIndexOf(newline) + 1;
-    const lines = utf8Decode(bytes.subarray(0, length)).split('\n').slice(0, -1);
-    const next = position + length;
-    return { lines, next: length === 0 || next >= this.#end ? undefined : next };
+    return withFile(this.#open, async (file) => {
+      const size = await file.size();
+      const bytes = await file.read(position, Math.max(0, Math.min(pageBytes, size - position)));
+      const length = bytes.lastIndexOf(newline) + 1;
+      const lines = utf8Decode(bytes.subarray(0, length)).split('\n').slice(0, -1);
+      const next = position + length;
+      return { lines, next: length === 0 || next >= size ? undefined : next };
+    });
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#writeCounted();
     await this.#lastWrite;
-    await this.#file.close();
   }
 
   #countOther(event: AuditEvent): void {
@@ -171,10 +171,13 @@ export class AuditLog {
     const count = this.#waiting.length;
     const last = this.#last;
     const bytes = utf8Encode(`${this.#waiting.join('\n')}\n`);
-    await this.#file.write(this.#end, bytes);
-    await this.#file.datasync();
+    await withFile(this.#open, async (file) => {
+      this.#unfinishedAt ??= await file.size();
+      await file.write(this.#unfinishedAt, bytes);
+      await file.datasync();
+    });
     this.#waiting.splice(0, count);
-    this.#end += bytes.length;
+    this.#unfinishedAt = undefined;
     this.#head = last;
   }
 }
@@ -185,4 +188,27 @@ const newline = 0x0a;
 function headOf(line: string): AuditHead {
   const n = Number(/^\{"n":(\d+),/.exec(line)?.[1] ?? 0);
   return { n, hash: hashOfLine(line) };
+}
+
+/** Removes an unfinished line, and finds the last whole one. */
+async function recover(file: DiskFile): Promise<AuditHead> {
+  const size = await file.size();
+  const start = Math.max(0, size - pageBytes);
+  const bytes = await file.read(start, size - start);
+  const end = start + bytes.lastIndexOf(newline) + 1;
+  if (end < size) await file.truncate(end);
+  const last = utf8Decode(bytes.subarray(0, end - start))
+    .trimEnd()
+    .split('\n')
+    .at(-1)!;
+  return last === '' ? emptyHead : headOf(last);
+}
+
+async function withFile<T>(open: OpenFile, use: (file: DiskFile) => Promise<T>): Promise<T> {
+  const file = await open();
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
 }

@@ -5,6 +5,8 @@ export class MemoryFile implements DiskFile {
   readonly path = 'memory';
   #bytes = new Uint8Array(0);
 
+  readonly open = async (): Promise<DiskFile> => this;
+
   async read(position: number, length: number): Promise<Uint8Array> {
     return this.#bytes.subarray(position, position + length);
   }

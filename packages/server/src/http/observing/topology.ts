@@ -35,7 +35,10 @@ export function ownStatus({
 }: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'sharded'>): NodeStatus {
   const { readiness } = cluster;
   const parts = { replicas: data.shards, readiness, store: database.store, version };
-  return { ...nodeStatus({ ...parts, audit: audit.head }), ...sharded?.report() };
+  return {
+    ...nodeStatus({ ...parts, audit: { ...audit.head, opened_ms: audit.openedMs } }),
+    ...sharded?.report(),
+  };
 }
 
 /** Asks all other nodes for their state. */

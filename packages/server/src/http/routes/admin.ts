@@ -68,10 +68,10 @@ const status = {
     .array(z.int())
     .meta({ description: 'Requests it has served as the leader of each shard since its start.' }),
   failure: z.string().optional(),
-  audit: z
-    .object({ n: z.int(), hash: z.string() })
-    .optional()
-    .meta({ description: 'The newest entry in the audit log of the node, and its hash.' }),
+  audit: z.object({ n: z.int(), hash: z.string(), opened_ms: z.int() }).optional().meta({
+    description:
+      'The newest entry in the audit log of the node, its hash, and when the log was opened.',
+  }),
   lag_entries: z
     .int()
     .meta({ description: 'Committed entries that the node has not applied yet.' }),

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { MemoryMetadata, type MetadataStore } from '@themisdb/metadata';
 import { makeSimEnv } from '@themisdb/testing';
 import { beforeEach, expect, test } from 'vitest';
@@ -24,10 +25,15 @@ beforeEach(() => {
   };
 });
 
+const mac = (secret: string, text: string): string =>
+  createHash('sha3-256')
+    .update(secret + text)
+    .digest('hex');
+
 function keeper(given: Partial<typeof usual> = {}): StateKeeper {
   const { copy, term, ...stores } = { ...usual, ...given };
   const mustManage = () => ({ node: term, term });
-  return new StateKeeper({ env, copy, mustManage, metadata: { ...stores, cluster: 'shop' } });
+  return new StateKeeper({ env, copy, mustManage, metadata: { ...stores, cluster: 'shop', mac } });
 }
 
 const grow = (state: ClusterState): ClusterState => ({ ...state, shards: state.shards + 1 });
@@ -78,4 +84,22 @@ test('the state follows the setting to another kind of store, and back', async (
   await keeper().change(grow);
   await keeper({ kind: 'postgres', store: new MemoryMetadata() }).change(grow);
   expect(await keeper().read()).toMatchObject({ shards: 3 });
+});
+
+test.each([{ leaving: [2] }, { leaving: [2], version: 99 }, { leaving: [2], mac: undefined }])(
+  'no manager follows a state in which somebody else has set %o',
+  async (change) => {
+    await keeper().read();
+    await overwrite(
+      JSON.stringify({ ...JSON.parse((await usual.store.get(key))!.value), ...change }),
+    );
+    await expect(keeper({ term: 2 }).read()).rejects.toThrow('somebody who is not the manager');
+    expect(await keeper({ term: 2 }).restore()).toMatchObject({ leaving: [], version: 2 });
+  },
+);
+
+test('a state from before there were codes gets one', async () => {
+  await overwrite(JSON.stringify(await keeper().read()));
+  await keeper().read();
+  expect((await usual.store.get(key))!.value).toContain('"mac"');
 });

@@ -1,5 +1,7 @@
+import { openMetadata } from '@themisdb/metadata/servers';
 import { startTestEtcd, startTestPostgres } from '@themisdb/metadata/testing';
 import { expect, onTestFinished, test } from 'vitest';
+import { makeConfig } from '../config/config.ts';
 import { Operator } from '../testing/operator.ts';
 
 test.for([
@@ -34,6 +36,15 @@ test.for([
     await untilUsable();
     await operator.order('rebalance/throttle', { bytes_per_second: 1e8 });
     await operator.untilBalanced();
+
+    const intruder = openMetadata(server.url, { timeoutMs: 60_000 });
+    const key = `/themis/${makeConfig().cluster.id}/state`;
+    for (let written; written === undefined;) {
+      const { value, revision } = (await intruder.get(key))!;
+      written = await intruder.put(key, value.replace('"leaving":[]', '"leaving":[2]'), revision);
+    }
+    await intruder.close();
+    await operator.expectRefusal('shards', {}, /^METADATA_MISMATCH.*not the manager/);
 
     await server.wipe();
     await operator.until('rebalance', ({ problem }) => problem?.includes('is gone'));

@@ -1,3 +1,4 @@
+import { createHmac } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import type { TimerHandle } from '@themisdb/base';
 import type {
@@ -57,7 +58,13 @@ export class ShardedNode {
     copy.follow = (state) => this.#follow(state);
     const embedded = new EmbeddedMetadata(database);
     const [kind] = /^(etcd|postgres)/.exec(settings.metadata) ?? ['embedded'];
-    const metadata = { kind, store: external ?? embedded, embedded, cluster: settings.id };
+    const metadata = {
+      kind,
+      store: external ?? embedded,
+      embedded,
+      cluster: settings.id,
+      mac: external && hmac,
+    };
     cluster.manageShards({
       settings,
       metadata,
@@ -130,4 +137,8 @@ export class ShardedNode {
     const disk = await statfs(config.data).catch(() => undefined);
     this.#isFull = disk !== undefined && disk.bavail * disk.bsize < config.cluster.diskReserveBytes;
   }
+}
+
+function hmac(secret: string, text: string): string {
+  return createHmac('sha256', secret).update(text).digest('hex');
 }

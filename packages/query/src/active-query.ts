@@ -221,6 +221,7 @@ export class ActiveQuery implements QueryRun {
       ...settings,
       transaction: this.#parts.cached?.watch(transaction) ?? transaction,
       namespace: request.namespace,
+      user: request.user,
       profiler: this.#profiler,
     });
     this.#execution = execution;

@@ -100,6 +100,8 @@ export interface QueryRequest {
   /** Values of `@name` under `name`, collections of `@@name` under `@name`. */
   readonly params?: Readonly<Record<string, Value>> | undefined;
   readonly namespace: string;
+  /** The name of whoever asks, if there are users. */
+  readonly user?: string | null | undefined;
   readonly options?: QueryOptions | undefined;
   /** Joins this open transaction; without it the query is one of its own. */
   readonly transaction?: Transaction | undefined;

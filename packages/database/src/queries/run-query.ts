@@ -22,7 +22,7 @@ export interface ResultForm<Result> {
 
 export type SessionQuery = Omit<
   QueryRequest,
-  'namespace' | 'transaction' | 'signal' | 'gate' | 'see'
+  'namespace' | 'user' | 'transaction' | 'signal' | 'gate' | 'see'
 >;
 
 /**
@@ -36,8 +36,9 @@ export async function runQuery<Result>(
 ): Promise<Written<Result>> {
   const { database, caller, namespace, joined } = session;
   const { gate, see } = session;
-  const { arrivedMs, signal } = caller;
-  const request: QueryRequest = { ...query, namespace, arrivedMs, signal, gate, see };
+  const { arrivedMs, signal, principal } = caller;
+  const user = 'name' in principal ? principal.name : null;
+  const request: QueryRequest = { ...query, namespace, user, arrivedMs, signal, gate, see };
   if (joined !== undefined || caller.transactionId !== undefined) {
     refuseIdempotencyKey(caller);
     return session.read(async (transaction) => {

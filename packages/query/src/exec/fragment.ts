@@ -17,6 +17,7 @@ export interface Fragment {
   readonly variables: readonly string[];
   readonly projections: readonly { readonly variable: string; readonly steps: readonly string[] }[];
   readonly namespace: string;
+  readonly user: string | null;
   /** The text of the whole query, for the list of what is running. */
   readonly text: string;
   readonly nowMs: number;

@@ -56,13 +56,14 @@ async function* gatherRows(input: Batches, nodeId: number, parts: GatherParts, r
 function fragmentFor(outer: Row, parts: GatherParts, run: Run): Value {
   const { body, variables, projections } = parts;
   const inputs = parts.inputs.map(({ name, register }) => [name, outer[register]!]);
-  const { namespace, nowMs } = run.context;
+  const { namespace, user, nowMs } = run.context;
   const fragment: Fragment = {
     body,
     inputs: objectFrom(Object.fromEntries(inputs) as ValueObject),
     variables,
     projections,
     namespace,
+    user: user ?? null,
     nowMs,
     ...run.allowance(),
   };

@@ -6,6 +6,7 @@ export interface RunServices extends Pick<
   EvaluationContext,
   | 'nowMs'
   | 'namespace'
+  | 'user'
   | 'random'
   | 'randomBytes'
   | 'warn'
@@ -25,6 +26,7 @@ const chargedTogether = 16 * 1024;
 export class RunContext implements EvaluationContext {
   readonly nowMs: number;
   readonly namespace: string;
+  readonly user: string | null;
   readonly canPause: boolean;
   readonly listIndexes: EvaluationContext['listIndexes'];
   readonly steadyLists: EvaluationContext['steadyLists'];
@@ -38,6 +40,7 @@ export class RunContext implements EvaluationContext {
   constructor(services: RunServices, canPause: boolean) {
     this.nowMs = services.nowMs;
     this.namespace = services.namespace;
+    this.user = services.user ?? null;
     this.canPause = canPause;
     this.listIndexes = services.listIndexes;
     this.steadyLists = services.steadyLists;

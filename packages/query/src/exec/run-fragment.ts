@@ -38,6 +38,7 @@ export async function* runFragment(
     ...services,
     transaction,
     namespace: fragment.namespace,
+    user: fragment.user,
     memoryLimit: Math.min(memoryBytes, services.memoryBytesMax),
     deadlineMs: startMs + runtimeMs,
     maxRuntimeMs: runtimeMs,

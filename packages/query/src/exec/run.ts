@@ -19,6 +19,8 @@ export interface ExecutionOptions {
   readonly turns: Turns;
   readonly name: QueryName;
   readonly namespace: string;
+  /** The name of whoever asks, if there are users. */
+  readonly user?: string | null | undefined;
   readonly memoryLimit: number;
   readonly pool: MemoryPool;
   /** On the monotonic clock; Infinity for none. */
@@ -76,6 +78,7 @@ export class Execution implements Run {
     const services = {
       nowMs: options.nowMs ?? env.clock.nowMs(),
       namespace: options.namespace,
+      user: options.user,
       random: () => env.random.float(),
       randomBytes: (length: number) => env.random.bytes(length),
       warn: (code: string, message: string) => this.warn(code, message),

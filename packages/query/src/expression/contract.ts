@@ -43,6 +43,8 @@ export interface EvaluationContext {
   /** Set while an expression is evaluated again. */
   answers: Answers | undefined;
   readonly namespace: string;
+  /** The name of whoever asks, if there are users. */
+  readonly user?: string | null | undefined;
 }
 
 /** Where the names in an expression lead. */

@@ -90,7 +90,7 @@ export const miscFunctions: readonly AqlFunction[] = [
     define(
       'CURRENT_USER() → string',
       'The name of the user; null while there are no users.',
-      () => null,
+      (_values, context) => context.user ?? null,
     ),
   ),
   define('VERSION() → string', 'The version of the server.', () => version),

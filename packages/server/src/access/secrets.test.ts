@@ -1,0 +1,88 @@
+import { tmpdir } from 'node:os';
+import { silentLog } from '@themisdb/base';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { makeNodeEnv } from '../env/index.ts';
+import { sleep } from '../testing/test-cluster.ts';
+import { startTestServer, type TestAnswer, type TestServer } from '../testing/test-server.ts';
+
+const password = 'correct horse';
+const root = { authorization: `Basic ${btoa(`root:${password}`)}` };
+let server: TestServer;
+let aheadMs = 0;
+
+const asRoot = (method: string, path: string, json?: object): Promise<TestAnswer> =>
+  server.send(method, path, { json, headers: root });
+const addUser = (name: string): Promise<TestAnswer> =>
+  asRoot('POST', '/api/admin/users', {
+    name,
+    password,
+    grants: [{ role: 'admin', namespaces: ['*'] }],
+  });
+const logIn = async (user = 'root'): Promise<string> =>
+  (await server.send('POST', '/auth/login', { json: { user, password } })).json.token;
+const newCode = async (): Promise<string> => (await asRoot('POST', '/auth/codes')).json.code;
+
+async function whoHas(token: string): Promise<string> {
+  const { code, json } = await server.send('POST', '/query/aql', {
+    json: { query: 'RETURN CURRENT_USER()', options: { cache: true } },
+    headers: { authorization: `Bearer ${token}` },
+  });
+  return code ?? json.results[0];
+}
+
+beforeAll(async () => {
+  const real = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
+  const clock = { ...real.clock, nowMs: () => real.clock.nowMs() + aheadMs };
+  server = await startTestServer({ 'limits-password-cost': 10 }, { ...real, clock });
+  await addUser('root');
+});
+afterAll(() => server.stop());
+
+test('logins, codes and keys are new each time, long, and neither stored nor logged', async () => {
+  const { key } = (await asRoot('POST', '/api/admin/api-keys', { user: 'root' })).json;
+  const tokens: string[] = [await logIn(), await logIn(), await newCode(), await newCode(), key];
+  const secrets = new Set(tokens.map((token) => /^\w{3}_[^_]+_(.{43,})$/.exec(token)![1]!));
+  expect(secrets.size).toBe(5);
+  const kept =
+    (await asRoot('GET', '/api/admin/backup')).text +
+    (await asRoot('GET', '/api/admin/audit')).text;
+  expect(kept).toMatch(/scrypt.*ACCESS_CHANGED/s);
+  for (const secret of [...secrets, password]) expect(kept).not.toContain(secret);
+});
+
+test('a login names its user in queries, and ends with that user for good', async () => {
+  await addUser('anna');
+  const token = await logIn('anna');
+  expect([await whoHas(await logIn()), await whoHas(token)]).toEqual(['root', 'anna']);
+  await asRoot('DELETE', '/api/admin/users/anna');
+  await addUser('anna');
+  expect(await whoHas(token)).toBe('UNAUTHENTICATED');
+});
+
+test('nobody forges a line or an address in the audit log, whose times are in UTC', async () => {
+  const user = 'eve\n{"event":"LOGIN"}';
+  const headers = { 'x-forwarded-for': '203.0.113.7', forwarded: 'for=203.0.113.7' };
+  expect(
+    (await server.send('POST', '/auth/login', { json: { user, password }, headers })).status,
+  ).toBe(401);
+  let line: string | undefined;
+  for (; line === undefined; await sleep(100)) {
+    const lines: string[] = (await asRoot('GET', '/api/admin/audit')).json.lines;
+    line = lines.find((one) => one.includes('LOGIN_FAILED'));
+  }
+  expect(JSON.parse(line)).toMatchObject({
+    user,
+    address: '127.0.0.1',
+    time: expect.stringMatching(/Z$/),
+  });
+});
+
+test('a code ends after a minute, and a login after twelve hours, used or not', async () => {
+  const [token, code] = [await logIn(), await newCode()];
+  aheadMs = 60_000;
+  expect((await server.send('POST', '/auth/session', { json: { code } })).status).toBe(401);
+  aheadMs = 11 * 3_600_000;
+  expect(await whoHas(token)).toBe('root');
+  aheadMs = 12 * 3_600_000;
+  expect(await whoHas(token)).toBe('UNAUTHENTICATED');
+});

@@ -1,5 +1,6 @@
 import { focusManager } from '@tanstack/react-query';
 import { makeStore } from '../parts/store.ts';
+import { write } from '../parts/stored.ts';
 import { clientOf, queryClient } from './client.ts';
 import { needsSignIn, quietHeader } from './requests.ts';
 
@@ -39,7 +40,7 @@ export async function signIn(user: string, password: string): Promise<void> {
   const before = caller.get()?.user;
   await openSession({ user, password });
   // Another person must not see what the last one had open.
-  if (before !== undefined && before !== user) return location.reload();
+  if (before !== undefined && before !== user) return startAnew();
   await queryClient.cancelQueries();
   await identify();
   // An open document is not read again: its edit has to be saved against the revision it began with.
@@ -50,6 +51,12 @@ export async function signIn(user: string, password: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
   await clientOf('default').request('POST', '/auth/logout');
+  startAnew();
+}
+
+/** Texts of queries can hold personal data, so only those stay that were saved on purpose. */
+function startAnew(): void {
+  for (const name of ['query-history', 'query-tabs']) write(name, undefined);
   location.reload();
 }
 

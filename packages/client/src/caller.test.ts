@@ -114,3 +114,22 @@ test('a renewal that never ends does not outlast the deadline', async () => {
   const client = new ThemisClient({ transport: new Script(refused), auth, timeoutMs: 10 });
   await expect(client.collections()).rejects.toMatchObject({ code: 'REQUEST_TIMEOUT' });
 });
+
+test('an order that a former leader has used up is signed again, but not for ever', async () => {
+  const refused = (code: ErrorCode, status: number): Answer =>
+    body({ error: { code, message: 'm', details: { cluster: 'shop' } } }, status);
+  const answers = [refused('SIGNATURE_REQUIRED', 403), refused('ORDER_REPEATED', 409)];
+  let signatures = 0;
+  const operator = async () => ({ signature: String(++signatures) });
+  const order = (script: Script): Promise<unknown> =>
+    clientOf(script).request('POST', '/api/admin/transfer', { json: { to: 2 }, operator });
+  const script = new Script(...answers, body({ leader: 2 }));
+  const send = vi.spyOn(script as Transport, 'send');
+  expect(await order(script)).toEqual({ leader: 2 });
+  expect(send.mock.calls.map(([{ headers }]) => headers['signature'])).toEqual([
+    undefined,
+    '1',
+    '2',
+  ]);
+  await expect(order(new Script(...answers))).rejects.toMatchObject({ code: 'ORDER_REPEATED' });
+});

@@ -1,9 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { sleep } from '../testing/test-cluster.ts';
 import { signedOrder } from '../testing/test-orders.ts';
 import { startTestServer, testClient, type TestServer } from '../testing/test-server.ts';
@@ -26,11 +26,12 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
     name: string,
     extensions: readonly string[],
     by = 'issuer',
+    { key = 'ec -pkeyopt ec_paramgen_curve:P-256', subject = `/O=Example/CN=${name}` } = {},
   ): { cert: string; key: string; ca: string } {
     const signer = name === by ? '' : ` -CA ${by}.crt -CAkey ${by}.key`;
     const added = extensions.map((one) => ` -addext ${one}`).join('');
     openssl(
-      `req -config ca.cnf -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /O=Example/CN=${name} -keyout ${name}.key -out ${name}.crt${signer}${added}`,
+      `req -config ca.cnf -x509 -newkey ${key} -noenc -subj ${subject} -keyout ${name}.key -out ${name}.crt${signer}${added}`,
     );
     return { cert: read(`${name}.crt`), key: read(`${name}.key`), ca: read('root.crt') };
   }
@@ -95,6 +96,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
         'x-content-type-options': 'nosniff',
         'content-security-policy': expect.stringContaining("frame-ancestors 'none'"),
       });
+      if (path === '/livez') expect(headers['cache-control']).toBe('no-store');
     }
   });
 
@@ -112,6 +114,48 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
     expect(await getsIn(odd)).toBe(false);
     expect(Certificates.read(folder).identify(new X509Certificate(odd.cert))).toBeUndefined();
   });
+
+  test.each([
+    {
+      like: 'step-ca',
+      options: {},
+      type: 'sec1',
+      extensions: [
+        node,
+        'keyUsage=critical,digitalSignature',
+        'extendedKeyUsage=serverAuth,clientAuth',
+        // It names the provisioner.
+        '1.3.6.1.4.1.37476.9000.64.1=DER:30080201010401610400',
+      ],
+    },
+    {
+      like: 'cert-manager',
+      options: { key: 'rsa:2048', subject: '/' },
+      type: 'pkcs1',
+      extensions: [
+        node.replace('=', '=critical,'),
+        'keyUsage=critical,digitalSignature,keyEncipherment',
+        'basicConstraints=critical,CA:FALSE',
+      ],
+    },
+  ] as const)(
+    'files shaped like those of $like serve and log in',
+    async ({ options, type, extensions }) => {
+      const { cert, key } = issue('node', extensions, 'issuer', options);
+      write('node.crt', cert + read('issuer.crt'));
+      write('node.key', String(createPrivateKey(key).export({ type, format: 'pem' })));
+      const other = await startTestServer({ certs: folder });
+      onTestFinished(() => other.stop());
+      const olga = issue(
+        'olga',
+        extensions.map((one) => one.replace('node/1', 'operator/olga')),
+        'issuer',
+        options,
+      );
+      const { json } = await testClient(other.url, olga).send('GET', '/api/admin/pki/certificates');
+      expect(json.certificates).toContainEqual(expect.objectContaining({ name: 'olga' }));
+    },
+  );
 
   test('files of a node that cannot work are named, with the reason', () => {
     const start = (): unknown => Certificates.read(folder);

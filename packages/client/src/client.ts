@@ -341,7 +341,8 @@ export class ThemisClient extends Scope {
       path: '/transaction/begin',
       json: options,
       isWrite: true,
-      isRepeatable: false,
+      // A transaction whose id never arrived stays empty, and expires.
+      isRepeatable: true,
     });
     const { id } = answer.body as TransactionAnswer;
     const othersWait = options.retry_of !== undefined;
@@ -362,15 +363,18 @@ export class ThemisClient extends Scope {
     for (let attempt = 1; ; attempt++) {
       const again = conflicted === undefined ? {} : { retry_of: conflicted };
       const transaction = await this.begin({ ...begin, ...again });
+      let mayHaveCommitted = false;
       try {
         const result = await body(transaction);
+        mayHaveCommitted = true;
         await transaction.commit();
         return result;
       } catch (error) {
         await this.#giveUp(transaction, error);
-        if (!hasCode(error, 'WRITE_CONFLICT', 'TRANSACTION_LOST') || attempt >= attemptsMax) {
-          throw error;
-        }
+        const hadNoEffect =
+          hasCode(error, 'WRITE_CONFLICT', 'TRANSACTION_LOST') ||
+          (!mayHaveCommitted && hasCode(error, 'CONNECTION_FAILED'));
+        if (!hadNoEffect || attempt >= attemptsMax) throw error;
         // After a conflict the server schedules the next attempt, so there is no need to wait here.
         conflicted = hasCode(error, 'WRITE_CONFLICT') ? transaction.id : undefined;
         if (conflicted !== undefined) continue;

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { themisError } from '@themisdb/protocol';
+import { ThemisClient } from './client.ts';
+import type { Transport, TransportResponse } from './transport/transport.ts';
+
+/** Runs a transaction whose connection breaks once, at this step. Returns the steps that were sent, and any error. */
+async function breakingAt(broken: string): Promise<string> {
+  const steps: string[] = [];
+  const send: Transport['send'] = async ({ path }) => {
+    const step = /^\/transaction\/(\w+)/.exec(path)?.[1] ?? 'put';
+    const breaks = step === broken && !steps.includes(step);
+    steps.push(step);
+    if (breaks) throw themisError('CONNECTION_FAILED', { message: 'm', details: { sent: true } });
+    const answer: Partial<TransportResponse> = {
+      status: 200,
+      header: () => undefined,
+      text: async () => '{"id": "t"}',
+    };
+    return answer as TransportResponse;
+  };
+  const client = new ThemisClient({ url: 'http://node', transport: { send } as Transport });
+  await client.transaction((tx) => tx.put('films/alien', {})).catch(() => steps.push('error'));
+  return steps.join(' ');
+}
+
+test.each([
+  ['begin', 'begin begin put commit'],
+  ['put', 'begin put rollback begin put commit'],
+  ['commit', 'begin put commit rollback error'],
+])(
+  'a transaction whose node dies at %s runs again unless it may have committed',
+  async (step, sent) => {
+    expect(await breakingAt(step)).toBe(sent);
+  },
+);

@@ -88,7 +88,7 @@ export const metaName = {
 } as const;
 
 const prefixBytes = 5;
-const tokenBytes = 8;
+export const tokenBytes = 8;
 /** `[shard][space][id]`: what keys of record, history and index space start with. */
 export const ownedPrefixBytes: number = prefixBytes + 4;
 /** Token and uuid, as they stand in record keys, index entries and claims. */

@@ -109,3 +109,21 @@ test('who writes to a range that moves does not notice, and a write goes where i
       expect(plain(await t.get(counters, idOf(counters, key)))).toMatchObject({ n: counts[i] });
     t.rollback();
   }));
+
+test('an entity that is larger than a step takes a few steps, not one for each bit of its token', () =>
+  withShards(9, 2, async ({ store, stores }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const large = Array.from({ length: 12 }, (_, n) =>
+      doc({ _key: `b${n}`, text: 'x'.repeat(5000) }),
+    );
+    await runTransaction(store, {}, (t) => t.insertMany(books, large));
+    const entities: number[] = [];
+    for await (const part of store.moveRange(
+      { from: 1, to: 2, range: all },
+      { stepBytes: () => 1000 },
+    ))
+      entities.push(part.entities);
+    expect(stores.get(2)!.approximateCount(books)).toBe(large.length);
+    expect(Math.max(...entities)).toBe(1);
+    expect(entities.length).toBeLessThan(30);
+  }));

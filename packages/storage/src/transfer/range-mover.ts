@@ -1,4 +1,4 @@
-import { concatBytes, hasCode, type Env } from '@themisdb/base';
+import { concatBytes, equalBytes, hasCode, type Env } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
@@ -10,7 +10,7 @@ import type { OpenState, Shard } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { checkEnvelope, envelopeBytes } from '../envelope.ts';
 import { ownerOfEntry } from '../index/entries.ts';
-import { KeySpace, ownerOf, space, spaceOf } from '../keys.ts';
+import { KeySpace, ownerOf, space, spaceOf, tokenBytes } from '../keys.ts';
 import { sinceNothing, type Part } from '../participant/part.ts';
 import { onShard } from '../spanning/route.ts';
 import { withoutRange, withRange, type OwnedRanges } from './owned.ts';
@@ -103,8 +103,7 @@ export class RangeMover {
       const part = { start: left.start, end: end < left.end ? end : left.end };
       const catalog = await catalogOf(source.catalog);
       const content = await this.#read(source, { from, to, range: part, catalog });
-      if (content === 'too much' && part.end - part.start > 1n) return 'too much';
-      if (content === 'too much') throw new Error('one token cannot be too much');
+      if (content === 'too much') return 'too much';
       const target = (await shards.get(to)!.openNow())!;
       const there = ownedBy(to, target);
       target.release();
@@ -147,7 +146,9 @@ export class RangeMover {
   /** Everything that stands under those tokens. */
   async #read(source: OpenState, what: ReadWhat): Promise<Content | 'too much'> {
     const { from, to, range, catalog } = what;
-    const isOneToken = range.end - range.start === 1n;
+    let firstToken: Uint8Array | undefined;
+    // What stands under one token moves in one step, however large it is.
+    let isOneToken = true;
     const keys = new KeySpace(from);
     const content: Content = { puts: [], deletes: [], counts: new Map(), entities: 0, bytes: 0 };
     const isTooMuch = (): boolean => content.bytes > this.#stepBytes * 4 && !isOneToken;
@@ -155,6 +156,8 @@ export class RangeMover {
       let hasPoints = false;
       for await (const batch of source.scan({ gte, lt }, { batchEntries: 256 })) {
         for (const { key, value } of batch) {
+          const token = key.subarray(gte.length - tokenBytes, gte.length);
+          isOneToken &&= equalBytes(token, (firstToken ??= token));
           content.bytes += key.length + value.length;
           content.puts.push({ type: 'put', key: onShard(key, to), value });
           if (spaceOf(key) === space.series) {

@@ -1,5 +1,6 @@
 import { hasCode, type Env } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
+import { themisError } from '@themisdb/protocol';
 import type { MemberChange, Replica } from '@themisdb/replication';
 import { LeaderSpread } from './leadership/leader-spread.ts';
 import type { Leadership } from './leadership/leadership.ts';
@@ -100,6 +101,15 @@ export class Cluster {
     // The catalogue is in shard 1.
     const isReady = this.leadership.isMember && shards.every(({ hasCaughtUp }) => hasCaughtUp);
     return isReady ? 'ok' : 'catching-up';
+  }
+
+  /** NO_LEADER, which sends clients to another node, if this one has given up its replicas. */
+  mustNotBeRemoved(): void {
+    const { nodeId } = this.nodes;
+    if (this.leadership.isMember || this.#manager?.state?.leaving.includes(nodeId) !== true) return;
+    throw themisError('NO_LEADER', {
+      message: `node ${nodeId} was removed from the cluster: ask another node`,
+    });
   }
 
   /**

@@ -47,9 +47,16 @@ export async function findNode(
 ): Promise<NodePlace> {
   const url = urlOfEndpoint(endpoint!, terminal);
   // A member may want a login, which a new node does not know yet.
+  const there = known.nodes.filter((node) => node.url === url);
   const { id, address } =
-    known.nodes.find((node) => node.is_reachable && node.url === url) ??
-    (await askNode(url, terminal));
+    there.find((node) => node.is_reachable) ??
+    (await askNode(url, terminal).catch((error: unknown) => {
+      if (!hasCode(error, 'UNAUTHENTICATED')) throw error;
+      if (there[0] !== undefined) return there[0];
+      throw themisError('MEMBER_CHANGE_REFUSED', {
+        message: `the node at ${url} has users, so it is not new: start it in an empty folder, with cluster.join. If it is a member, name it as themisdb topology does`,
+      });
+    }));
   if (address === undefined)
     throw themisError('MEMBER_CHANGE_REFUSED', {
       message: `the node at ${url} does not listen for others: start it again with --cluster-node NUMBER --cluster-listen HOST:PORT`,

@@ -24,6 +24,7 @@ export interface Balance {
     readonly by?: number;
   }[];
   readonly leaving: readonly number[];
+  readonly unreachable?: readonly number[];
   readonly problem?: string;
   readonly suggestions: readonly {
     readonly type: string;
@@ -43,14 +44,19 @@ const states: Readonly<Record<Balance['state'], string>> = {
 };
 
 export function balanceText(
-  { state, ranges, replicas, progress, problem, suggestions }: Balance,
+  { state, ranges, replicas, progress, problem, suggestions, unreachable = [] }: Balance,
   { dryRun = false }: { readonly dryRun?: boolean } = {},
 ): string {
   if (dryRun)
     return ranges.length === 0 ? 'Nothing would move.\n' : `Would move:\n${table(ranges)}`;
-  const parts = [`${states[state]}\n`];
+  const isDegraded = state === 'balanced' && unreachable.length > 0;
+  const parts = [`${isDegraded ? 'Nothing is moving.' : states[state]}\n`];
   if (problem !== undefined)
     parts.push(`${state === 'balanced' ? 'But it cannot be changed' : 'Reason'}: ${problem}\n`);
+  for (const id of unreachable)
+    parts.push(
+      `Node ${id} does not answer: start it, or run themisdb node replace ${id} --by NUMBER\n`,
+    );
   const [first] = ranges;
   if (first !== undefined && progress !== undefined)
     parts.push(`${first.from} → ${first.to}: ${describe(progress)}\n`);

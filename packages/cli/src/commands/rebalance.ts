@@ -51,6 +51,12 @@ Examples:
         command.error(`error: no such action: ${verb}; allowed: ${actions.join(', ')}`);
       if (flags.dryRun && !['start', 'split', 'merge'].includes(verb))
         command.error(`error: ${verb} has no --dry-run`);
+      if (['throttle', ...verbs].includes(verb) && (flags.from ?? flags.to) !== undefined)
+        command.error(`error: ${verb} acts on the whole job, and takes neither --from nor --to`);
+      if (verbs.includes(verb) && flags.maxTransferRate !== undefined)
+        command.error(
+          `error: ${verb} takes no --max-transfer-rate; rebalance throttle changes the rate`,
+        );
       if (verb === 'throttle' && flags.maxTransferRate === undefined)
         command.error('error: throttle needs --max-transfer-rate');
       if (verb !== 'start' && flags.tokenRange !== undefined)

@@ -84,7 +84,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
   Open ${url}/ui in a browser, or try it here:
 ${lines.map((line) => `    ${line}`).join('\n')}
 
-  It is open to every program on this machine. npx themisdb user add, or npx themisdb secure, changes that.
+  Unless it has users, it is open to every program on this machine: see npx themisdb user add, or npx themisdb secure.
   Stop with Ctrl-C.
 `);
 }

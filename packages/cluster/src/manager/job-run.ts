@@ -2,7 +2,7 @@ import { sizeOf } from '@themisdb/sharding';
 import type { MovedPart, RangeMove } from '@themisdb/storage';
 import { movesOfRange } from '../placement/range-moves.ts';
 import { moveOf, runningJob, withJob, type Job } from './cluster-state.ts';
-import type { ManagerContext } from './context.ts';
+import { lookAgainMs, type ManagerContext } from './context.ts';
 import { Pace } from './pace.ts';
 
 /** How a running job is getting on. */
@@ -16,6 +16,9 @@ export interface JobProgress extends Pick<Job, 'entities' | 'bytes' | 'done'> {
 
 /** So often the progress is stored, and the nodes are asked for latency and room. */
 const reportMs = 1000;
+/** So often the nodes are asked whether a transaction needs the move to stand still, and so long it does at most. */
+const giveWayEveryMs = 200;
+const giveWayMsMax = 60_000;
 
 /** One attempt at a job. What is left to do follows from what the shards own, so any manager can begin one. */
 export class JobRun {
@@ -26,6 +29,7 @@ export class JobRun {
   readonly #startMs: number;
   readonly #moved = { entities: 0, bytes: 0, tokens: 0n };
   #reportedMs: number;
+  #gaveWayMs: number;
 
   /** The shard map must be fresh. `usualMs` is the latency of users before the job began. */
   constructor(context: ManagerContext, job: Job, usualMs: number) {
@@ -35,7 +39,7 @@ export class JobRun {
     const goalMs = Math.max(settings.moveLatencyMs || Infinity, 2 * usualMs);
     this.#pace = new Pace(job.bytesPerSecond, goalMs);
     this.#moves = job.moves.flatMap((move) => movesOfRange(ranges.shardMap, moveOf(move)));
-    this.#startMs = this.#reportedMs = env.clock.monotonicMs();
+    this.#startMs = this.#reportedMs = this.#gaveWayMs = env.clock.monotonicMs();
   }
 
   get progress(): JobProgress {
@@ -80,9 +84,28 @@ export class JobRun {
       onStep();
       const pauseMs = this.#pace.pauseMs(part.bytes, env.clock.monotonicMs() - beganMs);
       await Promise.all([env.timers.sleep(pauseMs, signal), this.#report(to)]);
+      await this.#giveWay(signal);
       signal.throwIfAborted();
       beganMs = env.clock.monotonicMs();
     }
+  }
+
+  /**
+   * A transaction that scans a collection and writes conflicts with every step. So the move waits for those that are
+   * being repeated now, on any node, but not for later ones.
+   */
+  async #giveWay(signal: AbortSignal): Promise<void> {
+    const { env, survey } = this.#context;
+    const startMs = env.clock.monotonicMs();
+    if (startMs - this.#gaveWayMs < giveWayEveryMs) return;
+    for (;;) {
+      const waitedMs = env.clock.monotonicMs() - startMs;
+      const { answers } = await survey();
+      if (!answers.some(({ repeated_scan_ms: ms = -1 }) => ms >= waitedMs && ms < giveWayMsMax))
+        break;
+      await env.timers.sleep(lookAgainMs, signal);
+    }
+    this.#gaveWayMs = env.clock.monotonicMs();
   }
 
   /** Each manager checks for itself, and again while it moves: revoking an operator stops their job. */

@@ -3,11 +3,18 @@ import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { changeAtLeader } from '../members/change-members.ts';
 import { statusOfNode } from '../nodes/topology.ts';
-import { canSpare, movesFrom, nextMove, type Move, type Placement } from '../placement/next-move.ts';
+import {
+  canSpare,
+  movesFrom,
+  nextMove,
+  type Move,
+  type Placement,
+} from '../placement/next-move.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { lookAgainMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { Duty } from './duty.ts';
 import { memberRefused, prepareNode } from './growth.ts';
+import type { Survey } from './survey.ts';
 
 /** What happens with the replicas, for operators. */
 export interface PlacerStatus {
@@ -15,6 +22,8 @@ export interface PlacerStatus {
   readonly moves: readonly Move[];
   /** Members that are being emptied. */
   readonly leaving: readonly number[];
+  /** Members that do not answer. */
+  readonly unreachable: readonly number[];
   readonly problem: string | undefined;
 }
 
@@ -75,18 +84,25 @@ export class Placer {
   async status(): Promise<PlacerStatus> {
     const leaving = this.members.filter((id) => this.#context.copy.state?.leaving.includes(id));
     const underWay = this.#move;
+    const seen = await this.#context.survey();
+    const unreachable = [...seen.statuses.keys()].filter((id) => !seen.statuses.get(id));
     try {
-      const next = movesFrom(await this.#look(leaving), movesShownMax);
+      const next = movesFrom(this.#placementOf(seen, leaving), movesShownMax);
       const moves =
         underWay === undefined
           ? next
           : [underWay, ...next.filter(({ shard }) => shard !== underWay.shard)];
       const isBlocked = moves.length === 0 && leaving.some((id) => this.members.includes(id));
       const problem = isBlocked ? noRoomFor(leaving[0]!) : this.duty.problem;
-      return { moves, leaving, problem: moves.length === 0 && !isBlocked ? undefined : problem };
+      return {
+        moves,
+        leaving,
+        unreachable,
+        problem: moves.length === 0 && !isBlocked ? undefined : problem,
+      };
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
-      return { moves: [], leaving, problem: error.message };
+      return { moves: [], leaving, unreachable, problem: error.message };
     }
   }
 
@@ -152,7 +168,7 @@ export class Placer {
   /** Resolves when there is nothing left to do. */
   async #settle(endMs: number, signal: AbortSignal): Promise<void> {
     const { clock, timers } = this.#context.env;
-    for (let refusals = 0; clock.monotonicMs() <= endMs; ) {
+    for (let refusals = 0; clock.monotonicMs() <= endMs;) {
       signal.throwIfAborted();
       try {
         if (!(await this.#step(signal))) return;
@@ -193,12 +209,14 @@ export class Placer {
 
   /** Where everything is. NO_LEADER while some shard has none that could tell. */
   async #look(leaving: readonly number[]): Promise<Placement> {
-    const { survey, shards, settings } = this.#context;
-    const ids = [...shards.keys()];
-    const seen = await survey();
+    return this.#placementOf(await this.#context.survey(), leaving);
+  }
+
+  #placementOf(seen: Survey, leaving: readonly number[]): Placement {
+    const { shards, settings } = this.#context;
     return {
       replicas: settings.replicas,
-      shards: ids.map((shard) => seen.placedShard(shard)),
+      shards: [...shards.keys()].map((shard) => seen.placedShard(shard)),
       nodes: seen.placedNodes(leaving),
     };
   }

@@ -22,6 +22,8 @@ export interface NodeReport {
   readonly is_full: boolean;
   /** The latency of its users' requests in the last seconds, at the 99th percentile. */
   readonly p99_ms: number;
+  /** For how long its oldest transaction that reads ranges has been repeated after a conflict. */
+  readonly repeated_scan_ms?: number | undefined;
   /** The requests that it has served as the leader of each shard since it started, from shard 1. */
   readonly shard_requests: readonly number[];
 }

@@ -3,6 +3,7 @@ import { afterEach, expect, test } from 'vitest';
 import { makeNodeEnv } from '../env/index.ts';
 import { markDamaged } from '../node-data/damaged-state.ts';
 import { Operator } from '../testing/operator.ts';
+import { sleep } from '../testing/test-cluster.ts';
 
 let operator: Operator;
 afterEach(() => operator.cluster.stop());
@@ -56,18 +57,40 @@ test('a job is paused, outlives its manager, and is undone', async () => {
   await operator.until('jobs/1', ({ progress }) => progress.bytes > 0 && progress.left_ms > 0);
   await operator.expectRefusal('rebalance', {}, /MOVE_REFUSED: job 1 is still moving/);
   await operator.order('rebalance/pause');
-  await operator.cluster.stopNode(await operator.cluster.leader());
+  const manager = await operator.cluster.leader();
+  await operator.cluster.stopNode(manager);
   await operator.until('rebalance', ({ state }) => state === 'paused');
   await operator.order('rebalance/throttle', { bytes_per_second: 1e8 });
   await operator.order('rebalance/resume');
   await operator.until('jobs/1', ({ state }) => state === 'done');
   await operator.expectAllItems();
 
+  expect((await operator.untilBalanced()).unreachable).toContain(manager.id);
+
   const back = { from: 'shard-002', to: 'shard-001' };
   await operator.expectRefusal('/api/v1/reshard/merge', back, /holds shard-001, does not answer/);
   await operator.expectRefusal('shards', {}, /every node has to learn of a new shard/);
   await operator.order('rebalance/undo');
   await operator.until('topology', ({ shards }) => shards[1].ranges.length === 0);
+  await operator.expectAllItems();
+});
+
+test('a query that changes a whole collection ends while ranges move, also on another node than the manager', async () => {
+  operator = await Operator.start({ 'cluster-shards': 2 });
+  await operator.addNode();
+  await operator.node.aql('FOR n IN 1..3000 INSERT {pad: REPEAT("x", 2000)} INTO items');
+  const manager = await operator.cluster.leader();
+  const other = operator.cluster.nodes.find((node) => node !== manager)!;
+  await operator.order('/api/v1/reshard/merge', {
+    from: 'shard-001',
+    to: 'shard-002',
+    bytes_per_second: 40_000,
+  });
+  await operator.until('jobs/1', ({ progress }) => progress.bytes > 0);
+  const { status, text } = await other.aql('FOR i IN items UPDATE i WITH {seen: true} IN items');
+  expect(status, text).toBe(200);
+  await operator.order('rebalance/throttle', { bytes_per_second: 1e8 });
+  await operator.untilBalanced();
   await operator.expectAllItems();
 });
 
@@ -85,6 +108,16 @@ test('replicas move to other datacenters, away from a dead node, and back to it'
   await cluster.startNode(far);
   await operator.untilHeldBy(2, [1, 2, 4]);
   await operator.expectAllItems(far);
+});
+
+test('a removed node says so instead of letting clients wait, until it is added again', async () => {
+  operator = await Operator.start();
+  const second = await operator.addNode();
+  await operator.order('members', { type: 'remove', id: second.id });
+  // It hears of its removal a moment later.
+  while (!(await second.aql('RETURN 1')).text.includes('node 2 was removed')) await sleep(50);
+  await operator.order('members', { type: 'add', id: second.id });
+  await operator.expectAllItems(second);
 });
 
 test('nodes do what their roles say', async () => {
@@ -168,4 +201,5 @@ test('what would do harm is refused, and changes nothing', async () => {
   await operator.expectRefusal('members', { type: 'remove', id: 1 }, /are full or do not answer/);
   expect(await operator.untilBalanced()).toMatchObject({ leaving: [], ranges: [] });
   expect((await operator.node.send('GET', '/api/v1/reshard/jobs/1')).code).toBe('JOB_NOT_FOUND');
+  expect(await operator.order('rebalance/pause')).toMatchObject({ state: 'paused' });
 });

@@ -90,6 +90,7 @@ export class ShardedNode {
       state: { uuid: copy.state?.uuid, version: copy.state?.version },
       is_full: this.#isFull,
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
+      repeated_scan_ms: data.ranges!.repeatedScanMs,
       shard_requests: shards.requests,
       shard_count: data.ranges!.shardCount,
     };

@@ -231,6 +231,11 @@ export class SpanningStore implements Store {
     }
   }
 
+  /** See `RightOfWay`. Each step of a move makes such a transaction begin again. */
+  get repeatedScanMs(): number | undefined {
+    return this.#context.rightOfWay.repeatedScanMs;
+  }
+
   /** The catalogue of the current moment. */
   catalog(): Catalog {
     return this.#views.current.catalog;

@@ -15,6 +15,10 @@ export class Footprint {
     this.#ranges = mergeOverlapping(ranges);
   }
 
+  get hasRanges(): boolean {
+    return this.#ranges.length > 0;
+  }
+
   has(text: KeyText): boolean {
     return this.#keys.has(text) || this.#rangeAt(text, text);
   }

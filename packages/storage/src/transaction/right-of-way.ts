@@ -8,6 +8,8 @@ export type WaitFor = (turn: Promise<void>) => Promise<void>;
 /** A turn that is had, or waited for. */
 export interface Holder extends Turn {
   readonly age: number;
+  /** Monotonic: when its transaction met the first conflict. */
+  readonly sinceMs: number;
   readonly footprint: Footprint;
   readonly ended: Promise<void>;
   isOver: boolean;
@@ -46,6 +48,12 @@ export class RightOfWay {
     return this.#holders.length > 0;
   }
 
+  /** For how long the oldest transaction that reads ranges has been repeated; undefined if none is. */
+  get repeatedScanMs(): number | undefined {
+    const oldest = this.#holders.find(({ footprint }) => footprint.hasRanges);
+    return oldest && this.#env.clock.monotonicMs() - oldest.sinceMs;
+  }
+
   /**
    * Resolves when nobody older has a turn for any of it. A turn had `before` is given up, and its age and
    * footprint are kept.
@@ -54,7 +62,7 @@ export class RightOfWay {
     const age = before?.age ?? ++this.#lastAge;
     const footprint = before === undefined ? own : before.footprint.with(own);
     before?.end();
-    const holder = this.#add(footprint, age);
+    const holder = this.#add(footprint, age, before?.sinceMs ?? this.#env.clock.monotonicMs());
     try {
       for (;;) {
         const first = this.#holders.find(
@@ -100,10 +108,11 @@ export class RightOfWay {
     }
   }
 
-  #add(footprint: Footprint, age: number): Holder {
+  #add(footprint: Footprint, age: number, sinceMs: number): Holder {
     let settle!: () => void;
     const holder: Holder = {
       age,
+      sinceMs,
       footprint,
       ended: new Promise((resolve) => (settle = resolve)),
       isOver: false,

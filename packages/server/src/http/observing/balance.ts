@@ -97,6 +97,10 @@ const balance = z
       description: 'Changes of the nodes that hold each shard, the one being made first.',
     }),
     leaving: z.array(z.int()).meta({ description: 'Nodes that are being emptied.' }),
+    unreachable: z
+      .array(z.int())
+      .optional()
+      .meta({ description: 'Members that do not answer the manager.' }),
     problem: z.string().optional().meta({ description: 'Why the last step failed.' }),
     suggestions: z.array(suggestion).meta({ description: 'What the load of the shards suggests.' }),
     metadata: z.object({ store: z.string(), is_usable: z.boolean() }).optional(),
@@ -124,12 +128,13 @@ export async function balanceOf({ cluster: { manager }, data }: Services): Promi
     running === undefined && placing.moves.length === 0 && placing.problem === undefined;
   const left = (running?.moves ?? []).flatMap((move) => movesOfRange(data.shardMap, moveOf(move)));
   return {
-    state: isDone ? 'balanced' : state?.isPaused ? 'paused' : problem ? 'stuck' : 'moving',
+    state: state?.isPaused ? 'paused' : isDone ? 'balanced' : problem ? 'stuck' : 'moving',
     ranges: left.map((move) => rangeBody(storedMove(move))),
     progress: running && progressBody(manager, running),
     job: last && (jobBody(manager, last) as Balance['job']),
     replicas: placing.moves.map(replicaBody),
     leaving: [...placing.leaving],
+    unreachable: [...placing.unreachable],
     problem,
     suggestions: (running ? [] : suggestions).map(({ from, to, ...rest }) => {
       return { ...rest, from: shardName(from), to: to === undefined ? to : shardName(to) };

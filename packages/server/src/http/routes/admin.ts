@@ -64,6 +64,9 @@ const status = {
     .meta({ description: 'Identifies its copy of what is in the metadata store.' }),
   is_full: z.boolean(),
   p99_ms: z.number().meta({ description: 'Latency of its requests in the last two seconds.' }),
+  repeated_scan_ms: z.number().optional().meta({
+    description: 'For how long a transaction that scans has been repeated. Moves wait for it.',
+  }),
   shard_requests: z
     .array(z.int())
     .meta({ description: 'Requests it has served as the leader of each shard since its start.' }),

@@ -90,6 +90,7 @@ export async function runRoute(
  */
 async function atCommonMoment(exchange: Exchange, placement: Placement): Promise<Placement> {
   if (placement.type !== 'fresh' && placement.type !== 'leader') return placement;
+  exchange.services.cluster.mustNotBeRemoved();
   const consistency = placement.type === 'fresh' ? placement.consistency : undefined;
   const tokens = freshnessOf(exchange, consistency).flatMap((mode) =>
     mode.type === 'atLeast' ? [mode.timestamp] : [],

@@ -1,0 +1,36 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { findNode } from '../balance/add-node.ts';
+import { balanceText } from '../balance/balance-text.ts';
+import type { Topology } from '../dev-cluster/topology-table.ts';
+import type { Terminal } from '../terminal.ts';
+import { startTestCli, type TestCli } from '../testing/cli.ts';
+
+let cli: TestCli;
+beforeAll(async () => {
+  cli = await startTestCli();
+});
+afterAll(() => cli.stop());
+
+test.each([
+  ['--max-transfer-rate=1MB/s', /takes no --max-transfer-rate/],
+  ['--from=shard-002', /neither --from nor --to/],
+])('undo refuses %s instead of ignoring it', async (flag, why) => {
+  const { code, err } = await cli.run(['rebalance', 'undo', flag]);
+  expect([code, err]).toEqual([2, expect.stringMatching(why)]);
+});
+
+test('the status does not say that all is well while a node is dead', () => {
+  const idle = { ranges: [], replicas: [], leaving: [], suggestions: [] };
+  expect(balanceText({ ...idle, state: 'balanced', unreachable: [3] })).toMatch(
+    /^Nothing is moving\.\nNode 3 does not answer/,
+  );
+});
+
+test('a node that wants a login is a member that has just come back, or is refused', async () => {
+  await cli.run(['user', 'add', 'root', '--role', 'admin']);
+  const find = (nodes: Topology['nodes']): Promise<unknown> =>
+    findNode({ nodes } as Topology, { endpoint: cli.url }, { variables: {} } as Terminal);
+  const member = { id: 3, url: cli.url, address: '127.0.0.1:7003' };
+  expect(await find([{ ...member, is_reachable: false }])).toMatchObject(member);
+  await expect(find([])).rejects.toThrow(/has users, so it is not new/);
+});

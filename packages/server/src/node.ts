@@ -403,6 +403,7 @@ function makeServices(
     isAllowed: (principal, need) => isAllowed(principal, need),
   });
   const access = new Access({
+    replica: data.replica.store,
     passwordCost: limits.passwordCost,
     isSecured: config.certs !== '',
     oidc: config.oidc,

@@ -9,6 +9,7 @@ import {
   type OpenDatabase,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import type { Store } from '@themisdb/storage';
 import { AccessBook } from './access-book.ts';
 import type {
   AccessRecord,
@@ -38,11 +39,13 @@ export interface AccessChange {
  */
 export class AccessStore {
   readonly #open: OpenDatabase;
+  readonly #replica: Store;
   readonly #database: Database;
   readonly #isSecured: boolean;
 
   /** `isSecured` for a server with certificates, which has an administrator without any user. */
-  constructor(open: OpenDatabase, isSecured: boolean) {
+  constructor(open: OpenDatabase, replica: Store, isSecured: boolean) {
+    this.#replica = replica;
     this.#open = open;
     this.#isSecured = isSecured;
     this.#database = makeDatabase(open, systemNamespace);
@@ -50,7 +53,11 @@ export class AccessStore {
 
   /** Identifies the collection; undefined as long as there has never been a user. */
   get collectionId(): number | undefined {
-    return this.#open.store.catalog().find(systemNamespace, collectionName)?.id;
+    // A store over several shards shows the catalogue of its last read, which may be long ago.
+    return (
+      this.#replica.catalog().find(systemNamespace, collectionName) ??
+      this.#open.store.catalog().find(systemNamespace, collectionName)
+    )?.id;
   }
 
   /** Changes with every write. It costs one point read. */

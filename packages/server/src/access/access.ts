@@ -8,6 +8,7 @@ import {
   type Principal,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import type { Store } from '@themisdb/storage';
 import type { OidcConfig } from '../config/server-config.ts';
 import { AccessBook } from './access-book.ts';
 import type { RevocationRecord } from './access-records.ts';
@@ -21,6 +22,8 @@ import { hashToken, idOfToken } from './token.ts';
 export interface AccessOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly database: OpenDatabase;
+  /** This node's replica of the first shard, which has the catalogue. */
+  readonly replica: Store;
   /** Setting `limits.passwordCost`. */
   readonly passwordCost: number;
   /** Whether the server has certificates. Then it is closed from the start, even without users. */
@@ -86,7 +89,7 @@ export class Access {
   constructor(options: AccessOptions) {
     this.#options = options;
     this.#startedMs = options.env.clock.nowMs();
-    this.store = new AccessStore(options.database, options.isSecured);
+    this.store = new AccessStore(options.database, options.replica, options.isSecured);
     this.#book = new AccessBook(options.isSecured);
     this.#confirmedMs = options.env.clock.monotonicMs();
     this.#oidc = options.oidc.issuer === '' ? undefined : new OidcTokens(options.oidc, options.env);
@@ -131,7 +134,7 @@ export class Access {
     if (this.#book.isOpen) {
       if (header === undefined || this.#hasJustCaughtUp) return anyone;
       // The first user may have been created on another node a moment ago.
-      return this.#catchUp().then(() => this.identify(asker));
+      return this.catchUp().then(() => this.identify(asker));
     }
     if (header === undefined) return stranger;
     if (header.length > headerLengthMax) {
@@ -189,7 +192,7 @@ export class Access {
     }
     if (idOfToken(text) === undefined) throw unknownToken();
     // It may have been made on another node a moment ago.
-    return this.#catchUp().then(() => {
+    return this.catchUp().then(() => {
       const found = this.#tokenHolder(text);
       if (found === undefined) throw unknownToken();
       return found;
@@ -200,7 +203,7 @@ export class Access {
   #ofIssuer(name: string, hasCaughtUp = false): Principal | Promise<Principal> {
     const user = this.#book.user(name);
     if (user !== undefined && user.password === undefined) return { type: 'user', name };
-    if (!hasCaughtUp) return this.#catchUp().then(() => this.#ofIssuer(name, true));
+    if (!hasCaughtUp) return this.catchUp().then(() => this.#ofIssuer(name, true));
     throw unauthenticated(
       `the token is valid, but ${JSON.stringify(name.slice(0, 128))} has no access by single sign-on; an administrator gives it with: themisdb user add --oidc`,
     );
@@ -237,7 +240,7 @@ export class Access {
     if (colon === -1) throw unauthenticated('the header Authorization holds no user and password');
     const name = text.slice(0, colon);
     // The user may have been created, or the password changed, on another node a moment ago.
-    await this.#catchUp();
+    await this.catchUp();
     // Read before the check: if the password is changed meanwhile, the old one must not be remembered as right.
     const password = this.#book.user(name)?.password;
     const principal = await this.logIn(name, text.slice(colon + 1), address);
@@ -255,7 +258,7 @@ export class Access {
   }
 
   /** Learns of every change that was committed anywhere before the call. */
-  #catchUp(): Promise<void> {
+  catchUp(): Promise<void> {
     if (this.#nextCatchUp !== undefined) return this.#nextCatchUp;
     const next = this.#lastCatchUp.then(async () => {
       const { env, catchUp } = this.#options;

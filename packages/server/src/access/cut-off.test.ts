@@ -10,6 +10,7 @@ test('a node that is cut off trusts the rights it knows for 15 minutes', async (
   const access = new Access({
     env: { ...database.env, clock: { nowMs: () => 0, monotonicMs: () => world.minutes * 60_000 } },
     database,
+    replica: database.store,
     passwordCost: 10,
     isSecured: true,
     oidc: makeConfig().oidc,

@@ -2,7 +2,7 @@ import { equalArcs, tokensEnd } from '@themisdb/sharding';
 import { makeSimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
 import { ShardGroup, type Carry } from '../testing/shard-group.ts';
-import { allOf, doc } from '../testing/test-store.ts';
+import { allOf, doc, idOf } from '../testing/test-store.ts';
 import { runTransaction } from '../transaction/run.ts';
 import { SpanningStore } from './spanning-store.ts';
 
@@ -59,7 +59,10 @@ test.each([0, 1])(
       const seats = await store.createCollection('default', { name: 'seats' });
       const byRow = await store.createIndex(seats, { type: 'persistent', fields: ['row'] });
       // The token of the first uuid stays on shard 1, and that of the second moves.
-      const [staying, moving] = ['550e8400-e29b-41d4-a716-446655440000', '550e8400-e29b-41d4-a716-446655440001'];
+      const [staying, moving] = [
+        '550e8400-e29b-41d4-a716-446655440000',
+        '550e8400-e29b-41d4-a716-446655440001',
+      ];
       const reader = store.begin();
       expect(await allOf(reader.scanIndex(seats, byRow, { equal: [7] }))).toEqual([]);
       await reader.insert(seats, doc({ _key: staying, row: 7 }));
@@ -76,3 +79,12 @@ test.each([0, 1])(
       held.rollback();
     }),
 );
+
+test('a node that only reads single entities still learns of a new catalogue', () =>
+  withTwoNodes(2, async ({ stores: [leading, other] }) => {
+    const books = await leading.createCollection('default', { name: 'books' });
+    const near = other.near([idOf(books, 'b')])!;
+    await near.refresh();
+    near.begin().rollback();
+    expect(other.catalog().find('default', 'books')).toBeDefined();
+  }));

@@ -1,6 +1,7 @@
 import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { loadTokenHash, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { catalogNumber } from '../catalog/catalog-number.ts';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { answerPlace, decodeAnswer } from '../changes/answers.ts';
 import type { TransactionContext } from '../context.ts';
@@ -190,7 +191,11 @@ export class SpanningStore implements Store {
       maps: this.#maps,
       context: this.#context,
       all: this,
-      catalogOf: (number) => this.#first.context.catalogs.withNumber(number),
+      // After a change all shards are read once, so that `catalog()` is never older than what a transaction sees.
+      catalogOf: (number) =>
+        catalogNumber(this.#views.current.catalog) === number
+          ? this.#first.context.catalogs.withNumber(number)
+          : undefined,
     });
   }
 

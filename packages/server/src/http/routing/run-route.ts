@@ -27,7 +27,14 @@ export async function runRoute(
 ): Promise<Answer> {
   const { cluster, isAllowed } = exchange.services;
   const { permission } = route;
-  mustBeAllowed(exchange, permission, isAllowed);
+  try {
+    mustBeAllowed(exchange, permission, isAllowed);
+  } catch (error) {
+    if (exchange.carrier.forwardedBy === undefined) throw error;
+    // The node that forwarded the request has allowed it, so it may know of a newer user, login or right.
+    await exchange.services.access.catchUp();
+    mustBeAllowed(exchange, permission, isAllowed);
+  }
   exchange.permission = permission;
   if (exchange.principal.type === 'user' && route.isAlwaysServed !== true) {
     exchange.services.access.mustBeCurrent();

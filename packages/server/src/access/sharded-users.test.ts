@@ -1,0 +1,31 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { sleep, TestCluster } from '../testing/test-cluster.ts';
+
+test('with several shards, the first user closes an idle node, and a new key is good at once', async () => {
+  const flags = {
+    'limits-password-cost': 10,
+    'cluster-shards': 2,
+    'cluster-leader-wait-ms': 60_000,
+  };
+  const cluster = await TestCluster.start(2, flags);
+  onTestFinished(() => cluster.stop());
+  const root = {
+    name: 'root',
+    password: 'correct horse',
+    grants: [{ role: 'admin', namespaces: ['*'] }],
+  };
+  await (await cluster.leader()).send('POST', '/api/admin/users', { json: root });
+  const [follower] = await cluster.followers();
+  // This route reads no data, so it does not make the node look at the shards.
+  while ((await follower!.send('GET', '/metrics')).status !== 401) await sleep(10);
+  const basic = { authorization: `Basic ${btoa('root:correct horse')}` };
+  for (const name of ['a', 'b', 'c']) {
+    const made = await follower!.send('POST', '/api/admin/api-keys', {
+      json: { user: 'root' },
+      headers: basic,
+    });
+    const headers = { authorization: `Bearer ${made.json.key}` };
+    const answer = await follower!.send('POST', '/collections', { json: { name }, headers });
+    expect(answer.status, answer.text).toBe(201);
+  }
+});

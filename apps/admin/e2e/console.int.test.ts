@@ -39,7 +39,15 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     const page = await it.open('/');
     await page.getByText('It is empty').waitFor();
     await inspect(page, 'start');
+    // The load waits until the page has learnt that the database is no longer empty.
+    await page.route('**/demo/routes.jsonl', async (route) => {
+      await page.waitForResponse('**/namespaces');
+      await route.continue();
+    });
+    const last = page.waitForRequest('**/demo/flights.jsonl');
     await page.getByRole('button', { name: 'Load demo data' }).click();
+    await last;
+    expect(await page.getByRole('heading', { name: 'Load the demo data' }).count()).toBe(1);
     await page.getByRole('button', { name: 'The busiest airports' }).click();
     await page.getByRole('button', { name: /^Run/ }).click();
     await page.getByRole('gridcell', { name: 'William B Hartsfield-Atlanta Intl' }).waitFor();

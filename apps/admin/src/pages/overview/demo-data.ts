@@ -1,5 +1,6 @@
 import { hasCode } from '@themisdb/client';
 import type { CollectionSpecBody, IndexSpecBody } from '@themisdb/protocol';
+import { makeStore } from '../../parts/store.ts';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 
@@ -12,6 +13,11 @@ export interface DemoCollection {
 }
 
 export const demoNamespace = 'demo';
+
+/** A load that has not succeeded yet: the collections that are done, or why it failed. */
+export const demoLoad = makeStore<
+  { readonly loaded?: readonly string[]; readonly error?: unknown } | undefined
+>(undefined);
 
 /** Undefined when this node has none: an installation may leave it out. */
 export async function readDemoList(): Promise<readonly DemoCollection[] | undefined> {

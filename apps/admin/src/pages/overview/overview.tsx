@@ -1,8 +1,10 @@
 import type { ReactElement } from 'react';
 import { Loading } from '../../parts/states.tsx';
+import { useStore } from '../../parts/store.ts';
 import { useAllCollections } from '../../server/collections.ts';
 import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../words/language.ts';
+import { demoLoad } from './demo-data.ts';
 import { Start } from './start.tsx';
 import { StateOfThings } from './state-of-things.tsx';
 import { words } from './words.ts';
@@ -12,6 +14,8 @@ import './overview.css';
 export function Overview(): ReactElement {
   const text = useWords(words);
   const { isKnown, hasFailed, collections } = useAllCollections();
+  // The first collection of the demo data must not take the progress of the others out of sight.
+  if (useStore(demoLoad) !== undefined) return <Start />;
   if (!isKnown) {
     return (
       <Page title={text.title}>

@@ -6,6 +6,7 @@ import { copy } from '../../parts/copy.ts';
 import { Segments } from '../../parts/segments.tsx';
 import { FailureBar } from '../../parts/states.tsx';
 import { Status } from '../../parts/status.tsx';
+import { useStore } from '../../parts/store.ts';
 import { say } from '../../parts/toast.tsx';
 import { collectionIcon } from '../../server/collections.ts';
 import { meetNamespace } from '../../server/namespaces.ts';
@@ -15,7 +16,13 @@ import { Link } from '../../shell/link.tsx';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
-import { demoNamespace, loadDemoData, readDemoList, type DemoCollection } from './demo-data.ts';
+import {
+  demoLoad,
+  demoNamespace,
+  loadDemoData,
+  readDemoList,
+  type DemoCollection,
+} from './demo-data.ts';
 import { snippets, type SnippetLanguage } from './snippets.ts';
 import { words } from './words.ts';
 
@@ -73,19 +80,20 @@ function DemoData(): ReactElement {
     queryKey: ['demo'],
     queryFn: async () => (await readDemoList()) ?? [],
   });
-  const [loaded, setLoaded] = useState<readonly string[]>();
-  const [error, setError] = useState<unknown>();
+  const { loaded, error } = useStore(demoLoad) ?? {};
   const load = async (collections: readonly DemoCollection[]): Promise<void> => {
-    setError(undefined);
-    setLoaded([]);
+    const startedAt = location.pathname;
+    demoLoad.set({ loaded: [] });
     try {
       meetNamespace(demoNamespace);
-      await loadDemoData(collections, (name) => setLoaded((before = []) => [...before, name]));
+      await loadDemoData(collections, (name) =>
+        demoLoad.set((before) => ({ loaded: [...(before?.loaded ?? []), name] })),
+      );
       say(text.loaded);
-      go(pathTo(['query']));
+      if (location.pathname === startedAt) go(pathTo(['query']));
+      demoLoad.set(undefined);
     } catch (reason) {
-      setError(reason);
-      setLoaded(undefined);
+      demoLoad.set({ error: reason });
     }
   };
   if (list === undefined) return <div />;

@@ -179,6 +179,20 @@ describe.skipIf(chromium === undefined)('bad input', () => {
       await inspect(page, 'access-denied');
     });
 
+    test('a role that somebody has is not removed, and its dialog says why', async () => {
+      await it.client.request('PUT', '/api/admin/roles/reader', {
+        json: { permissions: ['entity:read'] },
+      });
+      await it.client.request('POST', '/api/admin/users', {
+        json: { name: 'rita', password, grants: [{ role: 'reader', namespaces: ['*'] }] },
+      });
+      const page = await it.open('/access');
+      await signIn(page, 'root');
+      await button(page, 'Change reader').click();
+      await button(page, 'Remove the role').click();
+      await see(page.getByRole('dialog').getByRole('alert'), /reader/);
+    });
+
     test('an audit log that somebody has edited is called so', async () => {
       const path = join(it.nodes[0]!.dataFolder, 'audit/log.jsonl');
       await it.nodes[0]!.stop();

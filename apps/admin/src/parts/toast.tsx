@@ -4,15 +4,18 @@ import { factsOf } from './error-words.ts';
 import { makeStore, useStore } from './store.ts';
 
 interface Toast {
+  /** A new one starts the time anew. */
+  readonly id: number;
   readonly text: string;
   readonly action?: { readonly label: string; readonly run: () => void } | undefined;
 }
 
 const current = makeStore<Toast | undefined>(undefined);
+let lastId = 0;
 
 /** Tells what was done, for some seconds; `action` is the way back. */
 export function say(text: string, action?: Toast['action']): void {
-  current.set({ text, action });
+  current.set({ id: ++lastId, text, action });
 }
 
 export function sayFailure(error: unknown): void {
@@ -29,6 +32,7 @@ export function Toasts(): ReactElement | null {
   const close = (): void => current.set(undefined);
   return (
     <Snackbar
+      key={shown.id}
       open={toast !== undefined}
       autoHideDuration={shown.action === undefined ? 4_000 : 10_000}
       onClose={(_, reason) => reason !== 'clickaway' && close()}

@@ -3,8 +3,9 @@ import { Icon } from '../../look/icon.tsx';
 import { FormDialog } from '../../parts/form-dialog.tsx';
 import { Checkbox, TextInput, toggled } from '../../parts/inputs.tsx';
 import { Loaded, Pane } from '../../parts/pane.tsx';
+import { FailureBar } from '../../parts/states.tsx';
 import { Table, type Column } from '../../parts/table.tsx';
-import { say, sayFailure } from '../../parts/toast.tsx';
+import { say } from '../../parts/toast.tsx';
 import { change } from '../../server/api.ts';
 import { useWords } from '../../words/language.ts';
 import { usePermissionNames, useRoles, type Role } from './records.ts';
@@ -87,6 +88,7 @@ function RoleDialog({
   const rights = usePermissionNames();
   const [name, setName] = useState(role.name);
   const [permissions, setPermissions] = useState(role.permissions);
+  const [refusal, setRefusal] = useState<unknown>();
   const isNew = role === blankRole;
   const isTaken = useRoles().data?.roles.some((other) => isNew && other.name === name) === true;
   const path = `/api/admin/roles/${encodeURIComponent(name)}`;
@@ -123,12 +125,13 @@ function RoleDialog({
           />
         ))}
       </div>
+      {refusal !== undefined && <FailureBar error={refusal} />}
       {!isNew && (
         <div>
           <button
             type="button"
             className="btn sm danger"
-            onClick={() => void change('DELETE', path).then(onClose, sayFailure)}
+            onClick={() => void change('DELETE', path).then(onClose, setRefusal)}
           >
             {text.removeRole}
           </button>

@@ -1,4 +1,4 @@
-import { useState, type ReactElement } from 'react';
+import { useEffect, useState, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { Copyable } from '../../parts/copyable.tsx';
 import { downloadFrom } from '../../parts/download.ts';
@@ -7,10 +7,12 @@ import { TextInput } from '../../parts/inputs.tsx';
 import { OtherNodes } from '../../parts/other-nodes.tsx';
 import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
 import { Status } from '../../parts/status.tsx';
+import { useStore } from '../../parts/store.ts';
 import { Table } from '../../parts/table.tsx';
 import { say } from '../../parts/toast.tsx';
 import { useAudit, type AuditSearch } from '../../server/audit.ts';
 import { shellWord } from '../../server/requests.ts';
+import { caller } from '../../server/session.ts';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
@@ -35,7 +37,7 @@ const words = {
     took: 'Took',
     schedule: 'Back up every hour',
     scheduleWhy:
-      'Put this line into the crontab of another machine. The first run copies everything, later ones what has changed.',
+      'Put this line into the crontab of a machine that reaches this address. The first run copies everything, later ones what has changed.',
     folder: 'Folder of the backup',
     restore: 'Restore',
     restoreWhy:
@@ -61,7 +63,7 @@ const words = {
     took: 'Dauer',
     schedule: 'Stündlich sichern',
     scheduleWhy:
-      'Diese Zeile gehört in die Crontab eines anderen Rechners. Der erste Lauf kopiert alles, spätere die Änderungen.',
+      'Diese Zeile gehört in die Crontab eines Rechners, der diese Adresse erreicht. Der erste Lauf kopiert alles, spätere die Änderungen.',
     folder: 'Ordner der Sicherung',
     restore: 'Wiederherstellen',
     restoreWhy:
@@ -70,12 +72,23 @@ const words = {
   },
 };
 
+/** The browser does not tell when a download ends, so the list is read again after these times. */
+const lookAgainMs = [1_000, 3_000, 10_000, 30_000, 120_000];
+
 export function BackupsPage(): ReactElement {
   const text = useWords(words);
   const backups = useAudit({ event: 'BACKUP_COMPLETED', limit: '10' });
+  const { refetch } = backups;
+  const [downloads, setDownloads] = useState(0);
+  useEffect(() => {
+    if (downloads === 0) return undefined;
+    const timers = lookAgainMs.map((ms) => setTimeout(() => void refetch(), ms));
+    return () => timers.forEach((timer) => clearTimeout(timer));
+  }, [downloads, refetch]);
   const download = (): void => {
     const time = new Date().toISOString().slice(0, 16).replace(':', '');
     downloadFrom('/api/admin/backup', `themisdb-${time}.jsonl`);
+    setDownloads(downloads + 1);
     say(text.downloading);
   };
   return (
@@ -89,7 +102,7 @@ export function BackupsPage(): ReactElement {
       }
     >
       <Loaded query={backups}>
-        {({ entries }) => <Taken entries={entries} onRenew={() => void backups.refetch()} />}
+        {({ entries }) => <Taken entries={entries} onRenew={() => void refetch()} />}
       </Loaded>
       <Commands />
     </Page>
@@ -151,6 +164,7 @@ function Commands(): ReactElement {
   const text = useWords(words);
   const [folder, setFolder] = useState('/backups/themisdb');
   const [moment, setMoment] = useState('');
+  const token = useStore(caller)?.type === 'anyone' ? '' : 'THEMIS_TOKEN=your-api-key ';
   const to = Number.isNaN(Date.parse(moment)) ? '' : ` --to ${new Date(moment).toISOString()}`;
   return (
     <div className="panes halves">
@@ -159,7 +173,7 @@ function Commands(): ReactElement {
           <p className="dim">{text.scheduleWhy}</p>
           <TextInput label={text.folder} value={folder} onChange={setFolder} />
           <Copyable
-            text={`0 * * * * npx themisdb backup ${shellWord(folder)} --url ${location.origin}`}
+            text={`0 * * * * ${token}npx themisdb backup ${shellWord(folder)} --url ${location.origin}`}
           />
         </div>
       </Pane>

@@ -107,6 +107,7 @@ export function TimeChart<T extends Moment>({
             <Tooltip
               isAnimationActive={false}
               cursor={{ stroke: 'var(--t-palette-text-primary)' }}
+              itemStyle={{ color: 'var(--t-palette-text-primary)' }}
               contentStyle={{
                 background: 'var(--t-palette-background-paper)',
                 border: 0,

@@ -109,7 +109,6 @@ export function GraphCanvas({
         stagePadding: 40,
         // In pixels: places may be degrees, or parts of one.
         itemSizesReference: 'screen',
-        labelDensity: 0.6,
         labelRenderedSizeThreshold: 2,
         gestureTarget: 'graph',
         zoomToSizeRatioFunction: (ratio) => Math.sqrt(ratio / home.current.ratio),
@@ -138,6 +137,10 @@ export function GraphCanvas({
     });
     const extent = places && mainExtent([...places.values()]);
     if (extent !== undefined) home.current = frameOf(renderer as unknown as Sigma, extent);
+    // Sigma spaces labels for the whole graph. The first view may be a part of it, where they would overlap.
+    const scale = Math.max(0.1, home.current.ratio);
+    renderer.setSetting('labelGridCellSize', 100 * scale);
+    renderer.setSetting('labelDensity', 0.6 * scale ** 2);
     renderer.getCamera().setState(home.current);
     renderer.on('clickNode', ({ node }) => {
       if (arranged.getNodeAttribute(node, 'isDot') !== true) choose.current(node);

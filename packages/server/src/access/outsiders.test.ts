@@ -1,19 +1,11 @@
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { exportJWK, exportSPKI, generateKeyPair, SignJWT } from 'jose';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { makeConfig } from '../config/config.ts';
+import { startTestIssuer } from '../testing/test-issuer.ts';
 import { startTestServer, type TestAnswer, type TestServer } from '../testing/test-server.ts';
 
-const pair = await generateKeyPair('ES256');
-const keys = [await exportJWK(pair.publicKey)];
-const provider = createServer(({ url }, response) =>
-  response.end(JSON.stringify(url === '/keys' ? { keys } : { issuer, jwks_uri: `${issuer}/keys` })),
-);
+const { issuer, tokenWith, wrongTokens, close } = await startTestIssuer();
 const origin = 'https://app.example';
 const root = { authorization: `Basic ${btoa('root:correct horse')}` };
-let issuer: string;
 let server: TestServer;
 
 const asRoot = (method: string, path: string, json?: object): Promise<TestAnswer> =>
@@ -26,17 +18,6 @@ const withToken = (
 ): Promise<TestAnswer> =>
   server.send(method, path, { json, headers: { authorization: `Bearer ${token}` } });
 const everywhere = (role: string): object[] => [{ role, namespaces: ['*'] }];
-const now = (): number => Math.floor(Date.now() / 1000);
-
-function tokenWith(
-  claims = {},
-  header = {},
-  key: Parameters<SignJWT['sign']>[0] = pair.privateKey,
-): Promise<string> {
-  return new SignJWT({ iss: issuer, aud: 'themis', sub: 'anna', exp: now() + 900, ...claims })
-    .setProtectedHeader({ alg: 'ES256', typ: 'at+jwt', ...header })
-    .sign(key);
-}
 
 async function cookieBy(headers: Record<string, string>): Promise<string> {
   const { code } = (await server.send('POST', '/auth/codes', { headers })).json as { code: string };
@@ -45,8 +26,6 @@ async function cookieBy(headers: Record<string, string>): Promise<string> {
 }
 
 beforeAll(async () => {
-  await once(provider.listen(0, '127.0.0.1'), 'listening');
-  issuer = `http://127.0.0.1:${(provider.address() as AddressInfo).port}`;
   server = await startTestServer({
     'limits-password-cost': 10,
     'oidc-issuer': issuer,
@@ -75,12 +54,12 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await server.stop();
-  provider.close();
+  close();
 });
 
 describe('tokens of an issuer', () => {
   test('say who is asking and not what they may do, also from a clock a minute ahead', async () => {
-    const token = await tokenWith({ roles: ['admin'], nbf: now() + 60 });
+    const token = await tokenWith({ roles: ['admin'], nbf: Math.floor(Date.now() / 1000) + 60 });
     expect((await withToken(token, 'GET', '/entity/cards/1')).text).toContain('secret-1');
     expect((await withToken(token, 'GET', '/api/admin/users')).code).toBe('PERMISSION_DENIED');
     expect(
@@ -89,30 +68,7 @@ describe('tokens of an issuer', () => {
   });
 
   test('are refused if anything is wrong with them', async () => {
-    const [head, claims, signature] = (await tokenWith()).split('.');
-    const encoded = (part: unknown): string =>
-      Buffer.from(JSON.stringify(part)).toString('base64url');
-    const other = await generateKeyPair('ES256');
-    const refused = {
-      none: `${encoded({ alg: 'none' })}.${claims}.`,
-      noAlgorithm: `${encoded({})}.${claims}.${signature}`,
-      noHeader: `${encoded(null)}.${claims}.${signature}`,
-      zeros: `${head}.${claims}.${Buffer.alloc(64).toString('base64url')}`,
-      cut: `${head}.${claims}`,
-      hmac: await tokenWith({}, { alg: 'HS256' }, Buffer.from(await exportSPKI(pair.publicKey))),
-      ownKey: await tokenWith({}, { jwk: await exportJWK(other.publicKey) }, other.privateKey),
-      issuer: await tokenWith({ iss: 'https://evil.example' }),
-      audience: await tokenWith({ aud: 'other' }),
-      type: await tokenWith({}, { typ: 'logout+jwt' }),
-      expired: await tokenWith({ exp: now() - 61 }),
-      endless: await tokenWith({ exp: undefined }),
-      early: await tokenWith({ nbf: now() + 3600 }),
-      large: await tokenWith({ more: 'x'.repeat(7500) }),
-      nameless: await tokenWith({ sub: undefined }),
-      unknownUser: await tokenWith({ sub: 'eve' }),
-      userWithPassword: await tokenWith({ sub: 'root' }),
-    };
-    for (const [name, token] of Object.entries(refused)) {
+    for (const [name, token] of Object.entries(await wrongTokens())) {
       expect([name, (await withToken(token, 'GET', '/collections')).code]).toEqual([
         name,
         'UNAUTHENTICATED',

@@ -1,54 +1,15 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { routes } from '../http/routes/index.ts';
+import { afterAll, beforeAll, test } from 'vitest';
+import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/role-matrix.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 
-/** The permissions of each role, written out a second time: whoever changes a role has to mean it. */
-const viewer = ['entity:read', 'query:run', 'collection:read', 'transaction:use', 'changes:read'];
-const allowed: Readonly<Record<string, readonly string[]>> = {
-  viewer: [...viewer, 'server:observe'],
-  editor: [...viewer, 'server:observe', 'entity:write'],
-  owner: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
-  monitor: ['server:observe'],
-  operator: ['server:observe'],
-  admin: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
-};
-const root = { authorization: `Basic ${btoa('root:correct horse')}` };
 let server: TestServer;
 
 beforeAll(async () => {
   server = await startTestServer({ 'limits-password-cost': '10' });
-  const add = (name: string, role: string, namespace: string): Promise<{ status: number }> => {
-    const json = { name, password: 'correct horse', grants: [{ role, namespaces: [namespace] }] };
-    return server.send('POST', '/api/admin/users', { json, headers: root });
-  };
-  expect((await add('root', 'admin', '*')).status).toBe(201);
-  for (const role of Object.keys(allowed)) expect((await add(role, role, 'own')).status).toBe(201);
+  await addUsersOfRoles(server);
 });
 afterAll(() => server.stop());
 
-test.each(Object.keys(allowed))(
-  '%s gets through the routes of the role, in its namespace',
-  async (role) => {
-    const authorization = `Basic ${btoa(`${role}:correct horse`)}`;
-    for (const { method, path, permission } of routes) {
-      for (const namespace of ['own', 'foreign']) {
-        const headers = {
-          authorization,
-          'x-themis-namespace': namespace,
-          'x-request-timeout': '50',
-        };
-        const sent = {
-          headers,
-          ...(method === 'GET' || method === 'DELETE' ? {} : { json: null }),
-        };
-        const answer = await server.open(method, path.replaceAll(/\{\w+\}/g, 'x'), sent);
-        answer.on('error', () => undefined).destroy();
-        const isOpen = permission === 'public';
-        const isAboutAll = path === '/api/admin/verify';
-        const isAllowed = namespace === 'own' && !isAboutAll && allowed[role]!.includes(permission);
-        const where = `${role} ${method} ${path} in ${namespace}`;
-        expect([where, answer.statusCode !== 403]).toEqual([where, isOpen || isAllowed]);
-      }
-    }
-  },
+test.each(builtInRoles)('%s gets through the routes of the role, in its namespace', (role) =>
+  expectRoutesOfRole(server, role),
 );

@@ -151,7 +151,9 @@ export class TestCluster {
   }
 
   async untilReady(node: TestNode): Promise<void> {
-    while ((await node.send('GET', '/readyz')).status !== 200) await sleep(10);
+    // A handshake every 10 ms would leave the nodes little time to get ready.
+    const pauseMs = this.#options.certificates === undefined ? 10 : 1000;
+    while ((await node.send('GET', '/readyz')).status !== 200) await sleep(pauseMs);
   }
 
   async stopNode(node: TestNode): Promise<void> {

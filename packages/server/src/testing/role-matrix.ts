@@ -1,0 +1,52 @@
+import { expect } from 'vitest';
+import { routes } from '../http/routes/index.ts';
+import type { TestClient } from './test-server.ts';
+
+/** The permissions of each role, written out a second time: whoever changes a role has to mean it. */
+const viewer = ['entity:read', 'query:run', 'collection:read', 'transaction:use', 'changes:read'];
+const allowed: Readonly<Record<string, readonly string[]>> = {
+  viewer: [...viewer, 'server:observe'],
+  editor: [...viewer, 'server:observe', 'entity:write'],
+  owner: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
+  monitor: ['server:observe'],
+  operator: ['server:observe'],
+  admin: [...viewer, 'server:observe', 'entity:write', 'collection:manage', 'query:manage'],
+};
+
+export const builtInRoles: readonly string[] = Object.keys(allowed);
+
+/** Adds the administrator `root`, and for each role a user of its name who has it in the namespace `own`. */
+export async function addUsersOfRoles(server: TestClient): Promise<void> {
+  const root = { authorization: `Basic ${btoa('root:correct horse')}` };
+  const add = (name: string, role: string, namespace: string): Promise<{ status: number }> => {
+    const json = { name, password: 'correct horse', grants: [{ role, namespaces: [namespace] }] };
+    return server.send('POST', '/api/admin/users', { json, headers: root });
+  };
+  expect((await add('root', 'admin', '*')).status).toBe(201);
+  for (const role of builtInRoles) expect((await add(role, role, 'own')).status).toBe(201);
+}
+
+/** Asks every route as the user of a role, in its namespace and in another one. */
+export async function expectRoutesOfRole(server: TestClient, role: string): Promise<void> {
+  const authorization = `Basic ${btoa(`${role}:correct horse`)}`;
+  for (const { method, path, permission } of routes) {
+    for (const namespace of ['own', 'foreign']) {
+      const headers = {
+        authorization,
+        'x-themis-namespace': namespace,
+        'x-request-timeout': '50',
+      };
+      const sent = {
+        headers,
+        ...(method === 'GET' || method === 'DELETE' ? {} : { json: null }),
+      };
+      const answer = await server.open(method, path.replaceAll(/\{\w+\}/g, 'x'), sent);
+      answer.on('error', () => undefined).destroy();
+      const isOpen = permission === 'public';
+      const isAboutAll = path === '/api/admin/verify';
+      const isAllowed = namespace === 'own' && !isAboutAll && allowed[role]!.includes(permission);
+      const where = `${role} ${method} ${path} in ${namespace}`;
+      expect([where, answer.statusCode !== 403]).toEqual([where, isOpen || isAllowed]);
+    }
+  }
+}

@@ -46,7 +46,11 @@ export async function registerNode(
 }
 
 /** Tells a node that is about to become a member what the cluster consists of, and waits until it reads all shards. */
-export async function prepareNode(context: ManagerContext, id: number, wait: WaitOptions): Promise<void> {
+export async function prepareNode(
+  context: ManagerContext,
+  id: number,
+  wait: WaitOptions,
+): Promise<void> {
   const { nodes, ranges, keeper } = context;
   await mustBeFit(context, id, wait);
   await ranges.rememberOwners();
@@ -60,14 +64,20 @@ export async function prepareNode(context: ManagerContext, id: number, wait: Wai
     return status?.shard_count === state.shards || undefined;
   });
   if (isReady !== true)
-    throw memberRefused(`node ${id} has not found the leaders of all shards: can it reach every node?`);
+    throw memberRefused(
+      `node ${id} has not found the leaders of all shards: can it reach every node?`,
+    );
 }
 
 /**
  * Adds shard number `shard`, which owns nothing, and resolves when every node reads it. One that is there already stays
  * as it is, so the call can be repeated. MOVE_REFUSED, REQUEST_TIMEOUT.
  */
-export async function addShard(context: ManagerContext, shard: number, wait: WaitOptions): Promise<void> {
+export async function addShard(
+  context: ManagerContext,
+  shard: number,
+  wait: WaitOptions,
+): Promise<void> {
   const { keeper, survey, shards, ranges, settings } = context;
   const { leaving } = await keeper.read();
   if (shard > shardsMax) throw moveRefused(`a cluster can have ${shardsMax} shards at most`);
@@ -86,7 +96,9 @@ export async function addShard(context: ManagerContext, shard: number, wait: Wai
     if (founders.length === 0)
       throw moveRefused('no node with the role shard has room for another shard: add a node first');
     await ranges.rememberOwners();
-    await keeper.change((state) => (state.shards < shard ? { ...state, shards: shard, founders } : state));
+    await keeper.change((state) =>
+      state.shards < shard ? { ...state, shards: shard, founders } : state,
+    );
   }
   const isOpen = await until(context, wait, async () => {
     const { answers } = await survey();
@@ -118,7 +130,10 @@ async function mustBeFit(context: ManagerContext, id: number, wait: WaitOptions)
 function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string | undefined {
   const { id, members, state, shard_count } = status;
   const isAlone = members.length === 1 && members[0]!.id === id;
-  const isMember = shards.get(1)!.replica.status().members.some(({ nodeId }) => nodeId === id);
+  const isMember = shards
+    .get(1)!
+    .replica.status()
+    .members.some(({ nodeId }) => nodeId === id);
   if ((isAlone && !isMember) || (state?.uuid ?? copy.state?.uuid) !== copy.state?.uuid)
     return 'is a database of its own: start it in an empty folder, with cluster.join';
   if (state === undefined || shard_count > shards.size)

@@ -8,7 +8,9 @@ export interface Locality {
 export const localityFields = ['datacenter', 'rack', 'machine'] as const;
 
 /** The things that a node fails together with, widest first. */
-export function domainsOf(node: Locality & { readonly id: number }): readonly [string, string, string] {
+export function domainsOf(
+  node: Locality & { readonly id: number },
+): readonly [string, string, string] {
   const { id, datacenter = '', rack = '', machine } = node;
   return [datacenter, `${datacenter}\n${rack}`, machine ?? `\n${id}`];
 }

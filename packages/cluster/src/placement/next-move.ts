@@ -130,7 +130,8 @@ class Candidates {
     this.wanted = Math.max(1, Math.min(replicas, machines.size));
     this.usable = holders.filter((node) => node.isReachable && !node.isFull).map(({ id }) => id);
     for (const { shard, voters, learners } of shards)
-      if (shard !== 1) for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
+      if (shard !== 1)
+        for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
   }
 
   mustGiveUp(id: number): boolean {
@@ -145,25 +146,40 @@ class Candidates {
   /** How close a node is to the others among these. */
   crowding(id: number, voters: readonly number[]): number {
     const own = this.#domains.get(id) ?? [];
-    return without(voters, id).reduce((sum, other) => sum + closeness(own, this.#domains.get(other) ?? []), 0);
+    return without(voters, id).reduce(
+      (sum, other) => sum + closeness(own, this.#domains.get(other) ?? []),
+      0,
+    );
   }
 
   /** These nodes, beginning with the one that is furthest from the voters and holds least. */
   ranked(ids: readonly number[], voters: readonly number[]): number[] {
     return [...ids].sort(
-      (a, b) => this.crowding(a, voters) - this.crowding(b, voters) || this.load(a) - this.load(b) || a - b,
+      (a, b) =>
+        this.crowding(a, voters) - this.crowding(b, voters) || this.load(a) - this.load(b) || a - b,
     );
   }
 
   /** The best node to take the place of a voter, and by how much it is further from the others. */
-  successor(id: number, voters: readonly number[]): { readonly by: number; readonly gain: number } | undefined {
+  successor(
+    id: number,
+    voters: readonly number[],
+  ): { readonly by: number; readonly gain: number } | undefined {
     const rest = without(voters, id);
-    const [by] = this.ranked(this.usable.filter((each) => !voters.includes(each)), rest);
-    return by === undefined ? undefined : { by, gain: this.crowding(id, rest) - this.crowding(by, rest) };
+    const [by] = this.ranked(
+      this.usable.filter((each) => !voters.includes(each)),
+      rest,
+    );
+    return by === undefined
+      ? undefined
+      : { by, gain: this.crowding(id, rest) - this.crowding(by, rest) };
   }
 }
 
-function addMissing(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
+function addMissing(
+  nodes: Candidates,
+  { voters, learners }: PlacedShard,
+): MemberChange | undefined {
   if (voters.length >= nodes.wanted) return undefined;
   const usable = nodes.usable.filter((id) => !voters.includes(id));
   // A learner is left over from a step that was interrupted.
@@ -179,7 +195,10 @@ function leave(nodes: Candidates, { voters }: PlacedShard): MemberChange | undef
   return by === undefined ? undefined : { type: 'replace', nodeId, by };
 }
 
-function dropSurplus(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
+function dropSurplus(
+  nodes: Candidates,
+  { voters, learners }: PlacedShard,
+): MemberChange | undefined {
   const [learner] = learners;
   if (learner !== undefined) return { type: 'remove', nodeId: learner };
   if (voters.length <= nodes.wanted) return undefined;
@@ -208,31 +227,49 @@ function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | und
 const catalogueVotersMax = 9;
 
 /** A voter of shard 1 stays one as long as its node is a member, so this shard is spread by adding voters. */
-function placeCatalogue(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
+function placeCatalogue(
+  nodes: Candidates,
+  { voters, learners }: PlacedShard,
+): MemberChange | undefined {
   const staying = nodes.all.filter(({ isLeaving }) => !isLeaving);
   const voting = staying.filter(({ id }) => voters.includes(id));
   const managers = voting.filter(({ mayManage }) => mayManage !== false).length;
   const isNeeded = (node: PlacedNode): boolean =>
     voting.length < nodes.replicas ||
     (node.mayManage !== false && managers < nodes.replicas) ||
-    (nodes.replicas >= 3 && voting.length < catalogueVotersMax && weakensMajority(node, voting, staying));
-  const needed = staying.filter((node) => learners.includes(node.id) && node.isReachable && isNeeded(node));
-  const [promoted] = nodes.ranked(needed.map(({ id }) => id), voters);
+    (nodes.replicas >= 3 &&
+      voting.length < catalogueVotersMax &&
+      weakensMajority(node, voting, staying));
+  const needed = staying.filter(
+    (node) => learners.includes(node.id) && node.isReachable && isNeeded(node),
+  );
+  const [promoted] = nodes.ranked(
+    needed.map(({ id }) => id),
+    voters,
+  );
   if (promoted !== undefined) return { type: 'add', nodeId: promoted };
   const emptied = nodes.all.find(
-    ({ id, isLeaving }) => isLeaving && nodes.load(id) === 0 && [...learners, ...voters].includes(id),
+    ({ id, isLeaving }) =>
+      isLeaving && nodes.load(id) === 0 && [...learners, ...voters].includes(id),
   );
-  return emptied === undefined || voting.length === 0 ? undefined : { type: 'remove', nodeId: emptied.id };
+  return emptied === undefined || voting.length === 0
+    ? undefined
+    : { type: 'remove', nodeId: emptied.id };
 }
 
 /** Whether a node stands outside a datacenter, rack or machine whose loss would leave the voters without a majority. */
-function weakensMajority(node: PlacedNode, voting: readonly PlacedNode[], all: readonly PlacedNode[]): boolean {
+function weakensMajority(
+  node: PlacedNode,
+  voting: readonly PlacedNode[],
+  all: readonly PlacedNode[],
+): boolean {
   return domainsOf(node).some((own, level) => {
     // With two of a kind, one of them always has half of the voters.
     if (new Set(all.map((each) => domainsOf(each)[level])).size < 3) return false;
     const domains = voting.map((each) => domainsOf(each)[level]);
     return domains.some(
-      (domain) => domain !== own && 2 * domains.filter((each) => each === domain).length >= domains.length,
+      (domain) =>
+        domain !== own && 2 * domains.filter((each) => each === domain).length >= domains.length,
     );
   });
 }

@@ -20,22 +20,36 @@ export interface Ownership {
 }
 
 /** The ranges that have to move for it. MOVE_REFUSED where nothing sensible is asked for. */
-export function movesFor(wanted: Resharding, { map, shards, sparesFirst }: Ownership): readonly RangeMove[] {
+export function movesFor(
+  wanted: Resharding,
+  { map, shards, sparesFirst }: Ownership,
+): readonly RangeMove[] {
   const all = Array.from({ length: shards }, (_, n) => n + 1);
-  if (wanted.type === 'rebalance') return movesToEven(map, sparesFirst && shards > 1 ? all.slice(1) : all);
-  const { from, to = all.slice(1).find((id) => !map.shards.includes(id) && id !== from) ?? shards + 1 } = wanted;
+  if (wanted.type === 'rebalance')
+    return movesToEven(map, sparesFirst && shards > 1 ? all.slice(1) : all);
+  const {
+    from,
+    to = all.slice(1).find((id) => !map.shards.includes(id) && id !== from) ?? shards + 1,
+  } = wanted;
   for (const shard of [from, wanted.to ?? from])
     if (!all.includes(shard))
-      throw moveRefused(`there is no shard ${shard}; there are 1 to ${shards}, and themisdb add-shard adds one`);
+      throw moveRefused(
+        `there is no shard ${shard}; there are 1 to ${shards}, and themisdb add-shard adds one`,
+      );
   if (from === to) throw moveRefused(`shard ${from} cannot give a range to itself`);
   const moves =
     wanted.type === 'move'
       ? movesOfRange(map, wanted)
       : (wanted.type === 'split' ? movesToSplit : movesToMerge)(map, from, to);
   if (moves.length > 0) return moves;
-  if (wanted.type !== 'move') throw moveRefused(`${shardName(from)} owns no tokens; themisdb topology --shards shows who does`);
+  if (wanted.type !== 'move')
+    throw moveRefused(
+      `${shardName(from)} owns no tokens; themisdb topology --shards shows who does`,
+    );
   const owner = shardName(map.shardOf(wanted.range.start));
-  throw moveRefused(`${shardName(from)} owns none of these tokens; the first of them belongs to ${owner} already`);
+  throw moveRefused(
+    `${shardName(from)} owns none of these tokens; the first of them belongs to ${owner} already`,
+  );
 }
 
 /** Moves after which these shards own about as many tokens, and others none. Each takes from the end of what a shard has. */
@@ -65,7 +79,8 @@ export function movesToEven(map: ShardMap, shards: readonly number[]): readonly 
     }
   }
   for (const from of emptied)
-    for (const { start, end } of owned.get(from)!) moves.push({ from, to: shards.at(-1)!, range: { start, end } });
+    for (const { start, end } of owned.get(from)!)
+      moves.push({ from, to: shards.at(-1)!, range: { start, end } });
   return moves;
 }
 

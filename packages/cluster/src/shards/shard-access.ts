@@ -39,9 +39,14 @@ export class ShardAccess {
   add(shard: number, replica: Replica): void {
     const { env, nodes, leaderWaitMs } = this.#options;
     const leadership = new Leadership(replica, env);
-    const local = new LedShard(participantOf(replica.store), leadership, { timeoutMs: leaderWaitMs });
+    const local = new LedShard(participantOf(replica.store), leadership, {
+      timeoutMs: leaderWaitMs,
+    });
     this.#leaderships.set(shard, leadership);
     this.#led.set(shard, local);
-    this.#shards.set(shard, new ShardClient({ clock: env.clock, nodes, leadership, local, leaderWaitMs }));
+    this.#shards.set(
+      shard,
+      new ShardClient({ clock: env.clock, nodes, leadership, local, leaderWaitMs }),
+    );
   }
 }

@@ -35,11 +35,15 @@ export class ShardServer implements ShardService {
   readonly #held = new Map<number, Held>();
   #lastState: number;
 
-  constructor(shards: ReadonlyMap<number, Shard>, { clock, random }: Pick<Env, 'clock' | 'random'>) {
+  constructor(
+    shards: ReadonlyMap<number, Shard>,
+    { clock, random }: Pick<Env, 'clock' | 'random'>,
+  ) {
     this.#shards = shards;
     this.#clock = clock;
     // Other nodes may still hold numbers from before a restart, which must not name another state now.
-    this.#lastState = Math.floor(random.float() * 2 ** 24) * 2 ** 28 + Math.floor(random.float() * 2 ** 24);
+    this.#lastState =
+      Math.floor(random.float() * 2 ** 24) * 2 ** 28 + Math.floor(random.float() * 2 ** 24);
   }
 
   async call(shard: number, body: Uint8Array): Promise<Uint8Array> {

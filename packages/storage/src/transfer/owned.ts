@@ -37,7 +37,11 @@ export interface Ownership {
 }
 
 export function encodeOwnership({ owned, moved, addsOwner }: Ownership): Uint8Array {
-  return concatBytes(encodeOwned([moved]), encodeOwned(owned), Uint8Array.of(addsOwner === true ? 1 : 0));
+  return concatBytes(
+    encodeOwned([moved]),
+    encodeOwned(owned),
+    Uint8Array.of(addsOwner === true ? 1 : 0),
+  );
 }
 
 export function decodeOwnership(bytes: Uint8Array): Ownership {

@@ -207,7 +207,10 @@ export function formTransfer(
     counters.set(id, counters.get(id) + change);
     command.put(keys.meta(metaName.count, id), encodeCount(counters.get(id)));
   }
-  command.put(keys.meta(metaName.ownedRanges), encodeOwnership({ owned: after, moved: range, addsOwner }));
+  command.put(
+    keys.meta(metaName.ownedRanges),
+    encodeOwnership({ owned: after, moved: range, addsOwner }),
+  );
   return {
     written: [],
     ranges: writtenBy(keys, pipeline.catalog, transfer),

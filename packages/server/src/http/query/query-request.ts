@@ -18,13 +18,10 @@ export const queryOptions: z.ZodObject = z
     failOnWarning: z.boolean().optional(),
     maxWarningCount: z.int().min(0).optional(),
     profile: z.boolean().optional(),
-    cache: z
-      .boolean()
-      .optional()
-      .meta({
-        description:
-          'Keep the result, and use a kept one while nothing that it was computed from has changed.',
-      }),
+    cache: z.boolean().optional().meta({
+      description:
+        'Keep the result, and use a kept one while nothing that it was computed from has changed.',
+    }),
     asOf: z
       .union([z.string(), z.number()])
       .optional()

@@ -24,6 +24,8 @@ test('with several shards, the first user closes an idle node, and a new key is 
       json: { user: 'root' },
       headers: basic,
     });
+    const listed = await follower!.send('GET', '/api/admin/api-keys', { headers: basic });
+    expect(listed.text).toContain(made.json.id);
     const headers = { authorization: `Bearer ${made.json.key}` };
     const answer = await follower!.send('POST', '/collections', { json: { name }, headers });
     expect(answer.status, answer.text).toBe(201);

@@ -39,7 +39,8 @@ export const accessRoutes: readonly Route[] = [
     summary: 'List the users.',
     answers: { 200: { description: 'By name.', schema: z.object({ users: z.array(user) }) } },
     errors: [],
-    handle({ services }) {
+    async handle({ services }) {
+      await services.access.refresh();
       const users = services.access.book.users();
       return json(200, { users: users.map(userBody).toSorted(byName) });
     },
@@ -121,7 +122,8 @@ export const accessRoutes: readonly Route[] = [
     summary: 'List the API keys, without their secrets.',
     answers: { 200: { description: 'Oldest first.', schema: z.object({ keys: z.array(apiKey) }) } },
     errors: [],
-    handle({ services }) {
+    async handle({ services }) {
+      await services.access.refresh();
       const keys = services.access.book.keys();
       return json(200, { keys: keys.toSorted((a, b) => a.createdMs - b.createdMs).map(keyBody) });
     },

@@ -30,7 +30,8 @@ export const revocationRoutes: readonly Route[] = [
       },
     },
     errors: [],
-    handle({ services }) {
+    async handle({ services }) {
+      await services.access.refresh();
       const records = services.access.book.revocations();
       const newest = records.toSorted((a, b) => b.createdMs - a.createdMs);
       return json(200, { revocations: newest.map(bodyOf) });

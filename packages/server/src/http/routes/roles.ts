@@ -34,7 +34,8 @@ export const roleRoutes: readonly Route[] = [
       200: { description: 'The built-in ones first.', schema: z.object({ roles: z.array(role) }) },
     },
     errors: [],
-    handle({ services }) {
+    async handle({ services }) {
+      await services.access.refresh();
       const all = [...services.access.book.roles].map(([name, { summary, permissions }]) => {
         return { name, summary, permissions, is_built_in: Object.hasOwn(roles, name) };
       });

@@ -102,14 +102,15 @@ function randomToken(value: Value, context: EvaluationContext): Value {
     });
   }
   context.work(length);
-  let out = '';
+  // A string that grows by single characters takes thirty times its length in memory.
+  const out: string[] = [];
   while (out.length < length) {
     for (const byte of context.randomBytes(length - out.length)) {
       // 248 is the largest multiple of 62 a byte can hold: no character is likelier than another.
-      if (byte < 248) out += tokenCharacters[byte % 62]!;
+      if (byte < 248) out.push(tokenCharacters[byte % 62]!);
     }
   }
-  return out;
+  return out.join('');
 }
 
 /** A random UUID (RFC 9562, version 4). */

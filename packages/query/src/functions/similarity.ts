@@ -18,10 +18,12 @@ function* editDistance(
   const source = yield* codePoints(a, context);
   const target = yield* codePoints(b, context);
   context.charge(3 * target.length * 8);
-  let older: number[] = [];
-  let last = Array.from({ length: target.length + 1 }, (_, j) => j);
+  // Three rows take turns: collecting a long row for each character would hold others up.
+  let older = new Uint32Array(target.length + 1);
+  let row = older.slice();
+  let last = older.map((_, j) => j);
   for (let i = 1; i <= source.length; i++) {
-    const row = [i];
+    row[0] = i;
     for (let j = 1; j <= target.length; j++) {
       if (context.work(1)) yield;
       const same = source[i - 1] === target[j - 1];
@@ -29,10 +31,9 @@ function* editDistance(
       const swapped =
         i > 1 && j > 1 && source[i - 1] === target[j - 2] && source[i - 2] === target[j - 1];
       if (transpositions && swapped) cost = Math.min(cost, older[j - 2]! + 1);
-      row.push(cost);
+      row[j] = cost;
     }
-    older = last;
-    last = row;
+    [older, last, row] = [last, row, older];
   }
   return last[target.length]!;
 }

@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
+import type { Catalog, CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
 import { refuseTransaction } from '../collections/collections.ts';
 import type { Session } from '../session.ts';
 
@@ -14,13 +14,12 @@ export class Graphs {
     this.#session = session;
   }
 
-  /** Sorted by name. */
+  /** Sorted by name, and without the collections that the caller may not see. */
   list(): readonly GraphInfo[] {
-    const { database, namespace } = this.#session;
-    database.mustBeOpen();
-    return database.store
-      .catalog()
+    const { catalog, namespace } = this.#session;
+    return catalog
       .graphs(namespace)
+      .map((graph) => (catalog.isPartial === true ? visiblePart(graph, catalog) : graph))
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -61,6 +60,20 @@ export class Graphs {
     this.#session.caller.checkDeadline();
     return this.#session;
   }
+}
+
+function visiblePart(graph: GraphInfo, catalog: Catalog): GraphInfo {
+  const seen = (names: readonly string[]): string[] =>
+    names.filter((name) => catalog.find(graph.namespace, name) !== undefined);
+  return {
+    ...graph,
+    edgeDefinitions: graph.edgeDefinitions.map((one) => ({
+      ...one,
+      from: seen(one.from),
+      to: seen(one.to),
+    })),
+    orphanCollections: seen(graph.orphanCollections),
+  };
 }
 
 /**

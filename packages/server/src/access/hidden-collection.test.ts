@@ -15,6 +15,10 @@ beforeAll(async () => {
   await server.send('POST', '/collections', { json: { name: 'links', type: 'edge' } });
   const link = { _from: 'open/k', _to: 'hidden/k' };
   await server.send('PUT', '/entity/links/l', { json: link });
+  for (const collection of ['links', 'ties']) {
+    const edgeDefinitions = [{ collection, from: ['open'], to: ['shown', 'hidden'] }];
+    await server.send('POST', '/graphs', { json: { name: `by-${collection}`, edgeDefinitions } });
+  }
   const add = (name: string, password: string, grants: object[]): Promise<TestAnswer> =>
     server.send('POST', '/api/admin/users', { json: { name, password, grants }, headers: root });
   await add('root', 'correct horse', [{ role: 'admin', namespaces: ['*'] }]);
@@ -58,7 +62,12 @@ test('a hidden collection is not there, whichever way one asks', async () => {
   }
   const names = (await get('/collections')).json.collections.map((c: { name: string }) => c.name);
   expect(names).toEqual(['links', 'open', 'shown']);
+  expect((await get('/graphs')).json.graphs).toMatchObject([
+    { name: 'by-links', edgeDefinitions: [{ to: ['shown'] }] },
+  ]);
+  expect((await get('/graphs/by-ties')).code).toBe('GRAPH_NOT_FOUND');
   const answers = [
+    await get('/graphs/by-links'),
     await aql('RETURN DOCUMENT(@id)', { id: 'hidden/k' }),
     await aql('RETURN COLLECTIONS()'),
     await aql("FOR v IN 1..1 OUTBOUND 'open/k' links RETURN v"),

@@ -72,6 +72,12 @@ export interface ProvenNode {
   readonly nodeId: number;
   /** Where nodes run several processes: the numbers under which those of this node speak, instead of its own. */
   readonly processIds?: readonly number[];
+  /** For a node that is no member: the role it speaks in, what it is trusted with, and all it may call. */
+  readonly limit?: {
+    readonly role: string;
+    readonly capabilities: readonly string[];
+    readonly operations: readonly string[];
+  };
 }
 
 export interface ConnectionHandlers {

@@ -86,6 +86,8 @@ export interface PeerIdentity {
   readonly clusterId: string;
   /** The role it connects in: `node`, `store`, … */
   readonly role: string;
+  /** What its certificate limits it to. This is not part of the hello. */
+  readonly capabilities?: readonly string[];
 }
 
 /** The operations one side serves, by name. A name may occur under one kind only. */

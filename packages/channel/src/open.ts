@@ -34,7 +34,8 @@ export function openChannel(
   connection: NetworkConnection,
   options: ChannelOptions,
 ): Promise<ShardChannel> {
-  const settings = settingsOf(options);
+  const limit = connection.provenNode?.limit;
+  const settings = settingsOf(options, limit?.operations);
   return new Promise((resolve, reject) => {
     new ByteLink(connection, {
       env: options.env,
@@ -42,8 +43,9 @@ export function openChannel(
       hello: helloOf(options.identity, settings),
       welcome(hello, link) {
         mustBeExpected(hello, options);
-        mustBeProven(hello, connection);
-        const channel = new ChannelEnd(link, hello, settings);
+        mustBeProven(hello, connection, options);
+        const identity = { ...hello.identity, ...(limit && { capabilities: limit.capabilities }) };
+        const channel = new ChannelEnd(link, { ...hello, identity }, settings);
         resolve(channel);
         return channel;
       },
@@ -66,11 +68,14 @@ export function makeLocalChannel(
   return [endA, endB];
 }
 
-function settingsOf({ env, handlers = {}, limits, onDefect }: ChannelOptions): ChannelEndOptions {
+function settingsOf(
+  { env, handlers = {}, limits, onDefect }: ChannelOptions,
+  only?: readonly string[],
+): ChannelEndOptions {
   return {
     env: { clock: env.clock, timers: env.timers, log: env.log },
     limits: makeLimits(limits),
-    served: servedOperations(handlers),
+    served: servedOperations(handlers).filter(({ name }) => only?.includes(name) ?? true),
     onDefect: onDefect ?? (() => {}),
   };
 }
@@ -89,10 +94,19 @@ function helloOf(identity: PeerIdentity, { limits, served }: ChannelEndOptions):
   };
 }
 
-/** A node must not speak under the number of another one. */
-function mustBeProven({ identity }: Hello, { provenNode }: NetworkConnection): void {
+/** A node must not speak under the number of another one, nor in a role that is not its own. */
+function mustBeProven(
+  { identity }: Hello,
+  { provenNode }: NetworkConnection,
+  { expectNodeId }: ChannelOptions,
+): void {
   if (provenNode === undefined) return;
-  const { clusterId, nodeId, processIds = [nodeId] } = provenNode;
+  const { clusterId, nodeId, processIds = [nodeId], limit } = provenNode;
+  if (limit !== undefined && (identity.role !== limit.role || expectNodeId !== undefined))
+    throw new FrameFault(
+      'wrong-node',
+      `node ${nodeId} has the certificate of a ${limit.role}, and cannot be a member`,
+    );
   if (identity.clusterId === clusterId && processIds.includes(identity.nodeId)) return;
   const message = `node ${identity.nodeId} of ${identity.clusterId} has the certificate of node ${nodeId} of ${clusterId}`;
   throw new FrameFault('wrong-node', message);

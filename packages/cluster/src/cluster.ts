@@ -41,6 +41,7 @@ export class Cluster {
   readonly #env: ClusterOptions['env'];
   #manager: Manager | undefined;
   #ranges: ManagerOptions['ranges'] | undefined;
+  #guard: ManagerOptions['guard'];
   #spread: LeaderSpread | undefined;
   #gossip: Gossip | undefined;
   #isDraining = false;
@@ -71,6 +72,7 @@ export class Cluster {
     const { nodes, shards } = this;
     const env = this.#env;
     this.#ranges = options.ranges;
+    this.#guard = options.guard;
     this.#manager = new Manager({ ...options, env, nodes, shards });
     this.#gossip = new Gossip({ env, nodes, shards, everyMs: gossipMs });
     this.#spread = new LeaderSpread({
@@ -125,17 +127,17 @@ export class Cluster {
 
   /**
    * Adds, removes or replaces a node. To be called on the node that leads shard 1. Resolves when every replica is
-   * where it should be then.
+   * where it should be then. `proof` is the signed order, in a secured cluster.
    */
-  changeMembers(change: MemberChange, wait: WaitOptions): Promise<void> {
+  changeMembers(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
     return this.#manager === undefined
       ? this.replica.changeMembers(change, wait)
-      : this.#manager.placer.changeNodes(change, wait);
+      : this.#manager.placer.changeNodes(change, wait, proof);
   }
 
   /** Does for another node what `changeMembers` does there for the shards it leads. */
   takeMemberChange(body: Uint8Array, context: CallContext): Promise<Uint8Array> {
-    return takeMemberChange(this.shards, body, context);
+    return takeMemberChange({ shards: this.shards, guard: this.#guard }, body, context);
   }
 
   async close(): Promise<void> {

@@ -53,3 +53,5 @@ export {
   type RequestRouterOptions,
 } from './requests/request-router.ts';
 export type { JobOrders } from './manager/context.ts';
+export type { NodeLimits } from './placement/node-limits.ts';
+export { ShardGuard, type Ordered } from './shards/shard-guard.ts';

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { Identity } from './identity.ts';
 import { decryptKey, encryptKey, issue, keyText, makeAuthority, type Certified } from './issue.ts';
-import { nodeProfile } from './profile.ts';
+import { nodeProfile, type Profile } from './profile.ts';
 
 /**
  * The authorities of a cluster: a root, and below it one for each kind of certificate. They all have the
@@ -34,9 +34,15 @@ export function makeAuthorities(cluster: string, nowMs: number): Authorities {
 /** What a node needs: its certificate and key, and the certificates of all authorities. */
 export function nodeFiles(
   authorities: Authorities,
-  { cluster, node, hosts, nowMs }: NodeCertificate,
+  { cluster, node, hosts, nowMs, profile }: NodeCertificate,
 ): Files {
-  const identity = { kind: 'node', cluster, name: String(node), ...nodeProfile } as const;
+  const identity = {
+    kind: 'node',
+    cluster,
+    name: String(node),
+    ...nodeProfile,
+    ...profile,
+  } as const;
   const own = issue(authorities.node, { identity, hosts, nowMs, days });
   const files = { 'node.crt': chain(own, authorities.node), 'node.key': keyText(own.key) };
   return { ...files, ...certificateFiles(authorities) };
@@ -48,6 +54,7 @@ export interface NodeCertificate {
   /** Host names and addresses by which others reach the node. */
   readonly hosts: readonly string[];
   readonly nowMs: number;
+  readonly profile?: Profile | undefined;
 }
 
 /** What an operator or a user needs: a certificate with its key, and the root to check servers by. */

@@ -27,17 +27,22 @@ export function identityOf(certificate: X509Certificate): Identity | undefined {
   if (leaf?.uris.length !== 1) return undefined;
   const found = uriForms.map((form) => form.exec(leaf.uris[0]!)?.groups).find(Boolean);
   if (found === undefined) return undefined;
-  const { kind, cluster, name } = found as unknown as Identity;
+  const {
+    kind = 'node',
+    cluster,
+    name,
+  } = found as unknown as Omit<Identity, 'kind'> & Partial<Identity>;
   if (kind === 'node' && !/^[1-9]\d{0,8}$/.test(name)) return undefined;
   return [cluster, name].every(isIdentityName)
     ? { kind, cluster, name, ...leaf.profile }
     : undefined;
 }
 
-/** The second form is for authorities that issue SPIFFE ids only. The issuer vouches for its domain. */
+/** The second form is for authorities that issue SPIFFE ids only. The issuer vouches for its domain. The third names a node. */
 const uriForms = [
   /^urn:themis:(?<kind>node|operator|user):(?<cluster>[^:]+):(?<name>[^:]+)$/,
   /^spiffe:\/\/[a-z0-9._-]+\/(?<cluster>[^/]+)\/(?<kind>node|operator|user)\/(?<name>[^/]+)$/,
+  /^urn:themis:shard:(?<cluster>[^:]+):0*(?<name>\d+)$/,
 ];
 
 /** Whether the authority signed the certificate. Dates are not looked at. */

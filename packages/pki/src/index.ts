@@ -21,4 +21,4 @@ export {
 } from './issue.ts';
 export { RootKeys, splitKeys, withNewKey } from './root-keys.ts';
 export { normalSerial, readCertificates, readRevokedSerials } from './pem.ts';
-export { limitOfNode, type Profile } from './profile.ts';
+export { faultOfNode, nodeProfile, shardNumberOf, type Profile } from './profile.ts';

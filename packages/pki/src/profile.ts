@@ -16,24 +16,33 @@ export interface Profile {
 
 export const nodeProfile = { role: 'node', capabilities: ['read', 'write', 'replicate'] } as const;
 
-/**
- * Every node may come to hold, lead and serve every shard. A certificate that allows less is therefore refused,
- * rather than its limit ignored. Returns the reason, if there is one.
- */
-export function limitOfNode(profile: Profile): string | undefined {
+/** Elections decide who is primary, so the last two mean the same as `node`. */
+const nodeRoles = ['node', 'router', 'manager', 'primary', 'replica'];
+
+/** The number in `shard-002` or `shard_002`; NaN for other texts. */
+export function shardNumberOf(name: string): number {
+  return Number(/^shard[-_]0*([1-9]\d{0,3})$/.exec(name)?.[1]);
+}
+
+/** Why no node can work under this profile, if that is so. A limit that cannot be understood is not ignored. */
+export function faultOfNode(profile: Profile): string | undefined {
   const {
     role = 'node',
     capabilities,
     shards,
-    tokenRangeStart = '0',
-    tokenRangeEnd = 'f',
+    tokenRangeStart: first,
+    tokenRangeEnd: last,
   } = profile;
-  const missing = nodeProfile.capabilities.find((one) => capabilities?.includes(one) === false);
-  if (role !== 'node') return `its role is ${role}, and only the role node can be a member`;
-  if (missing !== undefined) return `it lacks the capability ${missing}, which every node needs`;
-  if (shards === undefined && /^0+$/.test(tokenRangeStart) && /^f+$/.test(tokenRangeEnd))
-    return undefined;
-  return 'it limits the node to some shards or tokens, which this version cannot keep to; issue one without';
+  if (!nodeRoles.includes(role)) return `its role is ${role}; allowed: ${nodeRoles.join(', ')}`;
+  // Any member may be elected, and then reads, writes and replicates.
+  const needed = role === 'router' ? ['read'] : nodeProfile.capabilities;
+  const missing = needed.find((one) => capabilities?.includes(one) === false);
+  if (missing !== undefined)
+    return `it lacks the capability ${missing}, which the role ${role} needs`;
+  const odd = shards?.find((name) => Number.isNaN(shardNumberOf(name)));
+  if (odd !== undefined)
+    return `it names the shard ${JSON.stringify(odd)}; shards are named like shard-002`;
+  return first && last && first > last ? 'its range of tokens ends before it begins' : undefined;
 }
 
 /** The enterprise number for examples (RFC 5612), until the project has its own. */

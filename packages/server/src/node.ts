@@ -7,6 +7,7 @@ import {
   ClusterNodes,
   ShardAccess,
   StateCopy,
+  type ClusterNodesOptions,
   type ShardService,
 } from '@themisdb/cluster';
 import {
@@ -20,6 +21,7 @@ import { themisError, version } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { Access } from './access/access.ts';
 import { watchCertificates } from './access/certificate-watch.ts';
+import { prepareRevoking } from './access/prepare-revoking.ts';
 import { Users } from './access/users.ts';
 import { AuditHeads } from './audit/audit-heads.ts';
 import { AuditLog } from './audit/audit-log.ts';
@@ -39,6 +41,7 @@ import {
 import { exitForDefect } from './defect-exit.ts';
 import { CertificateFolder } from './env/certificate-folder.ts';
 import { makeJsonLog, nodeNetwork } from './env/index.ts';
+import { nodeLimits } from './env/node-profile.ts';
 import { makeTlsNetwork } from './env/tls-network.ts';
 import { takeForwarded } from './http/forwarding/forwarded-carrier.ts';
 import { ServerMetrics } from './http/observing/metrics.ts';
@@ -133,6 +136,7 @@ export class DatabaseNode {
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
+    if (this.certificates && data.ranges) prepareRevoking(this.#services);
     access.onChange = (mayGoOn) => {
       const decide: Decide = (who, need) => database.isAllowed(who, need) && mayGoOn(who, need);
       this.#endRevoked();
@@ -174,7 +178,8 @@ export class DatabaseNode {
       givenNetwork ??
       (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates, config.processes));
     const watchdog = isWatched ? new Watchdog(config, log) : undefined;
-    const nodes = await openNodes(config, { env, network, onDefect });
+    const limitsOf = certificates && nodeLimits(certificates, config.processes);
+    const nodes = await openNodes(config, { env, network, onDefect, limitsOf });
     nodes.setRegistered(copy.state?.nodes ?? []);
     const { leaderWaitMs } = config.cluster;
     let shards: ShardAccess | undefined;
@@ -359,7 +364,7 @@ function notClosed(timeoutMs: number): Error {
 /** Opens the connections to other nodes. A node without a number runs alone and has none. */
 function openNodes(
   { cluster }: ServerConfig,
-  world: { env: Env; network: Network; onDefect: (error: unknown) => void },
+  world: Pick<ClusterNodesOptions, 'env' | 'network' | 'onDefect' | 'limitsOf'>,
 ): Promise<ClusterNodes> {
   const isAlone = cluster.node === 0;
   return ClusterNodes.open({
@@ -423,7 +428,7 @@ function makeServices(
   const { isAllowed = access.isAllowed } = given;
   const orders = given.certificates && new Orders(database, given.certificates, env.clock);
   const sharded =
-    data.ranges && new ShardedNode({ ...given, config, data, database, cluster, orders });
+    data.ranges && new ShardedNode({ ...given, config, data, database, cluster, orders, audit });
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock });

@@ -41,7 +41,13 @@ export { isRetention } from './series/retention.ts';
 export { positionOf } from './series/points.ts';
 export { addPoints, addTotals, emptyTotals, riseOver } from './series/totals.ts';
 export { PointRecord, type SeriesOfPoints } from './series/point-record.ts';
-export { decodeOwned, encodeOwned, type OwnedRanges } from './transfer/owned.ts';
+export {
+  decodeOwned,
+  encodeOwned,
+  withoutRange,
+  type OwnedRanges,
+  type OwnershipChange,
+} from './transfer/owned.ts';
 export { stepBytesMax, type MovedPart, type RangeMove } from './transfer/range-mover.ts';
 export {
   verify,

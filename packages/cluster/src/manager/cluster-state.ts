@@ -26,6 +26,8 @@ export interface ClusterState {
   readonly leaving: readonly number[];
   /** Those of them that were given up because they did not answer. They are added again when they do. */
   readonly lost: readonly number[];
+  /** In a secured cluster: the signed order by which each of the others leaves. */
+  readonly dismissals?: Readonly<Record<number, string | undefined>> | undefined;
   readonly isPaused: boolean;
   /** The last jobs, oldest first. Only the newest can be running. */
   readonly jobs: readonly Job[];
@@ -54,6 +56,8 @@ export interface Job {
   readonly isAutomatic: boolean;
   /** The operator's signature, in a secured cluster. */
   readonly order?: JobOrder | undefined;
+  /** The whole signed order, by which source and target check the newest job. */
+  readonly proof?: string | undefined;
   readonly moves: readonly StoredMove[];
   readonly bytesPerSecond: number;
   readonly createdMs: number;

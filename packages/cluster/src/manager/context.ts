@@ -2,6 +2,7 @@ import type { Env } from '@themisdb/base';
 import type { SpanningStore } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
+import type { ShardGuard } from '../shards/shard-guard.ts';
 import type { Job } from './cluster-state.ts';
 import type { StateCopy } from './state-copy.ts';
 import type { StateKeeper } from './state-keeper.ts';
@@ -30,6 +31,7 @@ export interface ManagerContext {
   readonly copy: StateCopy;
   /** Absent without certificates. */
   readonly orders?: JobOrders | undefined;
+  readonly guard?: ShardGuard | undefined;
   readonly keeper: StateKeeper;
   /** Asks all members how they are, and brings their copies of the state up to date. */
   readonly survey: () => Promise<Survey>;
@@ -37,8 +39,8 @@ export interface ManagerContext {
 
 /** Ties jobs to signed orders, outside the metadata store: whoever can write there cannot make up a job. */
 export interface JobOrders {
-  /** Notes which moves the order of a new job stands for. */
-  bind(job: Job): Promise<void>;
+  /** Notes which moves the order of a new job stands for. Resolves with the proof of that order. */
+  bind(job: Job): Promise<string | undefined>;
   /** Rejects unless the job is the one that was bound, and its signature still counts. */
   check(job: Job): Promise<void>;
 }

@@ -1,5 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import type { RangeMove } from '@themisdb/storage';
+import { mustAllHold } from '../placement/node-limits.ts';
 import { moveRefused } from '../placement/range-moves.ts';
 import { runningJob, storedMove, withJob, type ClusterState, type Job } from './cluster-state.ts';
 import type { ManagerContext } from './context.ts';
@@ -42,7 +43,9 @@ export class Jobs {
     { bytesPerSecond = bytesPerSecondDefault, isAutomatic = false, order }: JobOptions = {},
   ): Promise<void> {
     const nodes = await this.#context.survey();
-    for (const { to } of moves) {
+    for (const { to, range } of moves) {
+      const { voters, learners } = nodes.placedShard(to);
+      mustAllHold(this.#context.nodes.limitsOf, [...voters, ...learners], to, [range]);
       nodes.mustBeWhole(to);
       nodes.mustHaveRoom(to);
     }
@@ -84,8 +87,15 @@ export class Jobs {
 
   async #start(addJob: (state: ClusterState) => ClusterState): Promise<void> {
     const { orders, keeper } = this.#context;
-    await orders?.bind(runningJob(addJob(await keeper.read()))!);
-    await this.#change(addJob);
+    const proof = await orders?.bind(runningJob(addJob(await keeper.read()))!);
+    await this.#change((before) => {
+      const state = addJob(before);
+      const jobs = state.jobs.map((job) => ({
+        ...job,
+        proof: job === runningJob(state) ? proof : undefined,
+      }));
+      return { ...state, jobs };
+    });
   }
 
   async #change(change: (state: ClusterState) => ClusterState): Promise<void> {

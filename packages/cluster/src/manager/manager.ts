@@ -3,6 +3,7 @@ import type { RangeMove } from '@themisdb/storage';
 import type { NodeAddress } from '../nodes/cluster-nodes.ts';
 import type { NodeStatus } from '../nodes/topology.ts';
 import { suggestionsFor, type Suggestion } from '../placement/advice.ts';
+import { mayHold } from '../placement/node-limits.ts';
 import { movesFor, type Resharding } from '../placement/range-moves.ts';
 import { runningJob, storedRange, type ClusterState } from './cluster-state.ts';
 import type { ManagerContext, WaitOptions } from './context.ts';
@@ -84,9 +85,12 @@ export class Manager {
 
   /** The ranges that would move. A split may name a shard that has to be added for it. MOVE_REFUSED. */
   async plan(wanted: Resharding): Promise<readonly RangeMove[]> {
-    const { ranges } = this.#context;
+    const { ranges, nodes } = this.#context;
     const [seen] = await Promise.all([this.#survey(), ranges.refresh()]);
-    const sparesFirst = !seen.answers.every((status) => hasRole(status, 'shard'));
+    const sparesFirst = !seen.answers.every(
+      (status) =>
+        hasRole(status, 'shard') && mayHold(nodes.limitsOf(status.id), 1, ranges.shardMap.ranges),
+    );
     return movesFor(wanted, { map: ranges.shardMap, shards: ranges.shardCount, sparesFirst });
   }
 

@@ -1,6 +1,7 @@
 import { hasCode, Serial } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
+import { shardName } from '@themisdb/sharding';
 import { changeAtLeader } from '../members/change-members.ts';
 import { statusOfNode } from '../nodes/topology.ts';
 import {
@@ -10,6 +11,7 @@ import {
   type Move,
   type Placement,
 } from '../placement/next-move.ts';
+import { mayHold } from '../placement/node-limits.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { lookAgainMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { Duty } from './duty.ts';
@@ -60,7 +62,7 @@ export class Placer {
    * Changes the nodes of the cluster; resolves when all replicas are where they should be then. MEMBER_CHANGE_REFUSED;
    * after REQUEST_TIMEOUT, or when the caller leaves, it goes on by itself.
    */
-  async changeNodes(change: MemberChange, wait: WaitOptions): Promise<void> {
+  async changeNodes(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
     const { env, keeper } = this.#context;
     const { type, nodeId } = change;
     const comes = type === 'replace' ? change.by : type === 'remove' ? undefined : nodeId;
@@ -71,7 +73,7 @@ export class Placer {
     if (goes !== undefined && !this.members.includes(goes) && !leaving.includes(goes))
       throw memberRefused(`node ${goes} is no member; the members are ${this.members.join(', ')}`);
     if (comes !== undefined) await this.#admit(comes, wait);
-    if (goes !== undefined) await this.#dismiss(goes);
+    if (goes !== undefined) await this.#dismiss(goes, proof);
     try {
       await this.#settle(endMs, wait.signal);
     } catch (error) {
@@ -87,7 +89,8 @@ export class Placer {
     const seen = await this.#context.survey();
     const unreachable = [...seen.statuses.keys()].filter((id) => !seen.statuses.get(id));
     try {
-      const next = movesFrom(this.#placementOf(seen, leaving), movesShownMax);
+      const placement = this.#placementOf(seen, leaving);
+      const next = movesFrom(placement, movesShownMax);
       const moves =
         underWay === undefined
           ? next
@@ -98,7 +101,7 @@ export class Placer {
         moves,
         leaving,
         unreachable,
-        problem: moves.length === 0 && !isBlocked ? undefined : problem,
+        problem: moves.length === 0 && !isBlocked ? beyondLimits(placement) : problem,
       };
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
@@ -116,7 +119,7 @@ export class Placer {
     });
   }
 
-  async #dismiss(id: number): Promise<void> {
+  async #dismiss(id: number, proof: string | undefined): Promise<void> {
     const { keeper, copy } = this.#context;
     if (this.members.includes(id)) {
       const placement = await this.#look([...copy.state!.leaving, id]);
@@ -126,7 +129,10 @@ export class Placer {
     }
     await keeper.change((before) => {
       const state = staying(before, id);
-      return { ...state, leaving: [...state.leaving, id] };
+      const open = this.members.map(
+        (each) => [each, each === id ? proof : state.dismissals?.[each]] as const,
+      );
+      return { ...state, leaving: [...state.leaving, id], dismissals: Object.fromEntries(open) };
     });
   }
 
@@ -187,7 +193,7 @@ export class Placer {
 
   /** Makes one step, after those that others have begun. False if there was none to make. */
   #step(signal: AbortSignal): Promise<boolean> {
-    const { env, nodes, shards, keeper, copy } = this.#context;
+    const { env, nodes, shards, keeper, copy, guard } = this.#context;
     return this.#steps.run(async () => {
       const { leaving } = copy.state!;
       const move = nextMove(await this.#look(leaving));
@@ -198,7 +204,10 @@ export class Placer {
       this.#move = move;
       try {
         const endMs = env.clock.monotonicMs() + moveMsMax;
-        await changeAtLeader({ clock: env.clock, nodes, shards }, { ...move, endMs, signal });
+        await changeAtLeader(
+          { clock: env.clock, nodes, shards, guard },
+          { ...move, endMs, signal },
+        );
         this.duty.problem = undefined;
         return true;
       } finally {
@@ -213,10 +222,13 @@ export class Placer {
   }
 
   #placementOf(seen: Survey, leaving: readonly number[]): Placement {
-    const { shards, settings } = this.#context;
+    const { shards, settings, ranges } = this.#context;
     return {
       replicas: settings.replicas,
-      shards: [...shards.keys()].map((shard) => seen.placedShard(shard)),
+      shards: [...shards.keys()].map((shard) => ({
+        ...seen.placedShard(shard),
+        owned: ranges.shardMap.rangesOf(shard),
+      })),
       nodes: seen.placedNodes(leaving),
     };
   }
@@ -224,7 +236,23 @@ export class Placer {
 
 function staying(state: ClusterState, id: number): ClusterState {
   const others = (ids: readonly number[]): number[] => ids.filter((each) => each !== id);
-  return { ...state, leaving: others(state.leaving), lost: others(state.lost) };
+  const dismissals = state.dismissals && { ...state.dismissals, [id]: undefined };
+  return { ...state, leaving: others(state.leaving), lost: others(state.lost), dismissals };
+}
+
+/** Names a node that stores data which its certificate does not allow it. */
+function beyondLimits({ nodes, shards }: Placement): string | undefined {
+  for (const { shard, voters, learners, owned = [] } of shards) {
+    const holders = nodes.filter(({ id }) => [...voters, ...learners].includes(id));
+    const barred = holders.find(({ limits = {} }) => !mayHold(limits, shard, owned));
+    if (barred === undefined || owned.length === 0) continue;
+    const wayOut =
+      shard === 1
+        ? 'every node holds that shard, so empty it with themisdb rebalance'
+        : 'add a node that may take it';
+    return `the certificate of node ${barred.id} does not allow it the data of ${shardName(shard)}: ${wayOut}`;
+  }
+  return undefined;
 }
 
 function noRoomFor(id: number): string {

@@ -44,6 +44,7 @@ export class Survey {
       isFull: status?.is_full === true,
       holdsShards: hasRole(status, 'shard'),
       mayManage: hasRole(status, 'manager'),
+      limits: this.#nodes.limitsOf(id),
     }));
   }
 

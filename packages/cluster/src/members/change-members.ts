@@ -4,11 +4,14 @@ import { themisError } from '@themisdb/protocol';
 import type { MemberChange, MemberStatus, Replica } from '@themisdb/replication';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
+import type { ShardGuard } from '../shards/shard-guard.ts';
 
 export interface ChangeMembersParts {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly nodes: ClusterNodes;
   readonly shards: ReadonlyMap<number, Leadership>;
+  /** Absent without certificates. */
+  readonly guard?: ShardGuard | undefined;
 }
 
 /** What a node asks the leader of a shard, as JSON. */
@@ -30,7 +33,7 @@ interface Asked {
 
 /** Changes the members of one shard at its leader, wherever that is. REQUEST_TIMEOUT, MEMBER_CHANGE_REFUSED. */
 export async function changeAtLeader(
-  { clock, nodes, shards }: ChangeMembersParts,
+  { clock, nodes, shards, guard }: ChangeMembersParts,
   { shard, change, endMs, signal }: Asked,
 ): Promise<void> {
   const leadership = shards.get(shard)!;
@@ -39,7 +42,8 @@ export async function changeAtLeader(
     const timeoutMs = endMs - clock.monotonicMs();
     if (leader === undefined || timeoutMs <= 0) throw notInTime(shard);
     try {
-      if (leader === nodes.nodeId) await changeMembersOf(leadership.replica, change, timeoutMs);
+      if (leader === nodes.nodeId)
+        await changeMembersOf(leadership.replica, change, timeoutMs, guard);
       else await nodes.changeMembers(leader, encode({ shard, change }), timeoutMs);
       return;
     } catch (error) {
@@ -52,7 +56,7 @@ export async function changeAtLeader(
 
 /** Answers a node that changes members: for one shard, which this node should lead. NOT_LEADER. */
 export async function takeMemberChange(
-  shards: ReadonlyMap<number, Leadership>,
+  { shards, guard }: Pick<ChangeMembersParts, 'shards' | 'guard'>,
   body: Uint8Array,
   context: CallContext,
 ): Promise<Uint8Array> {
@@ -61,7 +65,17 @@ export async function takeMemberChange(
   if (leadership === undefined) {
     throw themisError('MEMBER_CHANGE_REFUSED', { message: `this node has no shard ${shard}` });
   }
-  await changeMembersOf(leadership.replica, change, context.remainingMs() ?? timeoutMsDefault);
+  const { nodeId } = context.peer;
+  if (nodeId !== shards.get(1)!.leader) {
+    const message = `only the manager changes members, and node ${nodeId} is not known here as the manager`;
+    throw themisError('MEMBER_CHANGE_REFUSED', { message });
+  }
+  await changeMembersOf(
+    leadership.replica,
+    change,
+    context.remainingMs() ?? timeoutMsDefault,
+    guard,
+  );
   return emptyBytes;
 }
 
@@ -70,9 +84,11 @@ async function changeMembersOf(
   replica: Replica,
   change: MemberChange,
   timeoutMs: number,
+  guard: ShardGuard | undefined,
 ): Promise<void> {
-  const { role, members } = replica.status();
+  const { shard, role, members } = replica.status();
   if (role === 'leader' && isInForce(change, members)) return;
+  if (role === 'leader') await guard?.checkMembers(shard, change);
   await replica.changeMembers(change, { timeoutMs });
 }
 

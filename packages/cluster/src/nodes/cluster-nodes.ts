@@ -13,6 +13,7 @@ import { themisError } from '@themisdb/protocol';
 import { tryClusterState, type ClusterState } from '../manager/cluster-state.ts';
 import type { StateCopy } from '../manager/state-copy.ts';
 import type { Locality } from '../placement/locality.ts';
+import type { NodeLimits } from '../placement/node-limits.ts';
 import { ChannelTransport } from './raft-transport.ts';
 import {
   shardCall,
@@ -42,6 +43,8 @@ export interface ClusterNodesOptions {
   readonly listen: string | undefined;
   /** All nodes; the list may include this one. */
   readonly nodes: readonly NodeAddress[];
+  /** What the certificate of a node says, if it has shown one. */
+  readonly limitsOf?: ((id: number) => NodeLimits | undefined) | undefined;
   /** Called when a handler throws anything but a ThemisError. */
   readonly onDefect: (error: unknown) => void;
 }
@@ -175,8 +178,12 @@ export class ClusterNodes {
   addressOf(id: number): NodeAddress | undefined {
     const { listen: address } = this.#options;
     const url = this.urlOf(id);
-    return this.#addresses.get(id) ?? (address && url ? { id, address, url } : undefined);
+    const known = this.#addresses.get(id) ?? (address && url ? { id, address, url } : undefined);
+    const { datacenter } = this.limitsOf(id);
+    return known === undefined || datacenter === undefined ? known : { ...known, datacenter };
   }
+
+  readonly limitsOf = (id: number): NodeLimits => this.#options.limitsOf?.(id) ?? {};
 
   peerOf(id: number): Peer | undefined {
     return this.#byId.get(id);

@@ -1,5 +1,7 @@
 import type { MemberChange } from '@themisdb/replication';
+import type { TokenRange } from '@themisdb/sharding';
 import { closeness, domainsOf, type Locality } from './locality.ts';
+import { mayHold, type NodeLimits } from './node-limits.ts';
 
 /** Which nodes hold which shards. */
 export interface Placement {
@@ -19,6 +21,7 @@ export interface PlacedNode extends Locality {
   /** False if it is to hold shard 1 only. */
   readonly holdsShards?: boolean;
   readonly mayManage?: boolean;
+  readonly limits?: NodeLimits;
 }
 
 export interface PlacedShard {
@@ -26,6 +29,7 @@ export interface PlacedShard {
   /** Numbers of nodes. */
   readonly voters: readonly number[];
   readonly learners: readonly number[];
+  readonly owned?: readonly TokenRange[];
 }
 
 export interface Move {
@@ -45,7 +49,7 @@ export function nextMove(placement: Placement): Move | undefined {
   const others = placement.shards.filter(({ shard }) => shard !== 1);
   for (const repair of [addMissing, leave, dropSurplus, spreadOut, evenOut]) {
     for (const shard of others) {
-      const change = repair(nodes, shard);
+      const change = repair(nodes.allowedFor(shard), shard);
       if (change !== undefined) return { shard: shard.shard, change };
     }
   }
@@ -56,13 +60,21 @@ export function nextMove(placement: Placement): Move | undefined {
 
 /** The best nodes for a new shard. */
 export function foundersOf(placement: Placement): readonly number[] {
-  const nodes = new Candidates(placement);
+  const nodes = new Candidates(placement).allowedFor({ shard: placement.shards.length + 1 });
   const voters: number[] = [];
   for (;;) {
     const change = addMissing(nodes, { shard: 0, voters, learners: [] });
     if (change === undefined) return voters;
     voters.push(change.nodeId);
   }
+}
+
+/** The number of voters that a shard should have. */
+export function votersWanted(
+  placement: Placement,
+  shard: Pick<PlacedShard, 'shard' | 'owned'>,
+): number {
+  return new Candidates(placement).allowedFor(shard).wanted;
 }
 
 /** Whether the others can take all that a leaving node holds. */
@@ -87,7 +99,9 @@ export function movesFrom(placement: Placement, max: number): readonly Move[] {
 export function afterMove(placement: Placement, { shard, change }: Move): Placement {
   return {
     ...placement,
-    shards: placement.shards.map((each) => (each.shard === shard ? changed(each, change) : each)),
+    shards: placement.shards.map((each) =>
+      each.shard === shard ? { ...each, ...changed(each, change) } : each,
+    ),
   };
 }
 
@@ -120,8 +134,10 @@ class Candidates {
   /** Replicas that each node holds, without those of shard 1. */
   readonly #loads = new Map<number, number>();
   readonly #domains: ReadonlyMap<number, readonly string[]>;
+  readonly #shards: Placement['shards'];
 
   constructor({ nodes, shards, replicas }: Placement) {
+    this.#shards = shards;
     this.all = nodes;
     this.replicas = replicas;
     this.#domains = new Map(nodes.map((node) => [node.id, domainsOf(node)]));
@@ -132,6 +148,16 @@ class Candidates {
     for (const { shard, voters, learners } of shards)
       if (shard !== 1)
         for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
+  }
+
+  /** Without the nodes whose certificates do not allow them this shard. */
+  allowedFor({ shard, owned = [] }: Pick<PlacedShard, 'shard' | 'owned'>): Candidates {
+    const isAllowed = ({ limits = {} }: PlacedNode): boolean => mayHold(limits, shard, owned);
+    if (this.all.every(isAllowed)) return this;
+    const nodes = this.all.map((node) =>
+      isAllowed(node) ? node : { ...node, holdsShards: false },
+    );
+    return new Candidates({ nodes, shards: this.#shards, replicas: this.replicas });
   }
 
   mustGiveUp(id: number): boolean {
@@ -189,7 +215,8 @@ function addMissing(
 
 function leave(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
   const nodeId = voters.find((id) => nodes.mustGiveUp(id));
-  if (nodeId === undefined) return undefined;
+  // A shard that no node may hold keeps all its replicas.
+  if (nodeId === undefined || nodes.all.every(({ id }) => nodes.mustGiveUp(id))) return undefined;
   if (voters.length > nodes.wanted) return { type: 'remove', nodeId };
   const by = nodes.successor(nodeId, voters)?.by;
   return by === undefined ? undefined : { type: 'replace', nodeId, by };
@@ -201,7 +228,7 @@ function dropSurplus(
 ): MemberChange | undefined {
   const [learner] = learners;
   if (learner !== undefined) return { type: 'remove', nodeId: learner };
-  if (voters.length <= nodes.wanted) return undefined;
+  if (voters.length <= nodes.wanted || voters.every((id) => nodes.mustGiveUp(id))) return undefined;
   return { type: 'remove', nodeId: nodes.ranked(voters, voters).at(-1)! };
 }
 

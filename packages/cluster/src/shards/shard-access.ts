@@ -5,6 +5,7 @@ import { Leadership } from '../leadership/leadership.ts';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
 import { LedShard } from './led-shard.ts';
 import { ShardClient } from './shard-client.ts';
+import type { ShardGuard } from './shard-guard.ts';
 import { ShardServer } from './shard-server.ts';
 
 export interface ShardAccessOptions {
@@ -24,6 +25,7 @@ export class ShardAccess {
   readonly leaderships: ReadonlyMap<number, Leadership> = this.#leaderships;
   readonly shards: ReadonlyMap<number, Shard> = this.#shards;
   readonly server: ShardServer;
+  #guard: ShardGuard | undefined;
 
   constructor(options: ShardAccessOptions) {
     this.#options = options;
@@ -36,9 +38,16 @@ export class ShardAccess {
     return [...this.#led.values()].map(({ requests }) => requests);
   }
 
+  /** Has the guard check the transfers of all shards, also of those that are added later. */
+  setGuard(guard: ShardGuard): void {
+    this.#guard = guard;
+    for (const [shard, { replica }] of this.#leaderships) guard.watch(shard, replica);
+  }
+
   add(shard: number, replica: Replica): void {
     const { env, nodes, leaderWaitMs } = this.#options;
     const leadership = new Leadership(replica, env);
+    this.#guard?.watch(shard, replica);
     const local = new LedShard(participantOf(replica.store), leadership, {
       timeoutMs: leaderWaitMs,
     });

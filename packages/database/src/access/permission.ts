@@ -76,8 +76,12 @@ export function denial(principal: Principal, { permission, namespace, collection
         'this server has users: log in (POST /auth/login), or send an API key as Authorization: Bearer',
     });
   }
+  const via =
+    'via' in principal
+      ? `; the router that passed the request on may only ${principal.via.join(', ')}`
+      : '';
   return themisError('PERMISSION_DENIED', {
-    message: `this needs the permission ${permission} in ${collection === undefined ? '' : `collection ${collection} of `}namespace ${namespace}`,
+    message: `this needs the permission ${permission} in ${collection === undefined ? '' : `collection ${collection} of `}namespace ${namespace}${via}`,
     details: { permission },
   });
 }

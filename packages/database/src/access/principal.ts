@@ -17,6 +17,8 @@ export type Principal =
       readonly name: string;
       readonly token?: string;
       readonly certificate?: string;
+      /** The capabilities of the router that the request came through, if they limit it. */
+      readonly via?: readonly string[];
     }
   /** A person who runs the cluster and has proved it by a certificate, or by a login made with it. */
   | {
@@ -26,6 +28,7 @@ export type Principal =
       readonly certificate: string;
       /** What the certificate limits the operator to. Absent: no limit. */
       readonly capabilities?: readonly string[] | undefined;
+      readonly via?: readonly string[];
     };
 
 export const anyone: Principal = { type: 'anyone' };

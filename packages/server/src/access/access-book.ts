@@ -9,6 +9,7 @@ import {
   type RoleName,
 } from '@themisdb/database';
 import type { RevocationRecord, RoleRecord, TokenRecord, UserRecord } from './access-records.ts';
+import { passes } from './router-limits.ts';
 
 interface KnownUser {
   readonly record: UserRecord;
@@ -119,6 +120,7 @@ export class AccessBook {
     if (need.permission === 'public') return true;
     if (principal.type === 'anyone') return this.isOpen;
     if (principal.type === 'stranger') return false;
+    if (principal.via !== undefined && !passes(principal.via, need.permission)) return false;
     if (principal.certificate !== undefined && this.isRevoked(principal.certificate)) return false;
     if (principal.type === 'operator') {
       const hasEnded = principal.token !== undefined && !this.#tokens.has(principal.token);

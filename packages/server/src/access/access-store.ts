@@ -1,15 +1,14 @@
-import { hasCode } from '@themisdb/base';
+import { objectFrom, type ValueObject } from '@themisdb/base';
 import {
   allNamespaces,
   makeDatabase,
   systemNamespace,
   type Database,
-  type DatabaseTransaction,
   type Grant,
   type OpenDatabase,
 } from '@themisdb/database';
-import { themisError } from '@themisdb/protocol';
-import type { Store } from '@themisdb/storage';
+import { parseJson, themisError } from '@themisdb/protocol';
+import { runTransaction, type Store, type StoredRecord, type Transaction } from '@themisdb/storage';
 import { AccessBook } from './access-book.ts';
 import type {
   AccessRecord,
@@ -18,10 +17,9 @@ import type {
   TokenRecord,
   UserRecord,
 } from './access-records.ts';
+import { homeKey, homeTokensEnd } from './home-key.ts';
 
 const collectionName = 'access';
-/** Written with every change, so that other nodes need to read only this to learn of one. */
-const versionKey = 'version';
 
 /** What a change of users and tokens sees, and does. */
 export interface AccessChange {
@@ -42,6 +40,8 @@ export class AccessStore {
   readonly #replica: Store;
   readonly #database: Database;
   readonly #isSecured: boolean;
+  /** Written with every change, so that other nodes need to read only this to learn of one. */
+  readonly #versionKey = homeKey('version');
 
   /** `isSecured` for a server with certificates, which has an administrator without any user. */
   constructor(open: OpenDatabase, replica: Store, isSecured: boolean) {
@@ -62,12 +62,15 @@ export class AccessStore {
 
   /** Changes with every write. It costs one point read. */
   async version(): Promise<string | undefined> {
-    const found = await this.#database.collection(collectionName).get(versionKey);
+    const found = await this.#database.collection(collectionName).get(this.#versionKey);
     return found?._rev;
   }
 
   async read(): Promise<AccessBook> {
-    const records = await allRecords(this.#database);
+    const { result } = await runTransaction(this.#open.store, { readOnly: true }, (transaction) =>
+      this.#stored(transaction),
+    );
+    const records = recordsOf(result.rows);
     return new AccessBook(this.#isSecured, {
       users: records.filter(isUser),
       tokens: records.filter(isToken),
@@ -82,10 +85,20 @@ export class AccessStore {
    */
   async change<Result>(work: (change: AccessChange) => Promise<Result>): Promise<Result> {
     await this.#database.createCollection({ name: collectionName }, { ifNotExists: true });
-    return this.#database.transaction(async (transaction) => {
-      const records = await allRecords(transaction);
+    const committed = await runTransaction(this.#open.store, {}, async (transaction) => {
+      const { rows, isAtHome } = await this.#stored(transaction);
+      const records = recordsOf(rows);
       const after = new Map(records.map((record) => [keyOf(record), record]));
-      const entities = transaction.collection(collectionName);
+      const collection = transaction.catalog.find(systemNamespace, collectionName)!;
+      const put = (record: AccessRecord): Promise<unknown> =>
+        transaction.put(
+          collection,
+          parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject,
+        );
+      if (!isAtHome) {
+        for (const { uuid } of rows) await transaction.remove(collection, uuid);
+        for (const record of records) await put(record);
+      }
       const result = await work({
         user: (name) => records.filter(isUser).find((user) => user.name === name),
         users: () => records.filter(isUser),
@@ -93,28 +106,39 @@ export class AccessStore {
         roles: () => records.filter(isRole),
         async put(record) {
           after.set(keyOf(record), record);
-          await entities.put(keyOf(record), { ...record });
+          await put(record);
         },
         async remove(record) {
-          after.delete(keyOf(record));
-          await entities.delete(keyOf(record));
+          if (after.delete(keyOf(record)))
+            await transaction.remove(collection, homeKey(keyOf(record)));
         },
       });
       if (!this.#isSecured) mustHaveAdmin([...after.values()]);
-      await entities.put(versionKey, {});
+      await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
       return result;
     });
+    return committed.result;
+  }
+
+  /** Earlier versions spread the records over all shards. They stay there until the next change. */
+  async #stored(transaction: Transaction): Promise<{ rows: StoredRecord[]; isAtHome: boolean }> {
+    const collection = transaction.catalog.find(systemNamespace, collectionName);
+    if (collection === undefined) return { rows: [], isAtHome: true };
+    const isAtHome = (await transaction.get(collection, this.#versionKey)) !== undefined;
+    const rows: StoredRecord[] = [];
+    for await (const batch of transaction.scan(
+      collection,
+      isAtHome ? { tokensEnd: homeTokensEnd } : {},
+    ))
+      rows.push(...batch);
+    return { rows, isAtHome };
   }
 }
 
-async function allRecords(from: Pick<DatabaseTransaction, 'query'>): Promise<AccessRecord[]> {
-  try {
-    const text = `FOR record IN ${collectionName} FILTER record.type != null RETURN record`;
-    return (await from.query(text).all()) as unknown as AccessRecord[];
-  } catch (error) {
-    if (hasCode(error, 'COLLECTION_NOT_FOUND')) return [];
-    throw error;
-  }
+function recordsOf(rows: readonly StoredRecord[]): AccessRecord[] {
+  return rows
+    .map((row) => row.document())
+    .filter((one) => 'type' in one) as unknown as AccessRecord[];
 }
 
 function isUser(record: AccessRecord): record is UserRecord {

@@ -1,7 +1,9 @@
 import { silentLog } from '@themisdb/base';
+import { makeDatabase, systemNamespace } from '@themisdb/database';
 import { expect, test } from 'vitest';
 import { makeConfig } from '../config/config.ts';
 import { embedded, openData } from '../node-data/open.ts';
+import { AccessStore } from './access-store.ts';
 import { Access } from './access.ts';
 
 test('a node that is cut off trusts the rights it knows for 15 minutes', async () => {
@@ -26,5 +28,20 @@ test('a node that is cut off trusts the rights it knows for 15 minutes', async (
   world.isCutOff = false;
   access.mustBeCurrent();
   access.close();
+  await database.close();
+});
+
+test('users that an earlier version has spread over the shards are kept, and can be removed', async () => {
+  const database = embedded(
+    await openData('unused', { engine: 'memory', log: silentLog, shards: 2 }),
+  );
+  const old = await makeDatabase(database, systemNamespace).createCollection({ name: 'access' });
+  for (const name of ['anna', 'ben'])
+    await old.put(`user:${name}`, { type: 'user', name, grants: [] });
+  const store = new AccessStore(database, database.store, true);
+  expect((await store.read()).users()).toHaveLength(2);
+  await store.change((change) => change.remove(change.user('ben')!));
+  expect((await store.read()).users()).toMatchObject([{ name: 'anna' }]);
+  expect(await old.get('user:anna')).toBeUndefined();
   await database.close();
 });

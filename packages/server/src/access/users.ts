@@ -179,6 +179,11 @@ export class Users {
   /** Makes a code by which whoever opens it in a browser is logged in as the caller. */
   addCode(principal: Principal): Promise<MadeToken> {
     if (!('name' in principal)) throw unauthenticated('a code needs somebody who has logged in');
+    // The login could be used past the router, with all rights.
+    if (principal.via !== undefined)
+      throw unauthenticated(
+        'a router without the capability admin cannot ask for a code: ask a node',
+      );
     const { book } = this.#access;
     const token = book.token(principal.token ?? '');
     const parent = token?.kind === 'key' ? token.id : (token?.parent ?? principal.certificate);

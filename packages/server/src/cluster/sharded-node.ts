@@ -1,20 +1,23 @@
 import { createHmac } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import type { TimerHandle } from '@themisdb/base';
-import type {
-  Cluster,
-  ClusterState,
-  JobOrders,
-  NodeReport,
-  ShardAccess,
-  StateCopy,
+import {
+  ShardGuard,
+  type Cluster,
+  type ClusterState,
+  type NodeReport,
+  type ShardAccess,
+  type StateCopy,
 } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
 import type { MetadataStore } from '@themisdb/metadata';
 import { openMetadata } from '@themisdb/metadata/servers';
 import type { Replica } from '@themisdb/replication';
+import { shardName } from '@themisdb/sharding';
+import type { AuditLog } from '../audit/audit-log.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { NodeData } from '../node-data/open.ts';
+import type { Orders } from '../orders/orders.ts';
 import { EmbeddedMetadata } from './embedded-metadata.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 
@@ -25,7 +28,8 @@ export interface ShardedNodeParts {
   readonly cluster: Cluster;
   readonly shards: ShardAccess;
   readonly copy: StateCopy;
-  readonly orders?: JobOrders | undefined;
+  readonly orders?: Orders | undefined;
+  readonly audit?: AuditLog;
   /** etcd or PostgreSQL; undefined for the embedded store. */
   readonly external: MetadataStore | undefined;
   /** Called with the replica of each shard that is added while the node runs. */
@@ -65,7 +69,10 @@ export class ShardedNode {
       cluster: settings.id,
       mac: external && hmac,
     };
+    const guard = parts.orders && guardOf(parts, parts.orders);
+    if (guard !== undefined) parts.shards.setGuard(guard);
     cluster.manageShards({
+      guard,
       settings,
       metadata,
       orders: parts.orders,
@@ -138,6 +145,23 @@ export class ShardedNode {
     const disk = await statfs(config.data).catch(() => undefined);
     this.#isFull = disk !== undefined && disk.bavail * disk.bsize < config.cluster.diskReserveBytes;
   }
+}
+
+function guardOf(
+  { config, cluster, data, copy, audit }: ShardedNodeParts,
+  { read }: Orders,
+): ShardGuard {
+  return new ShardGuard({
+    settings: config.cluster,
+    nodes: cluster.nodes,
+    shards: cluster.shards,
+    ranges: data.ranges!,
+    copy,
+    read,
+    onVerified: (shard, { id }) =>
+      audit?.count('SIGNATURE_VERIFIED', { who: shardName(shard), operation_id: id }),
+    onRefused: (shard) => audit?.count('SIGNATURE_FAILED', { who: shardName(shard) }),
+  });
 }
 
 function hmac(secret: string, text: string): string {

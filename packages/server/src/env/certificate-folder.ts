@@ -3,11 +3,11 @@ import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Env } from '@themisdb/base';
-import { uriOf } from '@themisdb/pki';
+import { uriOf, type Profile } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../config/server-config.ts';
-import { nodeIdsOf } from '../processes/numbers.ts';
 import { Certificates } from './certificates.ts';
+import { misfitOf, type NodeSettings } from './node-profile.ts';
 
 const shownMax = 1000;
 const pollMs = 1000;
@@ -40,6 +40,9 @@ export class CertificateFolder {
   readonly #listeners: ((certificates: Certificates) => void)[] = [];
   #current: Certificates;
   #seen: string;
+  #settings: NodeSettings | undefined;
+  /** The profile that each other member has shown last, by its number in the cluster. */
+  readonly members: Map<number, Profile> = new Map<number, Profile>();
   #isClosed = false;
   readonly #connections = new Map<Socket, Watched>();
   readonly #shown = new Map<string, X509Certificate>();
@@ -92,22 +95,16 @@ export class CertificateFolder {
 
   /** The folder of the setting `certs`, checked against the cluster settings; undefined without one. */
   static of(
-    { certs, cluster, processes }: Pick<ServerConfig, 'certs' | 'cluster' | 'processes'>,
+    config: NodeSettings & Pick<ServerConfig, 'certs'>,
     env: Pick<Env, 'clock' | 'timers' | 'log'>,
   ): CertificateFolder | undefined {
-    if (certs === '') return undefined;
-    const folder = new CertificateFolder(certs, env);
-    const { cluster: clusterId, name } = folder.current.identity;
-    if (
-      cluster.node === 0 ||
-      (cluster.id === clusterId && nodeIdsOf(Number(name), processes).includes(cluster.node))
-    ) {
-      return folder;
-    }
+    if (config.certs === '') return undefined;
+    const folder = new CertificateFolder(config.certs, env);
+    folder.#settings = config;
+    const misfit = misfitOf(folder.current.identity, config);
+    if (misfit === undefined) return folder;
     folder.close();
-    throw themisError('CONFIG_INVALID', {
-      message: `certs: ${certs} is for node ${name} of ${clusterId}; the settings say node ${cluster.node} of ${cluster.id}`,
-    });
+    throw themisError('CONFIG_INVALID', { message: `certs: ${config.certs} ${misfit}` });
   }
 
   close(): void {
@@ -128,10 +125,13 @@ export class CertificateFolder {
     if (stamp === this.#seen) return;
     this.#seen = stamp;
     const { log } = this.#env;
+    const before = JSON.stringify(this.#current.identity);
     try {
       const next = Certificates.read(this.#folder);
       const [old, named] = [uriOf(this.#current.identity), uriOf(next.identity)];
       if (named !== old) throw new Error(`node.crt is for ${named}, and this is ${old}`);
+      const misfit = this.#settings && misfitOf(next.identity, this.#settings);
+      if (misfit !== undefined) throw new Error(`node.crt ${misfit}`);
       this.#current = next;
     } catch (error) {
       log.write('warn', 'the new certificates cannot be used; the old ones stay in force', {
@@ -142,9 +142,11 @@ export class CertificateFolder {
     const expires = new Date(this.#current.expiresMs).toISOString();
     log.write('info', 'new certificates are in force', { expires });
     for (const listener of this.#listeners) listener(this.#current);
-    // An authority may have been taken out.
+    // An authority may have been taken out. Other nodes learn of new limits only by a handshake.
+    const hasNewLimits = JSON.stringify(this.#current.identity) !== before;
     for (const [socket, { certificate }] of this.#connections) {
-      if (this.#current.identify(certificate) === undefined) socket.destroy();
+      const kind = this.#current.identify(certificate)?.kind;
+      if (kind === undefined || (kind === 'node' && hasNewLimits)) socket.destroy();
     }
   }
 

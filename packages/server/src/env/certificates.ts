@@ -3,9 +3,9 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import {
+  faultOfNode,
   identityOf,
   isIssuedBy,
-  limitOfNode,
   readCertificates,
   readRevokedSerials,
   type Identity,
@@ -126,7 +126,7 @@ function faultOf(
   if (Date.parse(validFrom) > Date.now() + clockLeewayMs) {
     return `it is not valid before ${validFrom}; compare the clocks of this machine and of the authority`;
   }
-  return limitOfNode(identity);
+  return faultOfNode(identity);
 }
 
 function readPair(

@@ -164,7 +164,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
     issue('node', [node, '1.3.6.1.4.1.32473.7.5=DER:30060c0472656164']);
     expect(start).toThrow(/lacks the capability write/);
     issue('node', [node, '1.3.6.1.4.1.32473.7.1=DER:30030c0131']);
-    expect(start).toThrow(/limits the node to some shards/);
+    expect(start).toThrow(/shards are named like shard-002/);
     const { cert, key } = issue('node', [node]);
     write('node.crt', cert + cert.slice(0, 200));
     expect(start).toThrow(/node.crt: .*cut short/);

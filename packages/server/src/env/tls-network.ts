@@ -1,12 +1,14 @@
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { Network, ProvenNode } from '@themisdb/base';
-import { limitOfNode } from '@themisdb/pki';
+import { faultOfNode, nodeProfile } from '@themisdb/pki';
 import type { ServerConfig } from '../config/server-config.ts';
 import { nodeIdsOf } from '../processes/numbers.ts';
 import type { CertificateFolder } from './certificate-folder.ts';
 import { networkOver, socketOptions } from './node-network.ts';
 
 const handshakeTimeoutMs = 10_000;
+/** A router gets neither Raft messages nor snapshots, and reaches shards only by requests of users. */
+const routerOperations = ['routes', 'request'];
 
 /**
  * The network between the nodes of a secured cluster: TLS 1.3, in which both ends show the certificate of a
@@ -61,9 +63,16 @@ function nodeOf(
     return undefined;
   }
   const identity = certificates.current.identify(certificate);
-  if (identity?.kind !== 'node' || limitOfNode(identity) !== undefined) return undefined;
+  if (identity?.kind !== 'node' || faultOfNode(identity) !== undefined) return undefined;
   certificates.watch(socket, certificate);
   const nodeId = Number(identity.name);
-  const proven = { clusterId: identity.cluster, nodeId };
-  return processes === 1 ? proven : { ...proven, processIds: nodeIdsOf(nodeId, processes) };
+  const processIds = nodeIdsOf(nodeId, processes);
+  const { role, capabilities = nodeProfile.capabilities } = identity;
+  if (role !== 'router') for (const id of processIds) certificates.members.set(id, identity);
+  return {
+    clusterId: identity.cluster,
+    nodeId,
+    ...(processes === 1 ? {} : { processIds }),
+    ...(role === 'router' ? { limit: { role, capabilities, operations: routerOperations } } : {}),
+  };
 }

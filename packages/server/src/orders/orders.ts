@@ -1,5 +1,5 @@
 import { hasCode, type Clock } from '@themisdb/base';
-import type { Job, JobOrders } from '@themisdb/cluster';
+import type { Job, JobOrders, Ordered } from '@themisdb/cluster';
 import {
   makeDatabase,
   systemNamespace,
@@ -7,6 +7,8 @@ import {
   type OpenDatabase,
 } from '@themisdb/database';
 import { themisError, type Capability } from '@themisdb/protocol';
+import { homeKey } from '../access/home-key.ts';
+import { proofOf, readProof } from './read-proof.ts';
 import {
   invalidSignature,
   mustBeFresh,
@@ -16,7 +18,7 @@ import {
   type VerifiedOrder,
 } from './verify-order.ts';
 
-/** An order as stored, under its nonce. */
+/** An order as stored, under the home key of its nonce. */
 export interface AcceptedOrder extends SignedOrder, VerifiedOrder {
   /** The job that the order has begun, as `planOf` writes it. */
   readonly plan?: string;
@@ -43,17 +45,22 @@ export class Orders implements JobOrders {
     return this.#trust.current.identity.cluster;
   }
 
+  async prepare(): Promise<void> {
+    await this.#database.createCollection({ name: collectionName }, { ifNotExists: true });
+  }
+
   /** SIGNATURE_INVALID, CAPABILITY_DENIED, ORDER_REPEATED. */
   async accept(order: SignedOrder, needed: readonly Capability[]): Promise<AcceptedOrder> {
     const accepted = { ...order, ...verifyOrder(order, needed, this.#trust) };
     const { nonce } = accepted;
+    const key = homeKey(nonce);
     // Only the leader of the first shard gets past this; others forward the order before it is used up.
-    await this.#database.createCollection({ name: collectionName }, { ifNotExists: true });
+    await this.prepare();
     await this.#database.transaction(async (transaction) => {
       const orders = transaction.collection(collectionName);
-      if ((await orders.get(nonce)) === undefined) {
+      if ((await orders.get(key)) === undefined) {
         mustBeFresh(accepted, this.#clock.nowMs());
-        return orders.put(nonce, accepted);
+        return orders.put(key, accepted);
       }
       throw themisError('ORDER_REPEATED', {
         message: `the order ${nonce} was accepted before; to give it once more, sign it again`,
@@ -63,13 +70,16 @@ export class Orders implements JobOrders {
     return accepted;
   }
 
-  async bind(job: Job): Promise<void> {
+  async bind(job: Job): Promise<string | undefined> {
     const order = await this.#orderOf(job);
-    if (order === undefined) return;
+    if (order === undefined) return undefined;
     await this.#database
       .collection(collectionName)
-      .put(order.nonce, { ...order, plan: planOf(job) });
+      .put(homeKey(order.nonce), { ...order, plan: planOf(job) });
+    return proofOf(order);
   }
+
+  readonly read = (proof: string): Ordered => readProof(proof, this.#trust);
 
   /** SIGNATURE_INVALID, CAPABILITY_DENIED. */
   async check(job: Job): Promise<void> {
@@ -85,7 +95,7 @@ export class Orders implements JobOrders {
   async #orderOf({ order }: Job): Promise<AcceptedOrder | undefined> {
     const id = order?.operation_id;
     return typeof id === 'string'
-      ? this.#database.collection<AcceptedOrder>(collectionName).get(id)
+      ? this.#database.collection<AcceptedOrder>(collectionName).get(homeKey(id))
       : undefined;
   }
 

@@ -9,7 +9,7 @@ import { Certificates } from '../env/certificates.ts';
 import { embedded, openData } from '../node-data/open.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep, TestCluster } from '../testing/test-cluster.ts';
-import { signedOrder } from '../testing/test-orders.ts';
+import { signedOrder, storedOrder } from '../testing/test-orders.ts';
 import type { TestAnswer } from '../testing/test-server.ts';
 import { Orders, signatureOf } from './orders.ts';
 
@@ -81,16 +81,7 @@ test('a job that was made up or changed in the metadata store is refused', async
   onTestFinished(() => database.close());
   const trust = { current: Certificates.read(certificates.node(1)), isRevoked: () => false };
   const orders = new Orders(database, trust, database.env.clock);
-  const headers = signedOrder(admin, path, {}).headers!;
-  const signed = {
-    method: 'POST',
-    target: path,
-    contentType: 'application/json',
-    body: '{}',
-    input: headers['signature-input']!.slice('sig1='.length),
-    signature: headers['signature']!.split(':')[1]!,
-    certificate: headers['themis-operator-certificate']!.split(':')[1]!,
-  };
+  const signed = storedOrder(admin, path, {});
   const order = signatureOf(await orders.accept(signed, ['rebalance']));
   const move = { from: 1, to: 2, first: '0', last: '7' };
   const job = { id: 1, moves: [move], order } as unknown as Job;

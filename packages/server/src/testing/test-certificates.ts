@@ -6,11 +6,14 @@ import {
   nodeFiles,
   type Authorities,
   type Files,
+  type Profile,
 } from '@themisdb/pki';
 
 /** The certificates of a cluster named `test`, in a folder. */
 export class TestCertificates {
   readonly authorities: Authorities;
+  /** The extensions that the certificates of these nodes get from now on. */
+  readonly profiles: Map<number, Profile> = new Map<number, Profile>();
   readonly #folder: string;
 
   constructor(folder: string, authorities: Authorities = makeAuthorities('test', Date.now())) {
@@ -21,7 +24,13 @@ export class TestCertificates {
   /** Makes the folder of a node, or renews the certificate in it; returns its path. */
   node(node: number, { nowMs = Date.now(), cluster = 'test' } = {}): string {
     const hosts = ['localhost', '127.0.0.1'];
-    const files = nodeFiles(this.authorities, { cluster, node, hosts, nowMs });
+    const files = nodeFiles(this.authorities, {
+      cluster,
+      node,
+      hosts,
+      nowMs,
+      profile: this.profiles.get(node),
+    });
     return this.#write(`node${node}`, files);
   }
 

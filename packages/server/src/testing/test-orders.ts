@@ -1,4 +1,5 @@
 import { createHash, randomUUID, sign, X509Certificate } from 'node:crypto';
+import type { SignedOrder } from '../orders/verify-order.ts';
 import type { TestRequest } from './test-server.ts';
 
 /** Signs an order as docs/reference/signed-orders.md describes it, without the code of server or client. */
@@ -30,4 +31,18 @@ export function signedOrder(
     signature: `sig1=:${signature.toString('base64')}:`,
   };
   return { body, headers };
+}
+
+/** The same as a node keeps it. */
+export function storedOrder(...given: Parameters<typeof signedOrder>): SignedOrder {
+  const headers = signedOrder(...given).headers!;
+  return {
+    method: 'POST',
+    target: given[1],
+    contentType: 'application/json',
+    body: JSON.stringify(given[2]),
+    input: headers['signature-input']!.slice('sig1='.length),
+    signature: headers['signature']!.split(':')[1]!,
+    certificate: headers['themis-operator-certificate']!.split(':')[1]!,
+  };
 }

@@ -68,6 +68,8 @@ export interface StoredRecord {
 export interface ScanRequest {
   readonly reverse?: boolean | undefined;
   readonly limit?: number | undefined;
+  /** Only entities whose tokens are below this one, so that other shards are not asked. Not for indexes or `asOf`. */
+  readonly tokensEnd?: bigint | undefined;
   /** Rows per batch; a hint. */
   readonly batchRows?: number | undefined;
 }

@@ -8,13 +8,14 @@ import type { StoreContext } from '../context.ts';
 import { CommandWriter } from '../log/command.ts';
 import { catalogNumber } from '../catalog/catalog-number.ts';
 import { keyText, metaName } from '../keys.ts';
-import { decodeOwnership } from '../transfer/owned.ts';
+import { decodeOwnership, type OwnershipChange } from '../transfer/owned.ts';
+import { decodeTransfer } from '../transfer/transfer.ts';
 import type { Formed, Proposal } from '../log/pipeline.ts';
 import { formatTimestamp, isFarAhead } from '../timestamp.ts';
 import type { Fragments } from '../spanning/fragments.ts';
 import { Expected } from './expected.ts';
 import { Horizon } from './horizon.ts';
-import { decodePart } from './part.ts';
+import { decodePart, type Part } from './part.ts';
 import { DecideProposal, EndProposal, PrepareProposal } from './proposals.ts';
 import { RecentStates, type StateAt } from './recent-states.ts';
 import { hasPassed, outcomeOf } from './rules.ts';
@@ -39,6 +40,8 @@ export class Participant implements Shard {
   readonly states: RecentStates;
   /** Set by the store that spans all shards. */
   fragments: Fragments | undefined;
+  /** Throws to refuse a change of the tokens that this shard owns. */
+  checkTransfer: ((change: OwnershipChange) => void) | undefined;
 
   constructor(context: StoreContext, schema: SchemaChanges, changes: ChangeLog) {
     this.#context = context;
@@ -114,7 +117,7 @@ export class Participant implements Shard {
 
   async commit(part: Uint8Array): Promise<Timestamp> {
     const { prepared, env } = this.#context;
-    const proposal = new DecideProposal(this.#parts, decodePart(part), part.length);
+    const proposal = new DecideProposal(this.#parts, this.#admit(part), part.length);
     try {
       return await this.#submit(proposal);
     } catch (error) {
@@ -137,7 +140,7 @@ export class Participant implements Shard {
         message: `transaction ${id} was prepared before; run it again`,
       });
     const given = { id, decider, bytes: part };
-    return this.#submit(new PrepareProposal(this.#parts, given, decodePart(part)));
+    return this.#submit(new PrepareProposal(this.#parts, given, this.#admit(part)));
   }
 
   async decide(id: string, part: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
@@ -151,7 +154,7 @@ export class Participant implements Shard {
       for (const stamp of after) this.#context.clock.observe(stamp);
       const decided = { id, others };
       return await this.#submit(
-        new DecideProposal(this.#parts, decodePart(part), part.length, decided),
+        new DecideProposal(this.#parts, this.#admit(part), part.length, decided),
       );
     } finally {
       this.#expected.end(id);
@@ -185,6 +188,12 @@ export class Participant implements Shard {
       return { command: command.finish(), written: [], applied };
     };
     await this.#submit({ form, sizeHint: known.length * 64 });
+  }
+
+  #admit(bytes: Uint8Array): Part {
+    const part = decodePart(bytes);
+    if (part.transfer !== undefined) this.checkTransfer?.(decodeTransfer(part.transfer));
+    return part;
   }
 
   /** Waits for what was prepared up to `moment`, or at all. NO_LEADER if the shard that decides stays silent. */

@@ -55,5 +55,5 @@ export function outcomeOf({
 
 /** Whether a command that failed so was not done, and never will be. */
 export function wasRefused(error: unknown): boolean {
-  return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL');
+  return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL', 'MOVE_REFUSED');
 }

@@ -71,7 +71,7 @@ export function partsOfRange(map: ShardMap, gte: Uint8Array, lt: Uint8Array): Sh
 
 const ownerEnd: number = prefixBytes + 4;
 
-function withToken(owner: Uint8Array, token: bigint): Uint8Array {
+export function withToken(owner: Uint8Array, token: bigint): Uint8Array {
   const out = new Uint8Array(ownerEnd + 8);
   out.set(owner);
   setU64(out, ownerEnd, token);

@@ -476,7 +476,9 @@ export class SpanningStore implements Store {
 }
 
 /** The side of a shard's store that takes part in transactions over several. */
-export function participantOf(store: Store): Shard {
+export function participantOf(
+  store: Store,
+): Shard & Pick<ShardStore['participant'], 'checkTransfer'> {
   return (store as ShardStore).participant;
 }
 

@@ -11,6 +11,7 @@ import { keyRangeOf, type KeyRange } from '../index/range.ts';
 import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../keys.ts';
 import { decodeCount } from '../log/counters.ts';
 import { CommittedRecord, type AnyRecord } from '../record.ts';
+import { withToken } from '../spanning/route.ts';
 import { mergeScan } from './merge-scan.ts';
 import type { TransactionState } from './state.ts';
 
@@ -72,9 +73,11 @@ export async function* scanRecords(
   collection: CollectionInfo,
   request: ScanRequest,
 ): AsyncIterableIterator<StoredRecord[]> {
-  const range = rangeOf(state.context.keys.owned(space.record, collection.id));
+  const { tokensEnd: end } = request;
+  const prefix = state.context.keys.owned(space.record, collection.id);
+  const range = end === undefined ? rangeOf(prefix) : { gte: prefix, lt: withToken(prefix, end) };
   const own = state.overlay.records.slice(keyText(range.gte), keyText(range.lt));
-  const isWhole = request.limit === undefined && request.reverse !== true;
+  const isWhole = request.limit === undefined && request.reverse !== true && end === undefined;
   const { shard } = state.context;
   if (own.length === 0 && isWhole && shard !== undefined) {
     yield* scanPages(state, shard, collection, range);

@@ -7,6 +7,11 @@ import type { TokenRange } from '@themisdb/sharding';
  */
 export type OwnedRanges = readonly TokenRange[];
 
+export interface OwnershipChange {
+  readonly before: OwnedRanges;
+  readonly after: OwnedRanges;
+}
+
 /** `[count]`, then first and last token of each range as u64. */
 export function encodeOwned(ranges: OwnedRanges): Uint8Array {
   const out = new ByteWriter(64);
@@ -64,7 +69,6 @@ export function withRange(ranges: OwnedRanges, added: TokenRange): OwnedRanges {
   return out;
 }
 
-/** `removed` lies within one of the ranges. */
 export function withoutRange(ranges: OwnedRanges, removed: TokenRange): OwnedRanges {
   return ranges.flatMap(({ start, end }) => {
     if (removed.end <= start || end <= removed.start) return [{ start, end }];

@@ -15,6 +15,7 @@ export class ForwardedCarrier implements Carrier {
   readonly forwardedBy: number | undefined;
   readonly isRouted: boolean;
   readonly principal: Principal | undefined;
+  readonly via: readonly string[] | undefined;
   readonly address: string;
   /** The answer for the other end of the channel. */
   readonly answer: Promise<DuplexAnswer>;
@@ -36,7 +37,8 @@ export class ForwardedCarrier implements Carrier {
     this.url = request.url;
     this.headers = request.headers;
     this.address = request.address;
-    const { nodeId, role } = context.peer;
+    const { nodeId, role, capabilities } = context.peer;
+    this.via = capabilities;
     this.forwardedBy = role === 'node' ? nodeId : undefined;
     this.isRouted = role === 'router';
     // Another node sends no credentials, only what it made of them.

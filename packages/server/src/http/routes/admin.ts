@@ -2,6 +2,7 @@ import { roles, statusOfNode } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
+import { proofOf } from '../../orders/read-proof.ts';
 import { ownStatus, topologyOf } from '../observing/topology.ts';
 import type { Exchange } from '../routing/exchange.ts';
 import { waitOf } from '../routing/managing.ts';
@@ -201,7 +202,7 @@ async function changeMembers(exchange: Exchange, body: z.infer<typeof change>): 
   const wanted = checkedChange(body);
   const { cluster } = exchange.services;
   if (cluster.manager === undefined) await mustBeAbleToJoin(exchange, wanted);
-  await cluster.changeMembers(wanted, waitOf(exchange));
+  await cluster.changeMembers(wanted, waitOf(exchange), exchange.order && proofOf(exchange.order));
   return { ...json(200, { members: ownStatus(exchange.services).members }), isProven: true };
 }
 

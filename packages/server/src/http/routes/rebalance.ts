@@ -1,15 +1,8 @@
 import { storedMove, type Resharding } from '@themisdb/cluster';
-import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
+import { reshardingOf } from '../../orders/read-proof.ts';
 import { signatureOf } from '../../orders/orders.ts';
-import {
-  balanceOf,
-  balanceSchema,
-  rangeBody,
-  shardId,
-  shardOf,
-  token,
-} from '../observing/balance.ts';
+import { balanceOf, balanceSchema, rangeBody, shardId, token } from '../observing/balance.ts';
 import type { Exchange } from '../routing/exchange.ts';
 import { managerOf, waitOf } from '../routing/managing.ts';
 import { manager } from '../routing/placement.ts';
@@ -66,7 +59,7 @@ export const rebalanceRoutes: readonly Route[] = [
     },
     answers,
     errors,
-    handle: (exchange, { body }) => begin(exchange, wantedBy(body), body),
+    handle: (exchange, { body }) => begin(exchange, reshardingOf('rebalance', body), body),
   }),
   defineRoute({
     tag: 'cluster',
@@ -131,10 +124,7 @@ export const rebalanceRoutes: readonly Route[] = [
       },
       answers,
       errors,
-      handle(exchange, { body }) {
-        const to = body.to === undefined ? undefined : shardOf(body.to);
-        return begin(exchange, { type: verb, from: shardOf(body.from), to }, body);
-      },
+      handle: (exchange, { body }) => begin(exchange, reshardingOf(verb, body), body),
     }),
   ),
 ];
@@ -165,26 +155,4 @@ async function begin(
 /** The change is stored, so it must not be repeated if this node has lost the lead since. */
 async function changed({ services }: Exchange): Promise<Answer> {
   return { ...json(200, await balanceOf(services)), isProven: true };
-}
-
-function wantedBy(
-  body: Partial<Record<'from' | 'to' | 'first' | 'last', string | undefined>>,
-): Resharding {
-  const { from, to, first = '0', last = 'f' } = body;
-  if ((from ?? to ?? body.first ?? body.last) === undefined) return { type: 'rebalance' };
-  if (from === undefined || to === undefined)
-    throw themisError('MOVE_REFUSED', {
-      message: 'a range moves from one shard to another: give both from and to',
-    });
-  const range = { start: tokenOf(first, '0'), end: tokenOf(last, 'f') + 1n };
-  if (range.start >= range.end)
-    throw themisError('MOVE_REFUSED', {
-      message: `the range is upside down: first ${first} is above last ${last}`,
-    });
-  return { type: 'move', from: shardOf(from), to: shardOf(to), range };
-}
-
-/** `fill` stands for the digits that are missing at the end. */
-function tokenOf(text: string, fill: '0' | 'f'): bigint {
-  return BigInt(`0x${text.replace(/^0x/i, '').padEnd(16, fill)}`);
 }

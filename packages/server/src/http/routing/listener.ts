@@ -2,6 +2,7 @@ import { hasCode, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
 import type { Decide } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import { through } from '../../access/router-limits.ts';
 import { sendStream, sendWhole, type Answer } from '../wire/answer.ts';
 import type { Carrier } from '../wire/carrier.ts';
 import { countRefused } from './audited.ts';
@@ -86,6 +87,7 @@ export class Listener {
       this.#checkServing(target.route);
       const principal = carrier.principal ?? this.#services.access.identify(carrier);
       exchange.principal = principal instanceof Promise ? await principal : principal;
+      if (carrier.via !== undefined) exchange.principal = through(carrier.via, exchange.principal);
       // Validates the header even for routes that never look at the deadline.
       if (headers['x-request-timeout'] !== undefined) exchange.remainingMs();
       const answer = await runRoute(target.route, exchange, found);

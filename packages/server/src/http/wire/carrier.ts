@@ -19,6 +19,8 @@ export interface Carrier {
   readonly isRouted?: boolean;
   /** The sender of the request, if the node that received it from the client has found out. */
   readonly principal: Principal | undefined;
+  /** The capabilities of the router that passed the request on, if its certificate is that of a router. */
+  readonly via?: readonly string[] | undefined;
   /** Network address of the client. */
   readonly address: string;
   /** Whether the receiver of the answer has disconnected. */

@@ -1,0 +1,55 @@
+import type { NodeLimits } from '@themisdb/cluster';
+import { shardNumberOf, type Identity, type Profile } from '@themisdb/pki';
+import { tokensEnd } from '@themisdb/sharding';
+import { isRouter } from '../config/cluster.ts';
+import type { ServerConfig } from '../config/server-config.ts';
+import { nodeIdsOf } from '../processes/numbers.ts';
+import type { CertificateFolder } from './certificate-folder.ts';
+
+export type NodeSettings = Pick<ServerConfig, 'cluster' | 'processes' | 'roles'>;
+
+/** Looks the limits of a node up in the certificate that it has shown last. */
+export function nodeLimits(
+  certificates: CertificateFolder,
+  processes: ServerConfig['processes'],
+): (id: number) => NodeLimits | undefined {
+  return (id) => {
+    const own = certificates.current.identity;
+    const isOwn = nodeIdsOf(Number(own.name), processes).includes(id);
+    const profile = isOwn ? own : certificates.members.get(id);
+    return profile && limitsIn(profile);
+  };
+}
+
+function limitsIn({
+  role,
+  shards,
+  tokenRangeStart,
+  tokenRangeEnd,
+  datacenter,
+}: Profile): NodeLimits {
+  const start = BigInt(`0x${tokenRangeStart ?? 0}`);
+  const end = tokenRangeEnd === undefined ? tokensEnd : BigInt(`0x${tokenRangeEnd}`) + 1n;
+  return {
+    shards: role === 'manager' ? [] : shards?.map(shardNumberOf),
+    tokens: end - start < tokensEnd ? { start, end } : undefined,
+    datacenter,
+  };
+}
+
+/** Why a node with these settings cannot run under this certificate, if that is so. */
+export function misfitOf(identity: Identity, settings: NodeSettings): string | undefined {
+  const { cluster, processes } = settings;
+  const isAlone = cluster.node === 0;
+  const ids = nodeIdsOf(Number(identity.name), processes);
+  if (!isAlone && !(cluster.id === identity.cluster && ids.includes(cluster.node)))
+    return `is for node ${identity.name} of ${identity.cluster}; the settings say node ${cluster.node} of ${cluster.id}`;
+  if (isRouter(settings)) return undefined;
+  if (identity.role === 'router')
+    return 'is for a router, which stores nothing: start it with --roles router';
+  const { shards, tokens } = limitsIn(identity);
+  const hasOneShard =
+    cluster.peers.length > 1 && cluster.shards < 2 && cluster.metadata === 'embedded';
+  if ((shards ?? tokens) === undefined || !(isAlone || hasOneShard)) return undefined;
+  return 'limits the node to some shards or tokens, which needs a cluster with several shards: set cluster.shards';
+}

@@ -1,0 +1,86 @@
+import type { Ordered, Resharding } from '@themisdb/cluster';
+import { themisError } from '@themisdb/protocol';
+import { z } from 'zod';
+import { shardId, shardOf, token } from '../http/observing/balance.ts';
+import { invalidSignature, verifyOrder, type SignedOrder, type Trust } from './verify-order.ts';
+
+const signed = z.object({
+  method: z.string(),
+  target: z.string(),
+  contentType: z.string(),
+  body: z.string(),
+  input: z.string(),
+  signature: z.string(),
+  certificate: z.string(),
+});
+const dismissal = z.object({ type: z.enum(['remove', 'replace']), id: z.int() });
+const moves = z
+  .object({ from: shardId, to: shardId, first: token, last: token, dry_run: z.literal(false) })
+  .partial();
+
+const verbs = new Map<string, 'rebalance' | 'split' | 'merge'>([
+  ['/api/admin/rebalance', 'rebalance'],
+  ['/api/v1/reshard/split', 'split'],
+  ['/api/v1/reshard/merge', 'merge'],
+]);
+
+/** An order as it travels with the state of the cluster. */
+export function proofOf(order: SignedOrder): string {
+  return JSON.stringify(signed.parse(order));
+}
+
+/** Verifies a proof that another node has sent, and reads what was ordered. SIGNATURE_INVALID, CAPABILITY_DENIED. */
+export function readProof(proof: string, trust: Trust): Ordered {
+  const order = parsed(signed, proof);
+  const [path] = order.target.split('?', 1) as [string];
+  const isAboutMembers = path === '/api/admin/members';
+  const { nonce: id } = verifyOrder(order, [isAboutMembers ? 'remove_shard' : 'rebalance'], trust);
+  if (order.method !== 'POST') throw otherOrder();
+  if (isAboutMembers) return { id, type: 'dismiss', nodeId: parsed(dismissal, order.body).id };
+  if (path === '/api/admin/rebalance/undo') return { id, type: 'undo' };
+  const verb = verbs.get(path);
+  if (verb === undefined) throw otherOrder();
+  return { id, ...reshardingOf(verb, parsed(moves, order.body.trim() || '{}')) };
+}
+
+function parsed<Shape>(schema: z.ZodType<Shape>, text: string): Shape {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch {
+    throw otherOrder();
+  }
+}
+
+function otherOrder(): Error {
+  return invalidSignature('it orders neither a move nor that a node leaves');
+}
+
+/** What the body of a request asks for. MOVE_REFUSED. */
+export function reshardingOf(
+  verb: 'rebalance' | 'split' | 'merge',
+  body: Partial<Record<'from' | 'to' | 'first' | 'last', string | undefined>>,
+): Resharding {
+  const { from, to, first = '0', last = 'f' } = body;
+  if (verb !== 'rebalance')
+    return {
+      type: verb,
+      from: shardOf(from ?? ''),
+      to: to === undefined ? undefined : shardOf(to),
+    };
+  if ((from ?? to ?? body.first ?? body.last) === undefined) return { type: 'rebalance' };
+  if (from === undefined || to === undefined)
+    throw themisError('MOVE_REFUSED', {
+      message: 'a range moves from one shard to another: give both from and to',
+    });
+  const range = { start: tokenOf(first, '0'), end: tokenOf(last, 'f') + 1n };
+  if (range.start >= range.end)
+    throw themisError('MOVE_REFUSED', {
+      message: `the range is upside down: first ${first} is above last ${last}`,
+    });
+  return { type: 'move', from: shardOf(from), to: shardOf(to), range };
+}
+
+/** `fill` stands for the digits that are missing at the end. */
+function tokenOf(text: string, fill: '0' | 'f'): bigint {
+  return BigInt(`0x${text.replace(/^0x/i, '').padEnd(16, fill)}`);
+}

@@ -1,0 +1,129 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { silentLog } from '@themisdb/base';
+import { moveOf, nodeStatus, ShardGuard, type NodeLimits } from '@themisdb/cluster';
+import { afterAll, expect, test } from 'vitest';
+import { makeConfig } from '../config/config.ts';
+import { Certificates } from '../env/certificates.ts';
+import { embedded, openData } from '../node-data/open.ts';
+import { TestCertificates } from '../testing/test-certificates.ts';
+import { storedOrder } from '../testing/test-orders.ts';
+import { proofOf, readProof } from './read-proof.ts';
+
+// The test plays a manager that was taken over: it writes the state as it likes, and tells real shards to move.
+const root = mkdtempSync(join(tmpdir(), 'themis-guard-'));
+const certificates = new TestCertificates(root);
+const admin = certificates.client('operator', 'admin');
+const data = await openData('unused', { engine: 'memory', log: silentLog, shards: 3 });
+const ranges = data.ranges!;
+const world = { state: {}, isRevoked: false, limits: {} as NodeLimits };
+const trust = {
+  current: Certificates.read(certificates.node(1)),
+  isRevoked: () => world.isRevoked,
+};
+const status = (): unknown =>
+  nodeStatus({ replicas: data.shards, readiness: 'ok', store: data.store, version: '' });
+const verified: number[] = [];
+const guard = new ShardGuard({
+  settings: makeConfig().cluster,
+  nodes: {
+    nodeId: 1,
+    limitsOf: () => world.limits,
+    addressOf: () => undefined,
+    service: { status },
+  } as never,
+  shards: new Map([...data.shards].map(([shard, replica]) => [shard, { replica } as never])),
+  ranges,
+  copy: world as never,
+  read: (proof) => readProof(proof, trust),
+  onVerified: (shard) => verified.push(shard),
+  onRefused: () => undefined,
+});
+for (const [shard, replica] of data.shards) guard.watch(shard, replica);
+afterAll(() =>
+  embedded(data)
+    .close()
+    .then(() => rmSync(root, { recursive: true })),
+);
+
+const move = { from: 3, to: 2, first: 'f000000000000000', last: 'ffffffffffffffff' };
+const asked = { from: 'shard-003', to: 'shard-002', first: 'f' };
+const sign = (json: object, path = '/api/admin/rebalance', signer = admin): string =>
+  proofOf(storedOrder(signer, path, json));
+const owner = async (): Promise<number> => {
+  await ranges.refresh();
+  return ranges.shardMap.shardOf(moveOf(move).range.start);
+};
+
+async function step(job: object): Promise<void> {
+  world.state = { jobs: [{ id: 1, state: 'running', moves: [move], ...job }] };
+  await ranges.moveRange(moveOf(move)).next();
+}
+
+const mayOnlyRevoke = certificates.client('operator', 'olga', { capabilities: ['revoke'] });
+const foreign = new TestCertificates(root).client('operator', 'admin');
+
+test.each([
+  ['that has ended', { proof: sign(asked), state: 'cancelled' }, /no running job/],
+  ['without a signature', {}, /no operator has signed/],
+  ['that claims to be automatic', { isAutomatic: true }, /no operator has signed/],
+  ['with rubbish for an order', { proof: '[' }, /signature is refused/],
+  [
+    'whose order was changed',
+    { proof: sign({ ...asked, to: 'shard-001' }).replace('shard-001', 'shard-002') },
+    /another request/,
+  ],
+  ['of a foreign operator', { proof: sign(asked, undefined, foreign) }, /not that of an operator/],
+  [
+    'of an operator who may not move',
+    { proof: sign(asked, undefined, mayOnlyRevoke) },
+    /capability rebalance/,
+  ],
+  ['signed as a dry run', { proof: sign({ ...asked, dry_run: true }) }, /orders neither/],
+  ['signed as a pause', { proof: sign({}, '/api/admin/rebalance/pause') }, /orders neither/],
+  ['signed as an undo', { proof: sign({}, '/api/admin/rebalance/undo') }, /not what its operator/],
+  ['signed for fewer tokens', { proof: sign({ ...asked, first: 'f8' }) }, /not what its operator/],
+  [
+    'signed for another target',
+    { proof: sign({ ...asked, to: 'shard-001' }) },
+    /not what its operator/,
+  ],
+  [
+    'that moves other tokens',
+    { proof: sign({}), moves: [{ ...move, first: 'f800000000000000' }] },
+    /shard-003, refuses/,
+  ],
+  [
+    'that moves them elsewhere',
+    { proof: sign({}), moves: [{ ...move, to: 1 }] },
+    /shard-002, refuses/,
+  ],
+])('shards give no token away for a job %s', async (_, job, reason) => {
+  await expect(step(job)).rejects.toThrow(reason);
+  expect(await owner()).toBe(3);
+});
+
+test('source and target follow a signed order, for one job, within certificates, until it is revoked', async () => {
+  const proof = sign(asked);
+  verified.length = 0;
+  await step({ proof });
+  expect([await owner(), verified]).toEqual([2, [3, 2]]);
+  await expect(step({ proof, id: 2 })).rejects.toThrow(/used for another job/);
+  world.limits = { tokens: { start: 0n, end: moveOf(move).range.start } };
+  await expect(step({ proof })).rejects.toThrow(/certificate does not allow/);
+  world.isRevoked = true;
+  await expect(step({ proof })).rejects.toThrow(/was revoked/);
+  Object.assign(world, { limits: {}, isRevoked: false });
+});
+
+test('a shard takes no stranger, and gives up no replica that it needs', async () => {
+  const remove = (): Promise<void> => guard.checkMembers(2, { type: 'remove', nodeId: 1 });
+  world.state = {};
+  await expect(guard.checkMembers(2, { type: 'add', nodeId: 9 })).rejects.toThrow(/no member/);
+  await expect(remove()).rejects.toThrow(/needs its replica/);
+  for (const proof of [undefined, sign({ type: 'remove', id: 2 }, '/api/admin/members')]) {
+    world.state = { leaving: [1], dismissals: { 1: proof } };
+    await expect(remove()).rejects.toThrow(/no operator has ordered node 1/);
+  }
+});

@@ -32,6 +32,7 @@ INEXPRESSIBLE: dict[str, object] = {
     "infinity": float("inf"),
     "bytes": bytes([1, 2, 3]),
     "half a surrogate pair": "a\ud800",
+    "whole second": datetime(2026, 1, 2, 3, 4, 5, tzinfo=timezone.utc),
     "time": datetime(2026, 1, 2, 3, 4, 5, 678_000, tzinfo=timezone.utc),
 }
 
@@ -168,6 +169,14 @@ class Run:
 
     def do_query(self, scope: Any, args: Step) -> Any:
         return self.cursor(scope, args).all()
+
+    def do_send(self, scope: Any, args: Step) -> Any:
+        self.cursor(scope, args)
+
+    def do_read_twice(self, scope: Any, args: Step) -> Any:
+        cursor = self.cursor(scope, args)
+        cursor.first()
+        return cursor.all()
 
     def do_first(self, scope: Any, args: Step) -> Any:
         return self.cursor(scope, args).first()

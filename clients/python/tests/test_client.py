@@ -186,3 +186,49 @@ def test_with_a_tracer_a_call_is_a_span_that_names_no_key(url: str) -> None:
         "db.operation.name": "PUT /entity",
         "error.type": "COLLECTION_NOT_FOUND",
     }
+
+
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
+def test_a_forked_process_leaves_open_what_its_parent_uses(client: ThemisClient) -> None:
+    client.create_collection("c")
+    cursor = client.query("FOR i IN 1..4 RETURN i", options=QueryOptions(batch_size=2))
+    rows = iter(cursor)
+    next(rows)
+    tx = client.begin()
+    child = os.fork()
+    if child == 0:
+        try:
+            with tx, cursor:
+                raise SystemExit
+        finally:
+            os._exit(0)
+    os.waitpid(child, 0)
+    assert list(rows) == [2, 3, 4]
+    assert tx.commit()["state"] == "committed"
+
+
+def test_a_client_outlives_its_event_loop(url: str, protocol: Protocol) -> None:
+    client = AsyncThemisClient(url, protocol=protocol, timeout=float("inf"))
+    for n in range(2):
+        assert asyncio.run(client.query("RETURN @n", n=n).all()) == [n]
+
+
+def test_an_awaited_query_runs_once(url: str, protocol: Protocol) -> None:
+    async def main() -> None:
+        async with AsyncThemisClient(url, f"awaited_{protocol}", protocol=protocol) as client:
+            things = await client.create_collection("things")
+            rows = await client.query("INSERT { _key: 'a' } INTO things RETURN NEW._key")
+            assert await things.get("a") is not None
+            assert await rows.all() == ["a"]
+
+    asyncio.run(main())
+
+
+def test_slips_that_would_touch_the_wrong_documents_or_none(client: ThemisClient) -> None:
+    things = client.create_collection("things")
+    with pytest.raises(InvalidField, match="is None"):
+        things.put(None, {})  # type: ignore[arg-type]
+    with pytest.raises(InvalidField, match="list of keys"):
+        things.batch_delete("123")
+    with pytest.raises(InvalidField, match="coroutine"):
+        _ = client.transaction(lambda _: asyncio.sleep(0))

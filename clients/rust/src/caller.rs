@@ -17,6 +17,10 @@ use crate::transport::{Answer, Request, Transport};
 use crate::{Error, ErrorCode, Result};
 
 const MAP_TIMEOUT: Duration = Duration::from_secs(2);
+const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 86_400);
+/// A leader that steps down passes an order on, and its successor needs a new signature.
+#[cfg(feature = "tls")]
+const SIGNATURES_MAX: u32 = 4;
 
 const TRANSACTION: &str = "x-themis-transaction";
 
@@ -89,6 +93,8 @@ impl Call {
 pub(crate) struct Caller {
     pub routes: ShardRoutes,
     transport: Transport,
+    /// A fork copies the connections, but not the threads that serve them.
+    process: u32,
     /// Holds in place of the credentials of the options.
     renewed: Mutex<Option<Arc<str>>>,
     renewing: tokio::sync::Mutex<()>,
@@ -104,6 +110,7 @@ impl Caller {
         Ok(Self {
             routes: ShardRoutes::default(),
             transport: Transport::new(&options)?,
+            process: std::process::id(),
             renewed: Mutex::default(),
             renewing: tokio::sync::Mutex::default(),
             endpoints: Endpoints::new(&options.endpoints, options.spreads_reads)?,
@@ -115,6 +122,10 @@ impl Caller {
 
     /// The body of the answer.
     pub async fn call(&self, call: &Call, namespace: &str, transaction: Option<&str>) -> Result<Bytes> {
+        if self.process != std::process::id() {
+            let message = "the client belongs to the parent of this process; make a new one after a fork";
+            return Err(Error::new(ErrorCode::BadRequest, message));
+        }
         let mut scope = vec![("x-themis-namespace", namespace.to_owned())];
         scope.extend(transaction.map(|id| (TRANSACTION, id.to_owned())));
         #[cfg(feature = "opentelemetry")]
@@ -127,7 +138,7 @@ impl Caller {
     }
 
     async fn in_time(&self, call: &Call, scope: &Scope) -> Result<Bytes> {
-        let timeout = call.timeout.unwrap_or(self.options.timeout);
+        let timeout = call.timeout.unwrap_or(self.options.timeout).min(TIMEOUT_MAX);
         let end = Instant::now() + timeout;
         if call.uuid.is_some() && self.endpoints.are_several() {
             self.refresh_routes(scope, Instant::now() + MAP_TIMEOUT.min(timeout / 4)).await;
@@ -172,9 +183,11 @@ impl Caller {
                 ErrorCode::WriteConflict => scope.iter().any(|(name, _)| *name == TRANSACTION),
                 _ => false,
             };
-            let delay = self.retry.delay(attempt, &error, call.is_repeatable);
-            match delay {
-                Some(delay) if !is_final && Instant::now() + delay < end => sleep(delay).await,
+            if is_final {
+                return Err(error);
+            }
+            match self.retry.delay(attempt, &error, call.is_repeatable) {
+                Some(delay) if Instant::now() + delay < end => sleep(delay).await,
                 _ => return Err(error),
             }
             attempt += 1;
@@ -208,8 +221,18 @@ impl Caller {
             #[cfg(feature = "tls")]
             Err(error) if error.code() == ErrorCode::SignatureRequired => {
                 let Some(signer) = &self.options.signer else { return Err(error) };
-                let order = signer.sign(call, error.details()["cluster"].as_str().unwrap_or_default())?;
-                self.once(index, &order, scope, end).await
+                let cluster = error.details()["cluster"].as_str().unwrap_or_default();
+                let mut signatures = 1;
+                loop {
+                    match self.once(index, &signer.sign(call, cluster)?, scope, end).await {
+                        Err(error)
+                            if error.code() == ErrorCode::OrderRepeated && signatures < SIGNATURES_MAX =>
+                        {
+                            signatures += 1;
+                        }
+                        outcome => return outcome,
+                    }
+                }
             }
             outcome => outcome,
         }

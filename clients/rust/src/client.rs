@@ -1,4 +1,4 @@
-use std::ops::{AsyncFn, Deref};
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use crate::body::tree;
 use crate::caller::{Call, Caller};
 use crate::changes::{ChangeFeed, read_changes};
 use crate::collection::Collection;
+use crate::retry::is_in_doubt;
 use crate::session::Session;
 use crate::types::Changes;
 use crate::{Error, ErrorCode, Protocol, Result};
@@ -244,7 +245,8 @@ impl ThemisClient {
 
     /// Opens a transaction. `options` is the body of the route, such as `{"isolation": "snapshot"}`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
-        let call = Call::write(Method::POST, "/transaction/begin").json(options);
+        // A transaction whose id never arrived stays empty, and expires.
+        let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
         let state: TransactionState = self.call(&call).await?;
         let session = Session { transaction: Some(state.id), ..self.0.clone() };
         Ok(Transaction { session, is_open: true })
@@ -257,17 +259,19 @@ impl ThemisClient {
     /// returned.
     pub async fn transaction<R, F>(&self, body: F) -> Result<R, BoxError>
     where
-        F: AsyncFn(&Transaction) -> Result<R, BoxError>,
+        // With `AsyncFn` the compiler cannot prove that a closure which borrows is `Send`.
+        F: AsyncFnOnce(&Transaction) -> Result<R, BoxError> + Clone,
     {
         let mut options = json!({});
         let mut attempt = 1;
         loop {
-            let mut transaction = self.begin(&options).await?;
-            let outcome = match body(&transaction).await {
-                Ok(result) => transaction.end("commit").await.map(|_| result).map_err(BoxError::from),
+            let transaction = self.begin(&options).await?;
+            let id = transaction.transaction.clone();
+            let outcome = match body.clone()(&transaction).await {
+                Ok(result) => transaction.commit().await.map(|()| result).map_err(BoxError::from),
                 Err(error) => {
                     // If it fails, the server has ended the transaction or will do so.
-                    let _ = transaction.end("rollback").await;
+                    let _ = transaction.rollback().await;
                     Err(error)
                 }
             };
@@ -278,9 +282,11 @@ impl ThemisClient {
             options = match error.downcast_ref::<Error>().map(Error::code) {
                 // The server schedules the next attempt, so there is no need to wait here.
                 Some(ErrorCode::WriteConflict) if attempt < 10 => {
-                    json!({ "retry_of": transaction.transaction })
+                    json!({ "retry_of": id })
                 }
-                Some(ErrorCode::TransactionLost) if attempt < 10 => {
+                Some(ErrorCode::TransactionLost | ErrorCode::ConnectionFailed | ErrorCode::ShuttingDown)
+                    if attempt < 10 =>
+                {
                     sleep(Duration::from_secs(1).mul_f64(fastrand::f64())).await;
                     json!({})
                 }
@@ -330,9 +336,15 @@ impl Deref for Transaction {
 }
 
 impl Transaction {
-    /// What was written is durable when this returns.
+    /// What was written is durable when this returns. `UNKNOWN_OUTCOME` if the answer is lost.
     pub async fn commit(mut self) -> Result<()> {
-        self.end("commit").await.map(|_| ())
+        match self.end("commit").await {
+            Err(error) if is_in_doubt(&error) => {
+                let advice = "the transaction may or may not have committed; read before running it again";
+                Err(Error::new(ErrorCode::UnknownOutcome, format!("{advice} ({error})")))
+            }
+            outcome => outcome.map(|_| ()),
+        }
     }
 
     /// Nothing of it is done.

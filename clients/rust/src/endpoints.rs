@@ -69,14 +69,19 @@ impl Endpoints {
         if let Some(index) = known.filter(|index| state.admits(*index)) {
             return index;
         }
-        match state.leader {
-            Some(leader) if is_write => leader,
-            _ if is_write || !self.spreads_reads => state.current,
-            _ => {
-                state.turn = (state.turn + 1) % self.origins.len();
-                state.turn
+        if let Some(leader) = state.leader.filter(|leader| is_write && state.admits(*leader)) {
+            return leader;
+        }
+        if self.spreads_reads && !is_write {
+            for _ in &self.origins {
+                let index = state.turn;
+                state.turn = (index + 1) % self.origins.len();
+                if state.admits(index) {
+                    return index;
+                }
             }
         }
+        state.current
     }
 
     /// Reports that a node did not answer or cannot serve; others are tried first from now on.

@@ -6,10 +6,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use crate::Result;
 use crate::body::tree;
 use crate::caller::Call;
 use crate::session::{Session, encode};
+use crate::{Error, ErrorCode, Result};
 
 /// A query and how it is run. It is sent when its first row is asked for.
 #[must_use = "a query is sent when its rows are read"]
@@ -20,7 +20,7 @@ pub struct Query {
     options: Map<String, Value>,
     consistency: Option<String>,
     timeout: Option<Duration>,
-    fault: Option<crate::Error>,
+    fault: Option<Error>,
 }
 
 impl Query {
@@ -85,6 +85,7 @@ impl Query {
             query: self,
             id: None,
             is_started: false,
+            is_page_lost: false,
             stats: Value::Null,
             warnings: Value::Null,
             row: std::marker::PhantomData,
@@ -118,6 +119,9 @@ impl Query {
 
     /// The plan of the query, without running it.
     pub async fn explain(self) -> Result<Value> {
+        if let Some(fault) = self.fault {
+            return Err(fault);
+        }
         let body = json!({ "query": self.text, "params": self.params });
         self.session.call(&Call::read(Method::POST, "/query/aql/explain").json(&body)).await
     }
@@ -135,6 +139,7 @@ pub struct Rows<T> {
     query: Query,
     id: Option<String>,
     is_started: bool,
+    is_page_lost: bool,
     stats: Value,
     warnings: Value,
     row: std::marker::PhantomData<fn() -> T>,
@@ -151,23 +156,38 @@ struct Page<T> {
 }
 
 impl<T: DeserializeOwned> Rows<T> {
-    /// The next page; `None` after the last one.
+    /// The next page; `None` after the last one. After a call that failed or was dropped, a page may be
+    /// missing, so all later ones fail with `CURSOR_LOST`.
     pub async fn next_page(&mut self) -> Result<Option<Vec<T>>> {
-        if self.is_started && self.id.is_none() {
-            return Ok(None);
+        while !self.is_started || self.id.is_some() {
+            let rows = self.fetch().await?;
+            if !rows.is_empty() {
+                return Ok(Some(rows));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn fetch(&mut self) -> Result<Vec<T>> {
+        if std::mem::replace(&mut self.is_page_lost, true) {
+            let message = "an earlier page failed or was cancelled; run the query again";
+            return Err(Error::new(ErrorCode::CursorLost, message));
         }
         let page: Page<T> = match &self.id {
             None => self.start().await?,
             Some(id) => {
-                let call = Call::write(Method::POST, format!("/cursor/{}", encode(id)));
+                let mut call = Call::read(Method::POST, format!("/cursor/{}", encode(id)));
+                // If a page was sent but not received, a retry would skip it.
+                call.is_repeatable = false;
                 self.query.session.call(&call.timeout(self.query.timeout)).await?
             }
         };
         self.is_started = true;
+        self.is_page_lost = false;
         self.id = page.cursor.filter(|_| page.has_more);
         self.stats = page.stats;
         self.warnings = page.warnings;
-        Ok(Some(page.results).filter(|rows| !rows.is_empty()))
+        Ok(page.results)
     }
 
     async fn start(&mut self) -> Result<Page<T>> {

@@ -30,14 +30,28 @@ impl RetryPolicy {
         if attempt >= self.attempts_max || !may_retry(error, is_repeatable) {
             return None;
         }
-        let mut budget = lock(&self.budget);
-        if *budget < 1.0 {
-            return None;
+        if attempt > 1 || !is_node_lost(error) {
+            let mut budget = lock(&self.budget);
+            if *budget < 1.0 {
+                return None;
+            }
+            *budget -= 1.0;
         }
-        *budget -= 1.0;
         let ceiling = DELAY_MIN.saturating_mul(1 << (attempt - 1).min(16)).min(DELAY_MAX);
         Some(ceiling.mul_f64(fastrand::f64()).max(error.retry_after()))
     }
+}
+
+/// All calls under way fail together with their node, so their first retry is free. A status means that a
+/// proxy answered, perhaps because of overload.
+fn is_node_lost(error: &Error) -> bool {
+    let is_broken = error.code() == ErrorCode::ConnectionFailed && error.details()["status"].is_null();
+    is_broken || error.code() == ErrorCode::ShuttingDown
+}
+
+/// Whether the call was cut off and may have taken effect.
+pub(crate) fn is_in_doubt(error: &Error) -> bool {
+    may_retry(error, true) && !may_retry(error, false)
 }
 
 /// After errors such as `WRITE_CONFLICT` the call had no effect, so any call may be sent again. After a

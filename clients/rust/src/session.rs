@@ -148,6 +148,10 @@ impl Session {
     pub async fn request(&self, method: &str, path: &str, json: Option<&Value>) -> Result<Value> {
         let method = Method::from_bytes(method.as_bytes())
             .map_err(|_| Error::new(ErrorCode::BadRequest, format!("{method:?} is no HTTP method")))?;
+        if !path.starts_with('/') || path.contains(char::is_control) {
+            let message = format!("the path {path:?} must begin with a slash and have no control characters");
+            return Err(Error::new(ErrorCode::InvalidField, message));
+        }
         let call = if method == Method::GET { Call::read } else { Call::write }(method, path);
         self.call(&json.iter().fold(call, |call, json| call.json(json))).await
     }
@@ -193,8 +197,8 @@ impl Session {
             let place = call.uuid.map(|uuid| format!("@{uuid}")).unwrap_or_default();
             let key = idempotency_key.unwrap_or_else(|| format!("{}{place}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));
-            call.is_repeatable = true;
         }
+        call.is_repeatable = self.transaction.is_none();
         self.call(&call).await
     }
 }

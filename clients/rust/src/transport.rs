@@ -20,6 +20,8 @@ use crate::{Error, ErrorCode, Result, frames, lock};
 
 /// Programs that ask less than this are not worth a second connection.
 const REQUESTS_BEFORE_FRAMES: usize = 8;
+/// After this time a host that takes no connection is given up for the next node.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const OPENING_MAX: Duration = Duration::from_secs(5);
 const AFTER_REFUSAL: Duration = Duration::from_secs(60);
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
@@ -138,7 +140,7 @@ async fn upgrade(request: reqwest::RequestBuilder, lasting: HeaderMap) -> Result
 }
 
 fn default_http(certs: Option<&Path>) -> Result<reqwest::Client> {
-    let mut builder = reqwest::Client::builder().no_proxy().http1_only();
+    let mut builder = reqwest::Client::builder().no_proxy().http1_only().connect_timeout(CONNECT_TIMEOUT);
     #[cfg(feature = "tls")]
     if let Some(folder) = certs {
         builder = crate::certs::with_folder(builder, folder)?;

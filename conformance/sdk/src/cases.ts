@@ -32,6 +32,8 @@ interface CaseSource {
   readonly answers?: readonly ScriptedAnswer[];
   /** The scripted server speaks HTTP only, as a proxy may. */
   readonly refuses_frames?: boolean;
+  /** The client of a scripted server has the key of an operator. */
+  readonly signs?: boolean;
   /** The requests that the scripted server must have seen. */
   readonly seen?: readonly ValueObject[];
   /** Options of the client. `as` says who it is on the secured server. */

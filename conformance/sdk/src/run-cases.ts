@@ -11,7 +11,7 @@ import type { Language } from './languages.ts';
 import { difference, show, stable } from './match.ts';
 import { Script } from './script.ts';
 import { ScriptedServer } from './scripted-server.ts';
-import { SecuredServer } from './secured-server.ts';
+import { foreignSigner, SecuredServer } from './secured-server.ts';
 
 export interface CasesRun {
   readonly cases: readonly Case[];
@@ -95,7 +95,8 @@ async function startStage(kind: Case['server'], { cases, url, folder }: CasesRun
 async function runOn(stage: Stage, language: Language, run: CasesRun): Promise<string[]> {
   const file = join(run.folder, 'cases.json');
   const sources = run.cases.map((each) => {
-    const options = { protocol: protocolOf(language), ...each.client };
+    const signer = each.signs === true ? foreignSigner(run.folder) : {};
+    const options = { protocol: protocolOf(language), ...each.client, ...signer };
     const client = stage.secured?.optionsOf(options) ?? options;
     return { ...forRunner(each), endpoints: stage.urls, client };
   });

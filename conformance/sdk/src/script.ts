@@ -15,6 +15,8 @@ export interface ScriptedAnswer {
   readonly token?: string;
   /** The header `X-Themis-Shard-Map`. */
   readonly shard_map?: string;
+  /** The node that the header `X-Themis-Leader` names, from 1. */
+  readonly leader?: number;
 }
 
 export interface ScriptedRequest {
@@ -60,6 +62,9 @@ export class Script {
       headers: {
         ...(answer.token === undefined ? {} : { 'x-themis-token': answer.token }),
         ...(answer.shard_map === undefined ? {} : { 'x-themis-shard-map': answer.shard_map }),
+        ...(answer.leader === undefined
+          ? {}
+          : { 'x-themis-leader': this.#urls[answer.leader - 1]! }),
       },
       body: text.replaceAll(/\$node(\d)/g, (_, node: string) => this.#urls[Number(node) - 1]!),
       hangsUp: answer.hang_up === true,
@@ -68,12 +73,16 @@ export class Script {
 
   #remember({ headers, ...request }: ScriptedRequest): void {
     const key = headers['idempotency-key']?.toString();
+    const signature = headers['signature-input'] ?? null;
     const nowMs = performance.now();
     this.seen.push({
       ...request,
       idempotency_key: key ?? null,
       key_placed_at: key?.split('@')[1] ?? null,
       is_repeated: this.seen.some((each) => each['idempotency_key'] === key),
+      signature,
+      is_signed_anew:
+        signature !== null && this.seen.every((each) => each['signature'] !== signature),
       consistency: headers['x-themis-consistency'] ?? null,
       transaction: headers['x-themis-transaction'] ?? null,
       authorization: headers['authorization'] ?? null,

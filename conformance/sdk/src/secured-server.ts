@@ -29,11 +29,6 @@ export class SecuredServer {
     const authorities = makeAuthorities(cluster, nowMs);
     const node = nodeFiles(authorities, { cluster, node: 1, hosts: ['127.0.0.1'], nowMs });
     const admin = clientFiles(authorities, { kind: 'operator', cluster, name: 'admin' }, nowMs);
-    const foreign = clientFiles(
-      makeAuthorities(cluster, nowMs),
-      { kind: 'operator', cluster, name: 'eve' },
-      nowMs,
-    );
     const operator = write(join(folder, 'admin'), admin);
     const stranger = write(join(folder, 'anybody'), { 'root.crt': admin['root.crt']! });
     const [port] = await freePorts(1);
@@ -57,7 +52,7 @@ export class SecuredServer {
         'signing operator': { certs: operator, ...signer(operator, admin) },
         'foreign signer': {
           certs: operator,
-          ...signer(write(join(folder, 'foreign'), foreign), foreign),
+          ...foreignSigner(folder),
         },
         editor: { certs: stranger, user: 'anna', password: editor },
         viewer: { certs: stranger, token: await addKey(client, { user: 'tim' }) },
@@ -86,6 +81,14 @@ export class SecuredServer {
   stop(): Promise<void> {
     return this.#process.stop();
   }
+}
+
+/** The options of a client that signs as the operator of an authority that no server knows. */
+export function foreignSigner(folder: string): ValueObject {
+  const nowMs = Date.now();
+  const authorities = makeAuthorities(cluster, nowMs);
+  const files = clientFiles(authorities, { kind: 'operator', cluster, name: 'eve' }, nowMs);
+  return signer(write(join(folder, 'foreign'), files), files);
 }
 
 /** TypeScript takes the texts, as it must in browsers; the others take the folder. */

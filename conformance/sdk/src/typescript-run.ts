@@ -226,6 +226,14 @@ class Run {
         return collection.drop();
       case 'query':
         return cursorOf(step, scope).all();
+      case 'send':
+        await cursorOf(step, scope);
+        return null;
+      case 'read_twice': {
+        const cursor = cursorOf(step, scope);
+        await cursor.first();
+        return cursor.all();
+      }
       case 'first':
         return cursorOf(step, scope).first();
       case 'pages':
@@ -315,6 +323,7 @@ const inexpressible: Readonly<Record<string, unknown>> = {
   bytes: new Uint8Array([1, 2, 3]),
   'half a surrogate pair': 'a\ud800',
   time: new Date('2026-01-02T03:04:05.678Z'),
+  'whole second': new Date('2026-01-02T03:04:05Z'),
 };
 
 const seriesPlace = ['collection', 'tags', 'from', 'to'];

@@ -7,6 +7,10 @@ test.each([
   [{ a: new Uint8Array([1]) }, 'INVALID_FIELD', 'Uint8Array at "a"'],
   [{ a: Buffer.from('x') }, 'INVALID_FIELD', 'Buffer at "a"'],
   [{ a: new Set([1]) }, 'INVALID_FIELD', 'Set at "a"'],
+  [{ a: new ArrayBuffer(1) }, 'INVALID_FIELD', 'base64'],
+  [{ a: new Float32Array(1) }, 'INVALID_FIELD', 'Array.from'],
+  [{ a: Promise.resolve(1) }, 'INVALID_FIELD', 'await'],
+  [{ a: new Date(NaN) }, 'INVALID_FIELD', 'a valid date'],
 ])('%j is refused instead of being changed', (value, code, part) => {
   expect(() => bodyText(value)).toThrow(
     expect.objectContaining({ code, message: expect.stringContaining(part) as string }) as Error,

@@ -3,7 +3,7 @@ import { stringifyJson } from './json.ts';
 
 /**
  * The JSON text of a request. What JSON.stringify would change silently is refused, with its place: NaN and
- * infinities (NUMBER_OUT_OF_RANGE), bytes, maps and sets (INVALID_FIELD).
+ * infinities (NUMBER_OUT_OF_RANGE), bytes, maps, sets, promises and invalid dates (INVALID_FIELD).
  */
 export function bodyText(value: unknown): string {
   const text = stringifyJson(value);
@@ -20,14 +20,23 @@ function refuseLost(value: unknown, path: string): void {
     throw themisError('NUMBER_OUT_OF_RANGE', { message });
   }
   if (typeof value !== 'object' || value === null) return;
-  if (ArrayBuffer.isView(value) || value instanceof Map || value instanceof Set) {
+  const way = replacementOf(value);
+  if (way !== undefined) {
     const type = value.constructor.name;
-    const way = ArrayBuffer.isView(value) ? 'text, such as base64' : 'an object or an array';
     const message = `a value of type ${type}${placeOf(path)} has no form in JSON; send ${way}`;
     throw themisError('INVALID_FIELD', { message });
   }
   if (Array.isArray(value)) value.forEach((item, i) => refuseLost(item, `${path}[${i}]`));
   else for (const [name, item] of Object.entries(value)) refuseLost(item, `${path}.${name}`);
+}
+
+/** What to send in place of an object that JSON would lose. */
+function replacementOf(value: object): string | undefined {
+  if (value instanceof Float32Array || value instanceof Float64Array) return 'Array.from() of it';
+  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'text, such as base64';
+  if (value instanceof Map || value instanceof Set) return 'an object or an array';
+  if (value instanceof Promise) return 'its result, with await';
+  return value instanceof Date && Number.isNaN(value.getTime()) ? 'a valid date' : undefined;
 }
 
 function placeOf(path: string): string {

@@ -316,3 +316,28 @@ describe('when the server is in trouble', () => {
     http.close();
   });
 });
+
+test('reads that travel together share neither their entity nor their error', async () => {
+  await users.put('twin', { name: 'Twin', age: 1 });
+  const bad = users.get('\ud800').catch((error: unknown) => error);
+  const [one, other] = await Promise.all([users.get('twin'), users.get('twin')]);
+  expect(one).toEqual(other);
+  expect(one).not.toBe(other);
+  expect(await bad).toSatisfy(withCode('BAD_UTF8'));
+});
+
+test('an awaited query has run, and its rows can still be read', async () => {
+  const rows = await client.query(`INSERT { _key: 'awaited' } INTO users RETURN NEW._key`);
+  expect(await users.get('awaited')).toBeDefined();
+  expect(await rows.all()).toEqual(['awaited']);
+  await client.transaction((tx) => tx.query(`REMOVE 'awaited' IN users`));
+  expect(await users.get('awaited')).toBeUndefined();
+});
+
+test('an address alone and an endless deadline are taken; a missing key and a bad header are not', async () => {
+  const other = new ThemisClient(server.url);
+  expect(await other.get('users/nobody', { timeoutMs: Infinity })).toBeUndefined();
+  expect(() => users.delete(undefined as never)).toThrow('is undefined');
+  await expect(other.namespace('日本').collections()).rejects.toSatisfy(withCode('INVALID_FIELD'));
+  await other.close();
+});

@@ -30,6 +30,7 @@ import type {
   VectorSearchRequest,
 } from '@themisdb/protocol';
 import { hasCode, isThemisError } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import { isAqlQuery, type AqlQuery, type RowsOf } from './aql-tag.ts';
 import type { CallOptions } from './caller.ts';
 import { sessionFrom, type ClientOptions } from './client-options.ts';
@@ -38,6 +39,7 @@ import { Collection } from './collection.ts';
 import { QueryCursor, type QueryOptions } from './cursor.ts';
 import { EntityCalls } from './entity-calls.ts';
 import type { OperatorKey, OrderSigner } from './order-signer.ts';
+import { isInDoubt } from './retry.ts';
 import { Session } from './session.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
 
@@ -151,13 +153,13 @@ export class Scope {
    * The entities whose vectors are nearest to `embedding`, nearest first, by a vector index. Pass a `VectorSearchRequest`
    * for a collection, a filter and more.
    */
-  vectorSearch(embedding: readonly number[], k?: number): Promise<readonly VectorHitBody[]>;
+  vectorSearch(embedding: Embedding, k?: number): Promise<readonly VectorHitBody[]>;
   vectorSearch(request: VectorSearchRequest): Promise<readonly VectorHitBody[]>;
   async vectorSearch(
-    given: readonly number[] | VectorSearchRequest,
+    given: Embedding | VectorSearchRequest,
     k = 10,
   ): Promise<readonly VectorHitBody[]> {
-    const request = isEmbedding(given) ? { embedding: given, k } : given;
+    const request = isEmbedding(given) ? { embedding: [...given], k } : given;
     return (await this.#ask<VectorSearchAnswer>('/vector/search', request)).results;
   }
 
@@ -208,8 +210,10 @@ export class Scope {
   }
 }
 
-function isEmbedding(given: readonly number[] | VectorSearchRequest): given is readonly number[] {
-  return Array.isArray(given);
+type Embedding = readonly number[] | Float32Array | Float64Array;
+
+function isEmbedding(given: Embedding | VectorSearchRequest): given is Embedding {
+  return Array.isArray(given) || ArrayBuffer.isView(given);
 }
 
 /** Reads and writes of one open transaction. */
@@ -221,8 +225,15 @@ export class Transaction extends Scope {
     this.id = id;
   }
 
-  commit(): Promise<TransactionAnswer> {
-    return this.#end('commit');
+  /** UNKNOWN_OUTCOME if the answer is lost. */
+  async commit(): Promise<TransactionAnswer> {
+    try {
+      return await this.#end('commit');
+    } catch (cause) {
+      if (!isInDoubt(cause)) throw cause;
+      const message = `the transaction may or may not have committed; read before running it again (${cause.message})`;
+      throw themisError('UNKNOWN_OUTCOME', { message, cause });
+    }
   }
 
   rollback(): Promise<TransactionAnswer> {
@@ -257,7 +268,9 @@ export interface RequestOptions extends CallOptions {
 export class ThemisClient extends Scope {
   readonly #random: () => number;
 
-  constructor(options: ClientOptions | Session = {}) {
+  /** Takes options, or only the address of a node. */
+  constructor(given: ClientOptions | string | Session = {}) {
+    const options = typeof given === 'string' ? { url: given } : given;
     super(options instanceof Session ? options : sessionFrom(options));
     this.#random = Math.random;
   }
@@ -327,6 +340,10 @@ export class ThemisClient extends Scope {
     path: string,
     options: RequestOptions = {},
   ): Promise<T> {
+    if (!/^\/\P{Cc}*$/u.test(path)) {
+      const message = `the path ${JSON.stringify(path)} must begin with a slash and have no control characters`;
+      throw themisError('INVALID_FIELD', { message });
+    }
     const isRepeatable = method === 'GET';
     const answer = await this.session.order(
       { ...options, method, path, isRepeatable },
@@ -355,7 +372,7 @@ export class ThemisClient extends Scope {
    * rolls the transaction back and is rethrown.
    */
   async transaction<R>(
-    body: (transaction: Transaction) => Promise<R>,
+    body: (transaction: Transaction) => PromiseLike<R>,
     options: TransactionOptions = {},
   ): Promise<R> {
     const { attemptsMax = 10, ...begin } = options;
@@ -363,17 +380,19 @@ export class ThemisClient extends Scope {
     for (let attempt = 1; ; attempt++) {
       const again = conflicted === undefined ? {} : { retry_of: conflicted };
       const transaction = await this.begin({ ...begin, ...again });
-      let mayHaveCommitted = false;
       try {
         const result = await body(transaction);
-        mayHaveCommitted = true;
         await transaction.commit();
         return result;
       } catch (error) {
         await this.#giveUp(transaction, error);
-        const hadNoEffect =
-          hasCode(error, 'WRITE_CONFLICT', 'TRANSACTION_LOST') ||
-          (!mayHaveCommitted && hasCode(error, 'CONNECTION_FAILED'));
+        const hadNoEffect = hasCode(
+          error,
+          'WRITE_CONFLICT',
+          'TRANSACTION_LOST',
+          'CONNECTION_FAILED',
+          'SHUTTING_DOWN',
+        );
         if (!hadNoEffect || attempt >= attemptsMax) throw error;
         // After a conflict the server schedules the next attempt, so there is no need to wait here.
         conflicted = hasCode(error, 'WRITE_CONFLICT') ? transaction.id : undefined;

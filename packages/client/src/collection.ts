@@ -6,6 +6,7 @@ import type {
   IndexBody,
   IndexSpecBody,
 } from '@themisdb/protocol';
+import { themisError } from '@themisdb/protocol';
 import { CollectionName } from './aql-tag.ts';
 import type { CallOptions } from './caller.ts';
 import { EntityCalls } from './entity-calls.ts';
@@ -182,7 +183,11 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
     return `/collections/${encodeURIComponent(this.name)}`;
   }
 
-  #reference(key: string): string {
+  #reference(key: string | null | undefined): string {
+    if (key === undefined || key === null) {
+      const message = `the key of a document of "${this.name}" is ${key}; insert() makes a new one`;
+      throw themisError('INVALID_FIELD', { message });
+    }
     return `${this.name}/${key}`;
   }
 

@@ -1,4 +1,5 @@
-import { hasCode } from '@themisdb/base';
+import { isThemisError } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import type {
   QueryAnswer,
   QueryOptionsBody,
@@ -13,15 +14,20 @@ export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, Cal
 /** A false match is harmless: the read then goes to the leader. */
 const modifyingWords = /\b(insert|update|replace|remove|upsert)\b/i;
 
+/** A cursor whose query has run. */
+export type StartedCursor<T = unknown> = Omit<QueryCursor<T>, 'then'>;
+
 /**
- * The rows of one query. The query is sent when the first row is requested, and pages are fetched as
- * needed. Leaving a `for await` loop early closes the cursor on the server.
+ * The rows of one query, which can be read once. The query is sent when the cursor is awaited or the first row is
+ * requested, and pages are fetched as needed. Leaving a `for await` loop early closes the cursor on the server.
  */
 export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   readonly #session: Session;
   readonly #text: string;
   readonly #params: Readonly<Record<string, unknown>>;
   readonly #options: QueryOptions;
+  #started: Promise<QueryAnswer> | undefined;
+  #isRead = false;
   #last: QueryAnswer | undefined;
 
   constructor(
@@ -48,8 +54,26 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     return this.#last?.profile;
   }
 
+  /** `await client.query('REMOVE …')` runs the query, though nobody reads a row. */
+  // oxlint-disable-next-line unicorn/no-thenable
+  then<A = StartedCursor<T>, B = never>(
+    onStarted?: ((cursor: StartedCursor<T>) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.#started ??= this.#start();
+    // A promise cannot resolve to something that has this method.
+    const withoutThen = (): StartedCursor<T> =>
+      Object.defineProperty(this, 'then', { value: undefined });
+    return this.#started.then(withoutThen).then(onStarted, onError);
+  }
+
   async *pages(): AsyncIterableIterator<readonly T[]> {
-    let answer = await this.#start();
+    if (this.#isRead) {
+      const message = 'the rows of a cursor can be read once; keep them, or run the query again';
+      throw themisError('BAD_REQUEST', { message });
+    }
+    this.#isRead = true;
+    let answer = await (this.#started ??= this.#start());
     try {
       for (;;) {
         if (answer.results.length > 0) yield answer.results as readonly T[];
@@ -114,7 +138,8 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     try {
       await this.#session.call({ method: 'DELETE', path, isRepeatable: true });
     } catch (error) {
-      if (!hasCode(error, 'CURSOR_NOT_FOUND')) throw error;
+      // The server closes a cursor that nobody reads.
+      if (!isThemisError(error)) throw error;
     }
   }
 }

@@ -1,5 +1,8 @@
 import { themisError } from '@themisdb/protocol';
 
+/** Timers hold no more than 24 days. */
+const timeoutMsMax = 24 * 86_400_000;
+
 /**
  * The deadline of a whole call, including retries and pauses. Its signal also aborts when the caller's
  * does.
@@ -11,7 +14,8 @@ export class Deadline {
   readonly #outer: AbortSignal | undefined;
   readonly #onOuter = (): void => this.#controller.abort(this.#outer?.reason);
 
-  constructor(timeoutMs: number, outer?: AbortSignal) {
+  constructor(wantedMs: number, outer?: AbortSignal) {
+    const timeoutMs = Math.min(wantedMs, timeoutMsMax);
     this.#endsMs = performance.now() + timeoutMs;
     this.#outer = outer;
     this.#timer = setTimeout(() => {

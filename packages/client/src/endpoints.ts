@@ -34,9 +34,14 @@ export class Endpoints {
     readonly shardLeader?: string | undefined;
   }): string {
     if (shardLeader !== undefined && this.#admits(shardLeader)) return shardLeader;
-    if (isWrite && this.#leader !== undefined) return this.#leader;
-    const at = this.#spreadReads && !isWrite ? this.#turn++ : this.#current;
-    return this.#origins[at % this.#origins.length]!;
+    if (isWrite && this.#leader !== undefined && this.#admits(this.#leader)) return this.#leader;
+    if (this.#spreadReads && !isWrite) {
+      for (let tried = 0; tried < this.count; tried++) {
+        const origin = this.#origins[this.#turn++ % this.count]!;
+        if (this.#admits(origin)) return origin;
+      }
+    }
+    return this.#origins[this.#current]!;
   }
 
   /** Reports that an endpoint did not answer or cannot serve; others are tried first from now on. */

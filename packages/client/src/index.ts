@@ -12,7 +12,7 @@ export {
 } from './client.ts';
 export type { ClientOptions } from './client-options.ts';
 export { Collection, type ImportOptions } from './collection.ts';
-export { QueryCursor, type QueryOptions } from './cursor.ts';
+export { QueryCursor, type QueryOptions, type StartedCursor } from './cursor.ts';
 export { EncryptedCollection, type ClientEncryption } from './encryption/encrypted-collection.ts';
 export { parseJson, stringifyJson, type LargeIntegers } from './json.ts';
 export {

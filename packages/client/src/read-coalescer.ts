@@ -1,3 +1,4 @@
+import { isThemisError } from '@themisdb/base';
 import type { BatchGetAnswer } from '@themisdb/protocol';
 import { errorFromBody } from '@themisdb/protocol';
 import type { Session } from './session.ts';
@@ -72,6 +73,10 @@ export class ReadCoalescer {
       });
       this.#settle(batch, answer.body as BatchGetAnswer);
     } catch (error) {
+      if (batch.size > 1 && mayConcernOneRead(error)) {
+        for (const read of batch) void this.#send({ uuid, reads: new Map([read]) });
+        return;
+      }
       for (const waiting of batch.values()) for (const { reject } of waiting) reject(error);
     }
   }
@@ -80,11 +85,20 @@ export class ReadCoalescer {
     let i = 0;
     for (const waiting of batch.values()) {
       const result = answer.results[i++]!;
+      let readers = 0;
       for (const { resolve, reject } of waiting) {
-        if ('entity' in result) resolve(result.entity as Record<string, unknown>);
-        else if (result.error.code === 'ENTITY_NOT_FOUND') resolve(undefined);
+        if ('entity' in result) {
+          // Each reader may change its entity.
+          const entity = readers++ === 0 ? result.entity : structuredClone(result.entity);
+          resolve(entity as Record<string, unknown>);
+        } else if (result.error.code === 'ENTITY_NOT_FOUND') resolve(undefined);
         else reject(errorFromBody(result.error));
       }
     }
   }
+}
+
+function mayConcernOneRead(error: unknown): boolean {
+  if (!isThemisError(error) || error.code === 'UNAUTHENTICATED') return false;
+  return error.kind === 'invalid' || error.kind === 'denied';
 }

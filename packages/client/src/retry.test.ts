@@ -52,11 +52,9 @@ test('the budget runs dry when most calls fail and fills when they succeed', () 
   expect(policy.delayMs(1, conflict, true)).toBe(0);
 });
 
-test('a lost connection takes from the budget once, however many calls were on it', () => {
+test('after a lost connection the first retry of each call is free, and later ones are not', () => {
   const policy = new RetryPolicy(undefined, () => 0);
-  const lost = (connection: number): Error =>
-    themisError('CONNECTION_FAILED', { message: 'm', details: { connection } });
-  for (let call = 0; call < 100; call++) expect(policy.delayMs(1, lost(1), true)).toBe(0);
-  for (let each = 2; each <= 10; each++) expect(policy.delayMs(1, lost(each), true)).toBe(0);
-  expect(policy.delayMs(1, lost(11), true)).toBeUndefined();
+  for (let call = 0; call < 100; call++) expect(policy.delayMs(1, broken(true), true)).toBe(0);
+  for (let call = 0; call < 10; call++) expect(policy.delayMs(2, broken(true), true)).toBe(0);
+  expect(policy.delayMs(2, broken(true), true)).toBeUndefined();
 });

@@ -17,8 +17,6 @@ export class RetryPolicy {
   readonly #delayMsMax: number;
   readonly #random: () => number;
   #tokens: number = budgetMax;
-  /** The connection whose loss was paid for last. All calls on it fail together, which is one failure. */
-  #lost: unknown;
 
   constructor(options: RetryOptions | undefined, random: () => number) {
     this.attemptsMax = options?.attemptsMax ?? 5;
@@ -36,22 +34,31 @@ export class RetryPolicy {
     if (attempt >= this.attemptsMax || !isThemisError(error) || !mayRetry(error, isRepeatable)) {
       return undefined;
     }
-    if (!this.#pay(error)) return undefined;
+    if (attempt > 1 || !isNodeLost(error)) {
+      if (this.#tokens < 1) return undefined;
+      this.#tokens--;
+    }
     const ceiling = Math.min(this.#delayMsMax, this.#delayMsMin * 2 ** (attempt - 1));
     return Math.max(error.retryAfterMs ?? 0, this.#random() * ceiling);
-  }
-
-  #pay({ details }: ThemisError): boolean {
-    const { connection } = details;
-    if (connection !== undefined && connection === this.#lost) return true;
-    if (this.#tokens < 1) return false;
-    this.#tokens--;
-    this.#lost = connection ?? this.#lost;
-    return true;
   }
 }
 
 const budgetMax = 10;
+
+/**
+ * All calls under way fail together with their node, however many they are, so their first retry takes nothing from
+ * the budget. A status means that a proxy answered, perhaps because of overload.
+ */
+function isNodeLost({ code, details }: ThemisError): boolean {
+  return (
+    code === 'SHUTTING_DOWN' || (code === 'CONNECTION_FAILED' && details['status'] === undefined)
+  );
+}
+
+/** Whether the call was cut off and may have taken effect. */
+export function isInDoubt(error: unknown): error is ThemisError {
+  return isThemisError(error) && mayRetry(error, true) && !mayRetry(error, false);
+}
 
 /**
  * After errors such as WRITE_CONFLICT the call had no effect, so any call may be repeated. After a

@@ -23,6 +23,7 @@ test('vectors are stored and the nearest found', async () => {
   const [first, ...others] = await client.vectorSearch([1, 0], 1);
   expect(first!.entity).toMatchObject({ _key: 'cat', lang: 'en' });
   expect(others).toEqual([]);
+  expect(await client.vectorSearch(new Float32Array([1, 0]), 1)).toEqual([first]);
   const german = await client.vectorSearch({
     collection: 'words',
     embedding: [1, 0],

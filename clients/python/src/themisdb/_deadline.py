@@ -5,13 +5,18 @@ from typing import Any
 
 from .errors import RequestTimeout
 
+#: Seconds; sockets wait no longer.
+_TIMEOUT_MAX = 24 * 86_400
+#: Seconds after which a host that takes no connection is given up for the next node.
+_CONNECT_TIMEOUT = 10
+
 
 class Deadline:
     """The end of a whole call, with its retries and pauses."""
 
     def __init__(self, timeout: float) -> None:
         self.timeout = timeout
-        self._end = time.monotonic() + timeout
+        self._end = time.monotonic() + min(timeout, _TIMEOUT_MAX)
 
     @property
     def remaining(self) -> float:
@@ -44,4 +49,5 @@ class RemainingTime(dict[str, Any]):
         self._deadline = deadline
 
     def get(self, key: str, default: Any = None) -> float:
-        return self._deadline.socket_timeout
+        remaining = self._deadline.socket_timeout
+        return min(remaining, _CONNECT_TIMEOUT) if key == "connect" else remaining

@@ -31,12 +31,16 @@ class Endpoints:
     def pick(self, *, write: bool, shard_leader: str | None = None) -> str:
         if shard_leader is not None and self._admits(shard_leader):
             return shard_leader
-        if write and self._leader is not None:
-            return self._leader
-        if write or not self._spread_reads:
-            return self.origins[self._current]
-        self._turn += 1
-        return self.origins[self._turn % len(self.origins)]
+        leader = self._leader
+        if write and leader is not None and self._admits(leader):
+            return leader
+        if self._spread_reads and not write:
+            for _ in self.origins:
+                origin = self.origins[self._turn % len(self.origins)]
+                self._turn += 1
+                if self._admits(origin):
+                    return origin
+        return self.origins[self._current]
 
     def failed(self, origin: str) -> None:
         """Reports that a node did not answer or cannot serve; others come first from now on."""

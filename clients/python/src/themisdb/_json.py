@@ -35,7 +35,7 @@ def _other(value: Any) -> object:
         return str(value)
     if isinstance(value, Mapping):
         return dict(cast("Mapping[str, object]", value))
-    if hasattr(value, "tolist"):
+    if hasattr(value, "tolist") and not isinstance(value, memoryview):
         # Numbers and arrays of numpy.
         return value.tolist()
     raise TypeError

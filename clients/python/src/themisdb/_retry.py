@@ -36,13 +36,28 @@ class RetryPolicy:
         """Seconds to wait before attempt `attempt + 1`; None if there must not be one."""
         if attempt >= self.attempts_max or not may_retry(error, repeatable=repeatable):
             return None
-        if self._tokens < 1:
-            return None
-        self._tokens -= 1
+        if attempt > 1 or not _is_node_lost(error):
+            if self._tokens < 1:
+                return None
+            self._tokens -= 1
         return max(error.retry_after or 0, self._draw() * self.ceiling(attempt))
 
     def ceiling(self, attempt: int) -> float:
         return min(self._delay_max, self._delay_min * 2 ** min(attempt - 1, 30))
+
+
+def _is_node_lost(error: ThemisError) -> bool:
+    """All calls under way fail together with their node, so their first retry is free.
+
+    A status means that a proxy answered, perhaps because of overload.
+    """
+    is_broken = error.code == "CONNECTION_FAILED" and "status" not in error.details
+    return is_broken or error.code == "SHUTTING_DOWN"
+
+
+def is_in_doubt(error: ThemisError) -> bool:
+    """Whether the call was cut off and may have taken effect."""
+    return may_retry(error, repeatable=True) and not may_retry(error, repeatable=False)
 
 
 def may_retry(error: ThemisError, *, repeatable: bool) -> bool:

@@ -107,3 +107,23 @@ fn a_client_outlives_the_runtime_that_opened_its_connection() {
         tokio::runtime::Runtime::new().unwrap().block_on(client.collections()).unwrap();
     }
 }
+
+/// Handlers of web frameworks have this shape.
+#[tokio::test]
+async fn a_transaction_that_borrows_can_be_spawned() {
+    async fn echo(client: &ThemisClient, text: &str) -> Result<Vec<String>, BoxError> {
+        client.transaction(async |tx| Ok(tx.query("RETURN @text").bind("text", text).all().await?)).await
+    }
+    let Some(client) = client(Protocol::Auto) else { return };
+    assert_eq!(tokio::spawn(async move { echo(&client, "a").await }).await.unwrap().unwrap(), ["a"]);
+}
+
+#[tokio::test]
+async fn a_page_that_failed_is_not_skipped() {
+    let Some(client) = client(Protocol::Auto) else { return };
+    let query = client.query("FOR i IN [1, 'two', 3] RETURN i").timeout(Duration::MAX);
+    let mut rows = query.batch_size(1).rows::<u32>();
+    assert_eq!(rows.next_page().await.unwrap(), Some(vec![1]));
+    assert_eq!(rows.next_page().await.unwrap_err().code(), ErrorCode::InvalidField);
+    assert_eq!(rows.next_page().await.unwrap_err().code(), ErrorCode::CursorLost);
+}

@@ -1,4 +1,5 @@
 //! The samples of the README.
+#![allow(unused_variables)]
 
 include!(concat!(env!("OUT_DIR"), "/readme.rs"));
 

@@ -18,14 +18,10 @@ const deadAfterMs = 30_000;
 const refusedMs = 60_000;
 const failedMs = 1_000;
 
-let connections = 0;
-
 /** The way to one server by frames: a connection that is open, being opened, or not to be had for now. */
 export class FrameLine {
   readonly #options: FrameLineOptions;
   #channel: ShardChannel | undefined;
-  /** Tells the connections of this process apart. */
-  connection = 0;
   #opening: Promise<void> | undefined;
   #asking: ClientRequest | undefined;
   #socket: Socket | undefined;
@@ -85,7 +81,6 @@ export class FrameLine {
       else {
         this.#channel = channel;
         this.#socket = socket;
-        this.connection = ++connections;
       }
     } catch {
       this.#waitUntilMs = performance.now() + refusedMs;

@@ -101,7 +101,6 @@ class NodeTransport implements Transport {
     frame: Uint8Array,
     { origin, signal }: TransportRequest,
   ): Promise<TransportResponse> {
-    const { connection } = line;
     try {
       const answer = decodeAnswer(await channel.call('request', frame, { signal }));
       if (answer.headers['connection'] === 'close') line.leave();
@@ -110,7 +109,7 @@ class NodeTransport implements Transport {
       if (signal?.aborted || !hasCode(error, 'CONNECTION_FAILED')) throw error;
       throw themisError('CONNECTION_FAILED', {
         message: `the connection to ${origin} broke before the answer was complete`,
-        details: { origin, connection, sent: error.details['sent'] !== false },
+        details: { origin, sent: error.details['sent'] !== false },
         cause: error,
       });
     }

@@ -112,6 +112,10 @@ const distrust = /CERT|SIGNATURE|SELF_SIGNED|ALTNAME/;
 
 function connectionFailed(request: TransportRequest, cause: unknown): Error {
   const code = (cause as { code?: string }).code ?? 'unknown';
+  if (code === 'UND_ERR_INVALID_ARG') {
+    const message = `the request cannot be sent: ${(cause as Error).message}`;
+    return themisError('INVALID_FIELD', { message, cause });
+  }
   const why = distrust.test(code)
     ? `the certificate of ${request.origin} is not trusted (${code}): give its authority (option certs or tls.ca, or the folder THEMIS_CERTS)`
     : `no answer from ${request.origin} (${code}); is the server running there?`;

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
 #: Seconds that a call waits for the shard map at most.
 _MAP_TIMEOUT = 2
+#: A leader that steps down passes an order on, and its successor needs a new signature.
+_SIGNATURES_MAX = 4
 
 
 class AsyncCaller:
@@ -74,7 +76,7 @@ class AsyncCaller:
         if call.uuid is not None and len(self._endpoints.origins) > 1:
             await self._refresh_routes(call, deadline)
         renew = self._renew_token
-        attempt = 1
+        attempt = signatures = 1
         while True:
             token = self._token
             leader = self.routes.leader_of(call.uuid)
@@ -93,6 +95,13 @@ class AsyncCaller:
                     continue
                 if self._signer and call.sign_for is None and error.code == "SIGNATURE_REQUIRED":
                     call = replace(call, sign_for=str(error.details["cluster"]))
+                    continue
+                if (
+                    call.sign_for
+                    and error.code == "ORDER_REPEATED"
+                    and signatures < _SIGNATURES_MAX
+                ):
+                    signatures += 1
                     continue
                 delay = self._delay(call, attempt, error)
                 if delay is None or delay >= deadline.remaining:

@@ -2,10 +2,12 @@ from __future__ import annotations
 
 import os
 import random
+import re
 import ssl
 from base64 import b64encode
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
+from inspect import iscoroutine
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
 
@@ -16,9 +18,16 @@ from .._certs import context_of_folder
 from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._orders import OrderSigner
-from .._retry import RetryPolicy
+from .._retry import RetryPolicy, is_in_doubt
 from .._types import Change, Changes
-from ..errors import TransactionLost, WriteConflict
+from ..errors import (
+    ConnectionFailed,
+    InvalidField,
+    ShuttingDown,
+    TransactionLost,
+    UnknownOutcome,
+    WriteConflict,
+)
 from .caller import AsyncCaller
 from .changes import follow_changes, read_changes
 from .collection import AsyncCollection
@@ -43,9 +52,18 @@ class AsyncTransaction(AsyncScope):
         super().__init__(session)
         self.id = id
         self._is_open = True
+        self._process = os.getpid()
 
     async def commit(self) -> dict[str, Any]:
-        return await self._end("commit")
+        """`UnknownOutcome` if the answer is lost."""
+        try:
+            return await self._end("commit")
+        except ThemisError as error:
+            if not is_in_doubt(error):
+                raise
+            raise UnknownOutcome(
+                "the transaction may or may not have committed; read before running it again"
+            ) from error
 
     async def rollback(self) -> dict[str, Any]:
         return await self._end("rollback")
@@ -64,7 +82,8 @@ class AsyncTransaction(AsyncScope):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        if not self._is_open:
+        # A forked process leaves the transactions of its parent open.
+        if not self._is_open or self._process != os.getpid():
             return
         if error is None:
             await self.commit()
@@ -81,7 +100,7 @@ class AsyncTransaction(AsyncScope):
 
 
 class AsyncThemisClient(AsyncScope):
-    """A client for one database. Share one, also between threads, and close it at the end."""
+    """A client for one database. Share one, and close it at the end."""
 
     def __init__(
         self,
@@ -196,8 +215,9 @@ class AsyncThemisClient(AsyncScope):
         body: dict[str, object] = {"read_only": read_only}
         body |= {} if isolation is None else {"isolation": isolation}
         body |= {} if retry_of is None else {"retry_of": retry_of}
+        # A transaction whose id never arrived stays empty, and expires.
         call = Call(
-            method="POST", path="/transaction/begin", json=body, repeatable=False, write=True
+            method="POST", path="/transaction/begin", json=body, repeatable=True, write=True
         )
         id = cast("dict[str, Any]", await self._session.call(call))["id"]
         others_wait = retry_of is not None
@@ -221,13 +241,13 @@ class AsyncThemisClient(AsyncScope):
             transaction = await self.begin(isolation=isolation, retry_of=conflicted)
             try:
                 async with transaction:
-                    return await body(transaction)
+                    return _finished(await body(transaction))
             except WriteConflict:
                 if attempt >= attempts_max:
                     raise
                 # The server schedules the next attempt, so there is no need to wait here.
                 conflicted = transaction.id
-            except TransactionLost:
+            except (TransactionLost, ConnectionFailed, ShuttingDown):
                 if attempt >= attempts_max:
                     raise
                 conflicted = None
@@ -289,6 +309,10 @@ class AsyncThemisClient(AsyncScope):
 
         Only GET requests are sent again when the connection breaks.
         """
+        if not re.fullmatch(r"/[^\x00-\x1f\x7f]*", path):
+            raise InvalidField(
+                f"the path {path!r} must begin with a slash and have no control characters"
+            )
         call = Call(
             method=method,
             path=path,
@@ -313,6 +337,16 @@ class AsyncThemisClient(AsyncScope):
         traceback: TracebackType | None,
     ) -> None:
         await self.aclose()
+
+
+def _finished(result: R) -> R:
+    if iscoroutine(result):
+        result.close()
+        raise InvalidField(
+            "the function of the transaction returned a coroutine, whose work was not done; "
+            "it has to be awaited, with the client for asyncio"
+        )
+    return result
 
 
 def _login(auth: tuple[str, str] | None) -> dict[str, str]:

@@ -9,6 +9,7 @@ from .._call import Call
 from .._json import encode
 from .._tables import DataFrame, documents_of
 from .._types import BatchResult, Document, ImportResult, WriteResult
+from ..errors import InvalidField
 
 if TYPE_CHECKING:
     from .scope import AsyncScope
@@ -22,11 +23,23 @@ class AsyncCollection:
         self._scope = scope
         self._path = f"/collections/{quote(name, safe='')}"
 
+    def _reference(self, key: str | None) -> str:
+        if key is None:
+            raise InvalidField(
+                f"the key of a document of {self.name!r} is None; insert() makes a new one"
+            )
+        return f"{self.name}/{key}"
+
+    def _references(self, keys: Iterable[str]) -> list[str]:
+        if isinstance(keys, str):
+            raise InvalidField(f"the keys are one text, {keys!r}; give a list of keys")
+        return [self._reference(key) for key in keys]
+
     async def get(
         self, key: str, *, consistency: str | None = None, timeout: float | None = None
     ) -> Document | None:
         """The document, or None if there is none."""
-        return await self._scope.get(f"{self.name}/{key}", consistency=consistency, timeout=timeout)
+        return await self._scope.get(self._reference(key), consistency=consistency, timeout=timeout)
 
     async def insert(
         self, document: Mapping[str, object], *, idempotency_key: str | None = None
@@ -51,7 +64,7 @@ class AsyncCollection:
     ) -> WriteResult:
         """Creates the document, or replaces it if it exists."""
         return await self._scope.put(
-            f"{self.name}/{key}",
+            self._reference(key),
             document,
             if_match=if_match,
             if_none_match=if_none_match,
@@ -70,7 +83,7 @@ class AsyncCollection:
     ) -> WriteResult:
         """Merges `changes` into the existing document."""
         return await self._scope.patch(
-            f"{self.name}/{key}",
+            self._reference(key),
             changes,
             if_match=if_match,
             idempotency_key=idempotency_key,
@@ -87,7 +100,7 @@ class AsyncCollection:
     ) -> WriteResult:
         """Removes a document. `EntityNotFound` if there is none."""
         return await self._scope.delete(
-            f"{self.name}/{key}",
+            self._reference(key),
             if_match=if_match,
             idempotency_key=idempotency_key,
             timeout=timeout,
@@ -97,7 +110,7 @@ class AsyncCollection:
         self, keys: Sequence[str], *, consistency: str | None = None
     ) -> list[Document | None]:
         """Reads many documents in one request; None for each that does not exist."""
-        references = [f"{self.name}/{key}" for key in keys]
+        references = self._references(keys)
         return await self._scope.batch_get(references, consistency=consistency)
 
     async def batch_put(
@@ -113,7 +126,7 @@ class AsyncCollection:
     async def batch_delete(
         self, keys: Iterable[str], *, idempotency_key: str | None = None
     ) -> BatchResult:
-        references = [f"{self.name}/{key}" for key in keys]
+        references = self._references(keys)
         return await self._scope.batch_delete(references, idempotency_key=idempotency_key)
 
     async def import_documents(

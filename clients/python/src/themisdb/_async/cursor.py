@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import AsyncIterator, Mapping
 from importlib import import_module
@@ -12,17 +13,19 @@ from typing_extensions import Self
 from .._call import Call
 from .._error import ThemisError
 from .._types import QueryOptions
+from ..errors import BadRequest
+from .runtime import Startable
 from .session import AsyncSession
 
 # A false match is harmless: the read then goes to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
-class AsyncCursor:
+class AsyncCursor(Startable):
     """The rows of one query, which can be read once.
 
-    The query is sent when the first row is asked for, and pages are fetched as needed. Leaving the
-    loop early closes the cursor on the server; so does the end of a `with` block.
+    A query that only reads is sent when the first row is asked for. Pages are fetched as needed.
+    Leaving the loop early closes the cursor on the server; so does the end of a `with` block.
     """
 
     def __init__(
@@ -36,14 +39,21 @@ class AsyncCursor:
         self._query = query
         self._params = params
         self._options = options
+        self._writes = bool(_modifying.search(query))
+        self._process = os.getpid()
         self._is_started = False
+        self._is_read = False
+        self._page: list[Any] = []
         self._id: str | None = None
         #: Statistics of the last page fetched; they are final after the last row.
         self.stats: dict[str, Any] = {}
         self.warnings: list[dict[str, Any]] = []
         self.profile: Any = None
+        if self._writes:
+            self._start_if_blocking()
 
     async def __aiter__(self) -> AsyncIterator[Any]:
+        self._begin_reading()
         try:
             while (page := await self._next_page()) is not None:
                 for row in page:
@@ -53,6 +63,7 @@ class AsyncCursor:
 
     async def pages(self) -> AsyncIterator[list[Any]]:
         """The rows page by page."""
+        self._begin_reading()
         try:
             while (page := await self._next_page()) is not None:
                 yield page
@@ -60,6 +71,7 @@ class AsyncCursor:
             await self.aclose()
 
     async def all(self) -> list[Any]:
+        self._begin_reading()
         rows: list[Any] = []
         while (page := await self._next_page()) is not None:
             rows += page
@@ -67,6 +79,7 @@ class AsyncCursor:
 
     async def first(self) -> Any:
         """The first row, or None."""
+        self._begin_reading()
         page = await self._next_page()
         await self.aclose()
         return page[0] if page else None
@@ -78,9 +91,10 @@ class AsyncCursor:
 
     async def aclose(self) -> None:
         """Gives up the rows that were not read."""
-        self._is_started = True
+        self._is_started = self._is_read = True
         cursor, self._id = self._id, None
-        if cursor is None:
+        # A forked process leaves the cursors of its parent open.
+        if cursor is None or self._process != os.getpid():
             return
         path = f"/cursor/{quote(cursor, safe='')}"
         try:
@@ -91,7 +105,7 @@ class AsyncCursor:
             pass
 
     async def __aenter__(self) -> Self:
-        return self
+        return await self._start() if self._writes else self
 
     async def __aexit__(
         self,
@@ -101,11 +115,28 @@ class AsyncCursor:
     ) -> None:
         await self.aclose()
 
+    def _begin_reading(self) -> None:
+        if self._is_read:
+            raise BadRequest(
+                "the rows of a cursor can be read once; keep them, or run the query again"
+            )
+        self._is_read = True
+
+    async def _start(self) -> Self:
+        if not self._is_started:
+            await self._load()
+        return self
+
     async def _next_page(self) -> list[Any] | None:
-        if self._is_started and self._id is None:
-            return None
+        await self._start()
+        while not self._page and self._id is not None:
+            await self._load()
+        page, self._page = self._page, []
+        return page or None
+
+    async def _load(self) -> None:
         try:
-            answer = await (self._fetch(self._id) if self._id else self._start())
+            answer = await (self._fetch(self._id) if self._id else self._send())
         except ThemisError:
             await self.aclose()
             raise
@@ -114,16 +145,16 @@ class AsyncCursor:
         self.stats = answer["stats"]
         self.warnings = answer["warnings"]
         self.profile = answer.get("profile")
-        return cast("list[Any]", answer["results"])
+        self._page = answer["results"]
 
-    async def _start(self) -> dict[str, Any]:
+    async def _send(self) -> dict[str, Any]:
         options = self._options
         call = Call(
             method="POST",
             path="/query/aql",
             json={"query": self._query, "params": self._params, "options": options.body()},
             repeatable=True,
-            write=bool(_modifying.search(self._query)),
+            write=self._writes,
             consistency=options.consistency,
             timeout=options.timeout,
         )

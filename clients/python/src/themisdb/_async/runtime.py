@@ -1,6 +1,13 @@
 """What differs between the asynchronous and the blocking client beyond `await`."""
 
+import asyncio
+import os
+from abc import ABC, abstractmethod
+from collections.abc import Generator
+from typing import Any
+
 import anyio
+from typing_extensions import Self
 
 sleep = anyio.sleep
 Lock = anyio.Lock
@@ -9,3 +16,24 @@ Lock = anyio.Lock
 def shield() -> anyio.CancelScope:
     """A block that a cancelled task still finishes."""
     return anyio.CancelScope(shield=True)
+
+
+def connection_owner() -> object:
+    """Connections are of use only to the process and the asyncio loop that opened them."""
+    try:
+        return os.getpid(), asyncio.get_running_loop()
+    except RuntimeError:
+        return os.getpid()
+
+
+class Startable(ABC):
+    """Work that starts when it is awaited."""
+
+    @abstractmethod
+    async def _start(self) -> Self: ...
+
+    def _start_if_blocking(self) -> None:
+        return
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self._start().__await__()

@@ -10,6 +10,7 @@ from .._call import Call
 from .._json import encode
 from .._tables import DataFrame, documents_of
 from .._types import BatchResult, Document, ImportResult, WriteResult
+from ..errors import InvalidField
 
 if TYPE_CHECKING:
     from .scope import Scope
@@ -23,11 +24,23 @@ class Collection:
         self._scope = scope
         self._path = f"/collections/{quote(name, safe='')}"
 
+    def _reference(self, key: str | None) -> str:
+        if key is None:
+            raise InvalidField(
+                f"the key of a document of {self.name!r} is None; insert() makes a new one"
+            )
+        return f"{self.name}/{key}"
+
+    def _references(self, keys: Iterable[str]) -> list[str]:
+        if isinstance(keys, str):
+            raise InvalidField(f"the keys are one text, {keys!r}; give a list of keys")
+        return [self._reference(key) for key in keys]
+
     def get(
         self, key: str, *, consistency: str | None = None, timeout: float | None = None
     ) -> Document | None:
         """The document, or None if there is none."""
-        return self._scope.get(f"{self.name}/{key}", consistency=consistency, timeout=timeout)
+        return self._scope.get(self._reference(key), consistency=consistency, timeout=timeout)
 
     def insert(
         self, document: Mapping[str, object], *, idempotency_key: str | None = None
@@ -52,7 +65,7 @@ class Collection:
     ) -> WriteResult:
         """Creates the document, or replaces it if it exists."""
         return self._scope.put(
-            f"{self.name}/{key}",
+            self._reference(key),
             document,
             if_match=if_match,
             if_none_match=if_none_match,
@@ -71,7 +84,7 @@ class Collection:
     ) -> WriteResult:
         """Merges `changes` into the existing document."""
         return self._scope.patch(
-            f"{self.name}/{key}",
+            self._reference(key),
             changes,
             if_match=if_match,
             idempotency_key=idempotency_key,
@@ -88,7 +101,7 @@ class Collection:
     ) -> WriteResult:
         """Removes a document. `EntityNotFound` if there is none."""
         return self._scope.delete(
-            f"{self.name}/{key}",
+            self._reference(key),
             if_match=if_match,
             idempotency_key=idempotency_key,
             timeout=timeout,
@@ -98,7 +111,7 @@ class Collection:
         self, keys: Sequence[str], *, consistency: str | None = None
     ) -> list[Document | None]:
         """Reads many documents in one request; None for each that does not exist."""
-        references = [f"{self.name}/{key}" for key in keys]
+        references = self._references(keys)
         return self._scope.batch_get(references, consistency=consistency)
 
     def batch_put(
@@ -114,7 +127,7 @@ class Collection:
     def batch_delete(
         self, keys: Iterable[str], *, idempotency_key: str | None = None
     ) -> BatchResult:
-        references = [f"{self.name}/{key}" for key in keys]
+        references = self._references(keys)
         return self._scope.batch_delete(references, idempotency_key=idempotency_key)
 
     def import_documents(

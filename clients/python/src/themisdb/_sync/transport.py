@@ -1,7 +1,6 @@
 # Made from _async by tools/make_sync.py.
 from __future__ import annotations
 
-import os
 import ssl
 import time
 from collections import defaultdict
@@ -16,6 +15,7 @@ from .._deadline import Deadline, RemainingTime
 from .._error import ThemisError
 from ..errors import ConnectionFailed, InvalidField, RequestTimeout
 from .frame_connection import BROKEN, FrameConnection
+from .runtime import connection_owner
 
 #: Programs that ask less than this are not worth a second connection.
 _REQUESTS_BEFORE_FRAMES = 8
@@ -43,8 +43,7 @@ class Transport:
         self._forget_connections()
 
     def send(self, request: Request, deadline: Deadline, *, others_wait: bool) -> Answer:
-        if self._process != os.getpid():
-            # Connections that a fork copied belong to the parent process.
+        if self._owner != connection_owner():
             self._forget_connections()
         self._requests += 1
         is_busy = self._protocol == "auto" and self._requests > _REQUESTS_BEFORE_FRAMES
@@ -59,13 +58,13 @@ class Transport:
             raise _error_of(request.origin, error, deadline) from None
 
     def close(self) -> None:
-        pools = list(self._pools.values()) if self._process == os.getpid() else []
+        pools = list(self._pools.values()) if self._owner == connection_owner() else []
         self._forget_connections()
         for pool in pools:
             pool.close()
 
     def _forget_connections(self) -> None:
-        self._process = os.getpid()
+        self._owner = connection_owner()
         self._pools: dict[_Purpose, httpx.HTTPTransport] = {}
         self._framed: set[FrameConnection] = set()
         self._idle: dict[str, list[FrameConnection]] = defaultdict(list)
@@ -152,7 +151,11 @@ class Transport:
 def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
     if isinstance(error, httpx.PoolTimeout):
         return RequestTimeout("all connections were in use until the deadline of the call")
-    if isinstance(error, (httpx.TimeoutException, httpcore.TimeoutException)):
+    is_silent_host = isinstance(error, httpx.ConnectTimeout) and deadline.remaining > 0
+    if (
+        isinstance(error, (httpx.TimeoutException, httpcore.TimeoutException))
+        and not is_silent_host
+    ):
         return deadline.error()
     reason = str(error) or type(error).__name__
     message = (
@@ -165,6 +168,6 @@ def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
         details={
             "origin": origin,
             "reason": reason,
-            "sent": not isinstance(error, httpx.ConnectError),
+            "sent": not isinstance(error, (httpx.ConnectError, httpx.ConnectTimeout)),
         },
     )

@@ -50,6 +50,8 @@ final class Call {
 
   Call body(String type, String text) {
     headers.put("content-type", type);
+    // Encoding would turn a lone surrogate into a question mark.
+    Json.checkText(text, "");
     body = text;
     return this;
   }

@@ -16,6 +16,9 @@ import java.util.function.Supplier;
 final class Caller {
   private static final Duration MAP_TIMEOUT = Duration.ofSeconds(2);
 
+  /** A leader that steps down passes an order on, and its successor needs a new signature. */
+  private static final int SIGNATURES_MAX = 4;
+
   final ShardRoutes routes = new ShardRoutes();
   private final ThemisClient.Builder options;
   private final Endpoints endpoints;
@@ -51,7 +54,9 @@ final class Caller {
     Deadline deadline = Deadline.after(call.timeout == null ? options.timeout : call.timeout);
     if (call.uuid != null && endpoints.areSeveral()) refreshRoutes(session, deadline);
     boolean mayRenew = options.renewToken != null;
-    for (int attempt = 1; ; attempt++) {
+    int signatures = 1;
+    int attempt = 1;
+    while (true) {
       Supplier<String> used = token;
       try {
         String origin = endpoints.pick(call.isWrite, routes.leaderOf(call.uuid));
@@ -69,7 +74,9 @@ final class Caller {
           call.signFor = error.details().path("cluster").asText();
           continue;
         }
-        Optional<Duration> delay = delayAfter(error, attempt, call, session);
+        boolean isUsedUp = call.signFor != null && error.is(ErrorCode.ORDER_REPEATED);
+        if (isUsedUp && signatures++ < SIGNATURES_MAX) continue;
+        Optional<Duration> delay = delayAfter(error, attempt++, call, session);
         if (delay.isEmpty() || delay.get().toNanos() >= deadline.remainingNanos()) throw error;
         pause(delay.get());
       }

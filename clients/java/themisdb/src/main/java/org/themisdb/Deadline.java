@@ -8,7 +8,10 @@ import java.util.concurrent.TimeoutException;
 
 /** The end of a whole call, with its retries and pauses. */
 record Deadline(Duration timeout, long endNanos) {
-  static Deadline after(Duration timeout) {
+  private static final Duration MAX = Duration.ofDays(24);
+
+  static Deadline after(Duration wanted) {
+    Duration timeout = wanted.compareTo(MAX) > 0 ? MAX : wanted;
     return new Deadline(timeout, System.nanoTime() + timeout.toNanos());
   }
 

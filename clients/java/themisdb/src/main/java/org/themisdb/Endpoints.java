@@ -37,9 +37,14 @@ final class Endpoints {
   /** {@code shardLeader} leads the shard of the entity that the call is about; it may be null. */
   synchronized String pick(boolean isWrite, String shardLeader) {
     if (shardLeader != null && admits(shardLeader)) return shardLeader;
-    if (isWrite && leader != null) return leader;
-    int at = spreadsReads && !isWrite ? turn++ : current;
-    return origins.get(Math.floorMod(at, origins.size()));
+    if (isWrite && leader != null && admits(leader)) return leader;
+    if (spreadsReads && !isWrite) {
+      for (int tried = 0; tried < origins.size(); tried++) {
+        String origin = origins.get(Math.floorMod(turn++, origins.size()));
+        if (admits(origin)) return origin;
+      }
+    }
+    return origins.get(current);
   }
 
   /** Reports that a node did not answer or cannot serve; others are tried first from now on. */

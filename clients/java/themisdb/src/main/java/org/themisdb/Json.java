@@ -5,8 +5,16 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import com.fasterxml.jackson.datatype.jsr310.ser.InstantSerializer;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.time.format.DateTimeFormatterBuilder;
+import java.time.temporal.ChronoField;
+import java.util.Locale;
 import java.util.Map;
 
 /** JSON as ThemisDB speaks it: all digits of integers, and nothing that loses data silently. */
@@ -14,10 +22,28 @@ final class Json {
   private static final JsonMapper mapper =
       JsonMapper.builder()
           .addModule(new JavaTimeModule())
+          .addModule(new SimpleModule("instants").addSerializer(Instant.class, new InstantText()))
+          .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
           // Entities have system attributes that classes of one's own need not name.
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .build();
+
+  /** Writes milliseconds even if they are zero, as AQL does, so that the texts can be compared. */
+  private static final class InstantText extends InstantSerializer {
+    private static final long serialVersionUID = 1;
+    private static final DateTimeFormatter format =
+        new DateTimeFormatterBuilder()
+            .appendPattern("uuuu-MM-dd'T'HH:mm:ss")
+            .appendFraction(ChronoField.NANO_OF_SECOND, 3, 9, true)
+            .appendOffsetId()
+            .toFormatter(Locale.ROOT)
+            .withZone(ZoneOffset.UTC);
+
+    InstantText() {
+      super(INSTANCE, false, false, format);
+    }
+  }
 
   private Json() {}
 

@@ -28,14 +28,29 @@ final class RetryPolicy {
 
   /** How long to wait before attempt {@code attempt + 1}; empty if there must not be one. */
   synchronized Optional<Duration> delay(int attempt, ThemisException error, boolean isRepeatable) {
-    if (attempt >= attemptsMax || !mayRetry(error, isRepeatable) || tokens < 1) {
-      return Optional.empty();
+    if (attempt >= attemptsMax || !mayRetry(error, isRepeatable)) return Optional.empty();
+    if (attempt > 1 || !isNodeLost(error)) {
+      if (tokens < 1) return Optional.empty();
+      tokens--;
     }
-    tokens--;
     double ceiling = Math.min(DELAY_MAX_MS, DELAY_MIN_MS * Math.pow(2, attempt - 1));
     Duration jitter = Duration.ofNanos((long) (random.getAsDouble() * ceiling * 1e6));
     Duration wanted = error.retryAfter();
     return Optional.of(wanted.compareTo(jitter) > 0 ? wanted : jitter);
+  }
+
+  /**
+   * All calls under way fail together with their node, so their first retry is free. A status means
+   * that a proxy answered, perhaps because of overload.
+   */
+  private static boolean isNodeLost(ThemisException error) {
+    return error.is(ErrorCode.SHUTTING_DOWN)
+        || (error.is(ErrorCode.CONNECTION_FAILED) && !error.details().has("status"));
+  }
+
+  /** Whether the call was cut off and may have taken effect. */
+  static boolean isInDoubt(ThemisException error) {
+    return mayRetry(error, true) && !mayRetry(error, false);
   }
 
   /**

@@ -111,7 +111,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   }
 
   public Cursor<JsonNode> query(String query, Map<String, ?> params, QueryOptions options) {
-    return new Cursor<>(session, query, Json.tree(params), options, JsonNode.class);
+    return new Cursor<>(new Pages(session, query, Json.tree(params), options), JsonNode.class);
   }
 
   /** The plan of a query, without running it. */

@@ -21,7 +21,7 @@ import javax.net.ssl.SSLContext;
 public final class ThemisClient extends Scope implements AutoCloseable {
 
   /** Options of a client. */
-  public static final class Builder {
+  public static final class Builder implements Cloneable {
     List<String> endpoints = List.of("http://127.0.0.1:8080");
     private String namespace = "default";
     Duration timeout = Duration.ofSeconds(30);
@@ -35,7 +35,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     Tracing tracing;
     OrderSigner signer;
     SSLContext sslContext;
-    final Map<String, String> headers = new HashMap<>();
+    Map<String, String> headers = new HashMap<>();
 
     private Builder() {}
 
@@ -145,7 +145,18 @@ public final class ThemisClient extends Scope implements AutoCloseable {
 
     /** Opens no connection yet. */
     public ThemisClient build() {
-      return new ThemisClient(new Session(new Caller(this), namespace, null));
+      return new ThemisClient(new Session(new Caller(copy()), namespace, null));
+    }
+
+    /** Later changes of a builder, such as another login, must not reach the clients it made. */
+    private Builder copy() {
+      try {
+        Builder copy = (Builder) clone();
+        copy.headers = Map.copyOf(headers);
+        return copy;
+      } catch (CloneNotSupportedException error) {
+        throw new AssertionError(error);
+      }
     }
   }
 
@@ -208,7 +219,8 @@ public final class ThemisClient extends Scope implements AutoCloseable {
 
   /** Opens a transaction. {@code options} is the body of the route: {@code isolation} … */
   public Transaction begin(Map<String, ?> options) {
-    Call call = Call.write("POST", "/transaction/begin").json(Json.tree(options));
+    // A transaction whose id never arrived stays empty, and expires.
+    Call call = Call.write("POST", "/transaction/begin").json(Json.tree(options)).repeatable();
     String id = session.call(call).path("id").asText();
     return new Transaction(new Session(session.caller(), session.namespace(), id));
   }
@@ -228,7 +240,9 @@ public final class ThemisClient extends Scope implements AutoCloseable {
           return result;
         } catch (ThemisException error) {
           boolean isConflict = error.is(ErrorCode.WRITE_CONFLICT);
-          boolean isLost = error.is(ErrorCode.TRANSACTION_LOST);
+          boolean isLost =
+              error.is(
+                  ErrorCode.TRANSACTION_LOST, ErrorCode.CONNECTION_FAILED, ErrorCode.SHUTTING_DOWN);
           if (!(isConflict || isLost) || attempt >= 10) throw error;
           // After a conflict the server schedules the next attempt, so there is no need to wait here.
           options = isConflict ? Map.of("retry_of", transaction.id()) : Map.of();
@@ -261,6 +275,11 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * Only GET requests are sent again when the connection breaks.
    */
   public JsonNode request(String method, String path, Object json) {
+    if (!path.matches("/\\P{Cc}*")) {
+      throw new ThemisException(
+          ErrorCode.INVALID_FIELD,
+          "the path \"" + path + "\" must begin with a slash and have no control characters");
+    }
     Call call = method.equals("GET") ? Call.read(method, path) : Call.write(method, path);
     return session.call(json == null ? call : call.json(Json.tree(json)));
   }

@@ -27,7 +27,7 @@ public final class ThemisCollection<T> {
 
   /** The document, if there is one. */
   public Optional<T> get(String key) {
-    return scope.get(name + "/" + key, type);
+    return scope.get(reference(key), type);
   }
 
   /** Creates a document; a missing {@code _key} is generated. KEY_EXISTS. */
@@ -44,34 +44,34 @@ public final class ThemisCollection<T> {
 
   /** Creates the document, or replaces it if it exists. */
   public WriteResult put(String key, Object document) {
-    return scope.put(name + "/" + key, document);
+    return scope.put(reference(key), document);
   }
 
   public WriteResult put(String key, Object document, WriteOptions options) {
-    return scope.put(name + "/" + key, document, options);
+    return scope.put(reference(key), document, options);
   }
 
   /** Merges {@code changes} into the existing document. */
   public WriteResult patch(String key, Object changes) {
-    return scope.patch(name + "/" + key, changes);
+    return scope.patch(reference(key), changes);
   }
 
   public WriteResult patch(String key, Object changes, WriteOptions options) {
-    return scope.patch(name + "/" + key, changes, options);
+    return scope.patch(reference(key), changes, options);
   }
 
   /** Removes a document. ENTITY_NOT_FOUND if there is none. */
   public WriteResult delete(String key) {
-    return scope.delete(name + "/" + key);
+    return scope.delete(reference(key));
   }
 
   public WriteResult delete(String key, WriteOptions options) {
-    return scope.delete(name + "/" + key, options);
+    return scope.delete(reference(key), options);
   }
 
   /** Reads many documents in one request; empty for each that does not exist. */
   public List<Optional<T>> batchGet(List<String> keys) {
-    return scope.batchGet(keys.stream().map(key -> name + "/" + key).toList(), type);
+    return scope.batchGet(keys.stream().map(this::reference).toList(), type);
   }
 
   /**
@@ -134,5 +134,12 @@ public final class ThemisCollection<T> {
     ObjectNode item = items.addObject().put("collection", name);
     item.set("entity", Json.tree(document));
     return item;
+  }
+
+  private String reference(String key) {
+    if (key != null) return name + "/" + key;
+    throw new ThemisException(
+        ErrorCode.INVALID_FIELD,
+        "the key of a document of \"" + name + "\" is null; insert() makes a new one");
   }
 }

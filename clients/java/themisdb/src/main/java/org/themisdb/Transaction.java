@@ -15,9 +15,19 @@ public final class Transaction extends Scope implements AutoCloseable {
     return session.transaction();
   }
 
-  /** What was written is durable when this returns. Gives the state, {@code committed}. */
+  /**
+   * What was written is durable when this returns. Gives the state, {@code committed}.
+   * UNKNOWN_OUTCOME if the answer is lost.
+   */
   public String commit() {
-    return end("commit");
+    try {
+      return end("commit");
+    } catch (ThemisException error) {
+      if (!RetryPolicy.isInDoubt(error)) throw error;
+      String message =
+          "the transaction may or may not have committed; read before running it again (%s)";
+      throw new ThemisException(ErrorCode.UNKNOWN_OUTCOME, message.formatted(error.getMessage()));
+    }
   }
 
   public String rollback() {

@@ -10,6 +10,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,12 +18,15 @@ import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLHandshakeException;
 
 /** Frames where the server takes them, and HTTP for all else. */
 final class Transport {
   /** Programs that ask less than this are not worth a second connection. */
   private static final int REQUESTS_BEFORE_FRAMES = 8;
+
+  /** After this time a host that takes no connection is given up for the next node. */
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
 
   /** One attempt of a call. Names of headers are in lower case; {@code body} may be null. */
   record Request(
@@ -40,7 +44,7 @@ final class Transport {
     this.protocol = protocol;
     HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
     if (tls != null) builder.sslContext(tls);
-    this.http = builder.build();
+    this.http = builder.connectTimeout(CONNECT_TIMEOUT).build();
   }
 
   Answer send(Request request, Deadline deadline) {
@@ -50,6 +54,9 @@ final class Transport {
       if (protocol == Protocol.FRAMES) deadline.await(connection.opening.copy());
       Future<Answer> answer = connection.send(request);
       return answer == null ? byHttp(request, deadline) : deadline.await(answer);
+    } catch (IllegalArgumentException error) {
+      throw new ThemisException(
+          ErrorCode.INVALID_FIELD, "the request cannot be sent: " + error.getMessage());
     } catch (ExecutionException error) {
       if (error.getCause() instanceof ThemisException typed) throw typed;
       throw connectionFailed(request.origin(), error.getCause());
@@ -93,7 +100,7 @@ final class Transport {
     boolean isUnsent =
         cause instanceof ConnectException
             || cause instanceof HttpConnectTimeoutException
-            || cause instanceof SSLException;
+            || cause instanceof SSLHandshakeException;
     String reason =
         cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
     ObjectNode details =

@@ -145,6 +145,24 @@ class ClientTest {
   }
 
   @Test
+  void aClientKeepsTheOptionsItWasBuiltWith() {
+    ThemisClient.Builder builder = ThemisClient.builder().endpoints(System.getenv("THEMIS_URL"));
+    try (ThemisClient first = builder.timeout(Duration.ofSeconds(Long.MAX_VALUE)).build()) {
+      builder.header("authorization", "not\nvalid").timeout(Duration.ZERO);
+      assertEquals(List.of(1), first.query("RETURN 1").as(Integer.class).list());
+    }
+  }
+
+  @Test
+  void aFractionIsNotCutOffAndNullIsNoKey() {
+    var things = client.createCollection("things");
+    assertEquals(List.of(2), client.query("RETURN 0.5 * 4").as(Integer.class).list());
+    Cursor<Integer> rows = client.query("RETURN 1.9").as(Integer.class);
+    assertTrue(assertThrows(ThemisException.class, rows::list).is(ErrorCode.INVALID_FIELD));
+    assertThrows(ThemisException.class, () -> things.put(null, Map.of()));
+  }
+
+  @Test
   void errorsCanBeSerialized() throws IOException, ClassNotFoundException {
     ThemisException error = assertThrows(ThemisException.class, () -> client.get("nowhere/a"));
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();

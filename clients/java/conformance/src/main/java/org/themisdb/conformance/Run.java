@@ -36,6 +36,7 @@ final class Run implements AutoCloseable {
           "infinity", Double.POSITIVE_INFINITY,
           "bytes", new byte[] {1, 2, 3},
           "half a surrogate pair", "a\ud800",
+          "whole second", Instant.parse("2026-01-02T03:04:05Z"),
           "time", Instant.parse("2026-01-02T03:04:05.678Z"));
 
   private final ThemisClient client;
@@ -126,6 +127,15 @@ final class Run implements AutoCloseable {
       case "batch_get" -> scope.batchGet(step.texts("refs"));
       case "batch_delete" -> scope.batchDelete(step.texts("refs"));
       case "query" -> cursor(step, scope).list();
+      case "send" -> {
+        cursor(step, scope);
+        yield null;
+      }
+      case "read_twice" -> {
+        Cursor<JsonNode> cursor = cursor(step, scope);
+        cursor.first();
+        yield cursor.list();
+      }
       case "first" -> cursor(step, scope).first();
       case "pages" -> {
         List<Integer> sizes = new ArrayList<>();

@@ -1,0 +1,104 @@
+package org.themisdb;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.regex.Pattern;
+
+/** Fetches the pages of one query. A query that writes is sent at once: nobody may ask for a row. */
+final class Pages {
+  // A false match is harmless: the read then goes to the leader.
+  private static final Pattern modifying =
+      Pattern.compile("\\b(insert|update|replace|remove|upsert)\\b", Pattern.CASE_INSENSITIVE);
+
+  private final Session session;
+  private final String query;
+  private final JsonNode params;
+  private final QueryOptions options;
+  private final boolean isWrite;
+  private JsonNode last = MissingNode.getInstance();
+  private boolean isStarted;
+  private boolean isPageWaiting;
+  private boolean isRead;
+  private ThemisException failure;
+  private String id;
+
+  Pages(Session session, String query, JsonNode params, QueryOptions options) {
+    this.session = session;
+    this.query = query;
+    this.params = params;
+    this.options = options;
+    this.isWrite = modifying.matcher(query).find();
+    if (isWrite) load();
+  }
+
+  JsonNode lastAnswer() {
+    return last;
+  }
+
+  /** A second reader would miss the rows that the first one holds. */
+  void beginReading() {
+    if (isRead) {
+      throw new ThemisException(
+          ErrorCode.BAD_REQUEST,
+          "the rows of a cursor can be read once; keep them, or run the query again");
+    }
+    isRead = true;
+  }
+
+  /** Gives up the rows that were not read. */
+  void close() {
+    isRead = true;
+    isPageWaiting = false;
+    isStarted = true;
+    String open = id;
+    id = null;
+    if (open == null) return;
+    try {
+      session.call(Call.read("DELETE", "/cursor/" + Paths.encode(open)));
+    } catch (ThemisException error) {
+      // The server closes a cursor that nobody reads.
+    }
+  }
+
+  boolean mayHaveMore() {
+    if (failure != null) throw failure;
+    return isPageWaiting || !isStarted || id != null;
+  }
+
+  JsonNode next() {
+    if (!isPageWaiting) load();
+    isPageWaiting = false;
+    return last.path("results");
+  }
+
+  private void load() {
+    try {
+      last = id == null ? start() : fetch();
+    } catch (ThemisException error) {
+      failure = error;
+      close();
+      throw error;
+    }
+    isStarted = true;
+    id = last.path("has_more").asBoolean() ? last.path("cursor").asText() : null;
+    isPageWaiting = true;
+  }
+
+  private JsonNode start() {
+    ObjectNode body = Json.object().put("query", query);
+    body.set("params", params);
+    body.set("options", options.body());
+    Call call =
+        isWrite ? Call.write("POST", "/query/aql") : Call.read("POST", "/query/aql");
+    return session.write(
+        call.json(body).consistency(options.consistency).timeout(options.timeout), null);
+  }
+
+  private JsonNode fetch() {
+    Call call = Call.read("POST", "/cursor/" + Paths.encode(id)).timeout(options.timeout);
+    // If a page was sent but not received, a retry would skip it.
+    call.isRepeatable = false;
+    return session.call(call);
+  }
+}

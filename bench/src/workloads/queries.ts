@@ -12,16 +12,20 @@ export interface QueryPair {
   readonly scanned?: number;
   /** Runs before the clock starts, whose answers are compared. Default 1. */
   readonly warmUp?: number;
+  /** Queries under way at a time. Default 1. */
+  readonly inFlight?: number;
+  /** What is compared of a row, where the two sides show it differently. */
+  readonly compared?: (row: unknown) => unknown;
 }
 
-/** Runs both sides of a pair one after the other for `seconds` each, sequentially, and compares. */
+/** Runs both sides of a pair one after the other for `seconds` each, and compares. */
 export async function runPair(context: Context, pair: QueryPair): Promise<Result[]> {
-  const { warmUp = 1 } = pair;
+  const { warmUp = 1, compared = (row) => row } = pair;
   const answers: unknown[] = [];
   const results = [
     await measure(context, pair, 'ThemisDB', async (n) => {
       const rows = await context.themis.client.query(pair.aql, pair.values(n)).all();
-      if (n < warmUp) answers.push(rows);
+      if (n < warmUp) answers.push(rows.map(compared));
     }),
   ];
   const { postgres } = context;
@@ -35,7 +39,7 @@ export async function runPair(context: Context, pair: QueryPair): Promise<Result
     if (n < warmUp)
       checkSame(pair, [
         answers[n],
-        rows.map((row: Record<string, unknown>) => Object.values(row)[0]),
+        rows.map((row: Record<string, unknown>) => compared(Object.values(row)[0])),
       ]);
   });
   return [...results, peer];
@@ -43,7 +47,9 @@ export async function runPair(context: Context, pair: QueryPair): Promise<Result
 
 export async function measure(
   { seconds, themis, postgres }: Context,
-  pair: Pick<QueryPair, 'workload' | 'what' | 'scanned' | 'warmUp'> & { readonly pid?: number },
+  pair: Pick<QueryPair, 'workload' | 'what' | 'scanned' | 'warmUp' | 'inFlight'> & {
+    readonly pid?: number;
+  },
   system: string,
   once: (n: number) => Promise<void>,
 ): Promise<Result> {
@@ -53,11 +59,15 @@ export async function measure(
   const cpuBefore = familyCpuSeconds(pid);
   const end = performance.now() + seconds * 1000;
   const begin = performance.now();
-  for (let n = warmUp; performance.now() < end || n < warmUp + 3; n++) {
-    const started = performance.now();
-    await once(n);
-    latencies.add(performance.now() - started);
-  }
+  let next = warmUp;
+  const ask = async (): Promise<void> => {
+    while (performance.now() < end || next < warmUp + 3) {
+      const started = performance.now();
+      await once(next++);
+      latencies.add(performance.now() - started);
+    }
+  };
+  await Promise.all(Array.from({ length: pair.inFlight ?? 1 }, ask));
   const perSecond = latencies.count / ((performance.now() - begin) / 1000);
   return {
     workload: pair.workload,

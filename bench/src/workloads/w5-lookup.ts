@@ -1,29 +1,45 @@
-import { runPair } from './queries.ts';
+import { runPair, type QueryPair } from './queries.ts';
 import { prepareLarge } from './w3-import.ts';
-import type { Workload } from '../workload.ts';
+import type { Result, Workload } from '../workload.ts';
+
+const amount = `(doc->>'amount')::float8`;
+const rangeAql = 'FOR d IN large FILTER d.amount >= @low AND d.amount < @low + @width';
+const rangeSql = `FROM large WHERE ${amount} >= $1 AND ${amount} < $1::float8 + $2::float8`;
 
 export const w5: Workload = {
   name: 'W5',
-  title: 'index lookups in AQL, one query at a time, client time',
+  title: 'index lookups in AQL, client time',
   async run(context) {
     await prepareLarge(context);
-    const key = (n: number): Record<string, unknown> => ({
-      key: `doc-${(n * 7919) % context.rows}`,
-    });
-    const point = await runPair(context, {
-      workload: 'W5',
-      what: 'one row by key',
+    const point = {
       aql: 'FOR d IN large FILTER d._key == @key RETURN d.email',
       sql: `SELECT doc->>'email' FROM large WHERE doc->>'_key' = $1`,
-      values: key,
+      values: (n: number) => ({ key: `doc-${(n * 7919) % context.rows}` }),
+    };
+    const range: QueryPair['values'] = (n) => ({
+      low: (n * 37) % 9_000,
+      width: 1_000_000 / context.rows,
     });
-    const range = await runPair(context, {
-      workload: 'W5',
-      what: 'about 100 rows by a range',
-      aql: 'FOR d IN large FILTER d.amount >= @low AND d.amount < @low + @width COLLECT WITH COUNT INTO n RETURN n',
-      sql: `SELECT count(*)::int FROM large WHERE (doc->>'amount')::float8 >= $1 AND (doc->>'amount')::float8 < $1::float8 + $2::float8`,
-      values: (n) => ({ low: (n * 37) % 9_000, width: 1_000_000 / context.rows }),
-    });
-    return [...point, ...range];
+    const pairs: Omit<QueryPair, 'workload'>[] = [
+      { what: 'one row by key, 64 in flight', ...point, inFlight: 64 },
+      { what: 'one row by key, one at a time', ...point },
+      {
+        what: 'count of about 100 rows, one at a time',
+        aql: `${rangeAql} COLLECT WITH COUNT INTO n RETURN n`,
+        sql: `SELECT count(*)::int ${rangeSql}`,
+        values: range,
+      },
+      {
+        what: 'about 100 whole rows, one at a time',
+        aql: `${rangeAql} SORT d.amount RETURN d`,
+        sql: `SELECT doc ${rangeSql} ORDER BY ${amount}`,
+        values: range,
+        compared: (row) => (row as { amount: number }).amount,
+      },
+    ];
+    const results: Result[] = [];
+    for (const pair of pairs)
+      results.push(...(await runPair(context, { workload: 'W5', warmUp: 500, ...pair })));
+    return results;
   },
 };

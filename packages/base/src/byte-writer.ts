@@ -9,9 +9,10 @@ export class ByteWriter {
   view: DataView;
   length = 0;
 
-  constructor(capacity = 256) {
-    this.bytes = new Uint8Array(capacity);
-    this.view = new DataView(this.bytes.buffer);
+  /** `room` is the capacity at first, or the zeroed bytes to write into. */
+  constructor(room: number | Uint8Array = 256) {
+    const bytes = (this.bytes = typeof room === 'number' ? new Uint8Array(room) : room);
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   /** Makes room for `extra` more bytes. */

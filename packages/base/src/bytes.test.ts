@@ -3,6 +3,8 @@ import {
   compareBytes,
   concatBytes,
   equalBytes,
+  latin1Decode,
+  pooledBytes,
   prefixEnd,
   toHex,
   tryFromHex,
@@ -47,4 +49,21 @@ test('UTF-8 refuses what is not well formed', () => {
   expect(utf8Decode(utf8Encode('a😀'))).toBe('a😀');
   expect(() => utf8Decode(b(0xc3, 0x28))).toThrow(TypeError);
   expect(concatBytes(b(1), b(), b(2, 3))).toEqual(b(1, 2, 3));
+});
+
+test('pooled bytes are zeroed and never overlap', () => {
+  const all = Array.from({ length: 200 }, (_, n) => {
+    const bytes = pooledBytes(n * 23);
+    expect(bytes.every((byte) => byte === 0)).toBe(true);
+    return bytes.fill(n);
+  });
+  expect(
+    all.every((bytes, n) => bytes.length === n * 23 && bytes.every((byte) => byte === n)),
+  ).toBe(true);
+});
+
+test('short and long texts are encoded alike', () => {
+  for (const text of ['', 'a\x7f', 'a\x80', 'a😀', 'a'.repeat(65)])
+    expect(utf8Encode(text)).toEqual(new TextEncoder().encode(text));
+  expect(latin1Decode(new Uint8Array(10_000).fill(0x80))).toBe('\x80'.repeat(10_000));
 });

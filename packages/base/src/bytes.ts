@@ -3,13 +3,53 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
+/** V8 keeps arrays up to this length in its own heap, where they cost next to nothing. */
+const smallBytesMax = 64;
+
 export function utf8Encode(text: string): Uint8Array {
-  return encoder.encode(text);
+  if (text.length > smallBytesMax) return encoder.encode(text);
+  const out = new Uint8Array(text.length);
+  for (let i = 0; i < out.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) return encoder.encode(text);
+    out[i] = code;
+  }
+  return out;
+}
+
+const slabBytes = 16 * 1024;
+let slab = new ArrayBuffer(0);
+let slabUsed = 0;
+
+/**
+ * Zeroed bytes that share their buffer with others, because a buffer of their own costs a microsecond. They keep up to
+ * 16 KiB alive, so copy them before keeping them for long, and never transfer their buffer to another thread.
+ */
+export function pooledBytes(length: number): Uint8Array {
+  if (length > slabBytes / 4) return new Uint8Array(length);
+  if (slabUsed + length > slab.byteLength) {
+    slab = new ArrayBuffer(slabBytes);
+    slabUsed = 0;
+  }
+  slabUsed += length;
+  return new Uint8Array(slab, slabUsed - length, length);
 }
 
 /** Throws a TypeError on bytes that are not well-formed UTF-8. */
 export function utf8Decode(bytes: Uint8Array): string {
   return decoder.decode(bytes);
+}
+
+const argumentsMax = 4096;
+
+/** One character for each byte. Such strings compare like their bytes. */
+export function latin1Decode(bytes: Uint8Array): string {
+  if (bytes.length <= argumentsMax)
+    return String.fromCharCode.apply(null, bytes as unknown as number[]);
+  let text = '';
+  for (let at = 0; at < bytes.length; at += argumentsMax)
+    text += latin1Decode(bytes.subarray(at, at + argumentsMax));
+  return text;
 }
 
 /** Bytewise order; a prefix sorts before what it is a prefix of. */

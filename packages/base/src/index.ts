@@ -14,4 +14,5 @@ export * from './prng.ts';
 export * from './suggest.ts';
 export * from './value.ts';
 export * from './serial.ts';
+export * from './short-lived-map.ts';
 export * from './text-file.ts';

@@ -1,4 +1,4 @@
-import { assert, type Env, type ThemisError } from '@themisdb/base';
+import { assert, ShortLivedMap, type Env, type ThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { CallIds } from './calls/call-ids.ts';
 import type { CallHost } from './calls/host.ts';
@@ -43,9 +43,9 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   readonly #table: OperationTable;
   readonly #callsMax: number;
   readonly #messageBytesMax: number;
-  readonly #calls = new Map<number, OutgoingCall>();
+  readonly #calls = new ShortLivedMap<number, OutgoingCall>();
   readonly #ids = new CallIds();
-  readonly #served = new Map<number, ServedCall>();
+  readonly #served = new ShortLivedMap<number, ServedCall>();
   /** Bytes of requests that are being served. */
   #servedBytes = 0;
   #isOpen = true;
@@ -231,6 +231,12 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     this.#calls.set(call.id, call);
     this.#link.send(frameTypes.request, flags, call.id, operation, deadlineMs, body);
     call.watch(options);
+    if (this.#calls.size === 1) this.#hurry();
+  }
+
+  /** No other frame is likely to join that of the only call. Between nodes, the messages of Raft may. */
+  #hurry(): void {
+    if (this.peer.role === 'client' || this.peer.role === 'server') this.#link.hurry?.();
   }
 
   #newId(): number {
@@ -293,6 +299,7 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   #servedIsOver(callId: number): void {
     this.#servedBytes -= this.#served.get(callId)?.requestBytes ?? 0;
     this.#served.delete(callId);
+    if (this.#served.size === 0) this.#hurry();
     this.#dropSlowPeer();
   }
 

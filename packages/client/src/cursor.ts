@@ -106,7 +106,7 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     const answer = await this.#session.write({
       method: 'POST',
       path: '/query/aql',
-      json: { query: this.#text, params: this.#params, options },
+      json: { query: this.#text, params: unlessEmpty(this.#params), options: unlessEmpty(options) },
       isWrite: modifyingWords.test(this.#text),
       consistency,
       timeoutMs,
@@ -142,4 +142,9 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
       if (!isThemisError(error)) throw error;
     }
   }
+}
+
+function unlessEmpty(members: object): object | undefined {
+  const isEmpty = members.constructor === Object && Object.keys(members).length === 0;
+  return isEmpty ? undefined : members;
 }

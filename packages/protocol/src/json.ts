@@ -61,12 +61,13 @@ export function* parseJsonInSteps(
   return yield* new JsonParser(limits).parseInSteps(text);
 }
 
-let shared: JsonParser | undefined;
+const parsers = new WeakMap<Partial<JsonLimits>, JsonParser>();
 
-/** Parsing is synchronous, so all who keep the default limits share one parser and its names. */
-function parserFor(limits: Partial<JsonLimits> | undefined): JsonParser {
-  if (limits !== undefined) return new JsonParser(limits);
-  return (shared ??= new JsonParser());
+/** Parsing is synchronous, so all who give the same object of limits share one parser and its names. */
+function parserFor(limits: Partial<JsonLimits> = jsonLimits): JsonParser {
+  let parser = parsers.get(limits);
+  if (parser === undefined) parsers.set(limits, (parser = new JsonParser(limits)));
+  return parser;
 }
 
 /** Throws BAD_UTF8 with the offset of the first byte that does not fit. */

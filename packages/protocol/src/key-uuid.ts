@@ -16,8 +16,14 @@ export function collectionUuidNamespace(namespace: string, collection: string): 
  * collection's namespace. No mapping table exists; every SDK computes the same.
  */
 export function uuidOfKey(uuidNamespace: Uint8Array, key: string): Uuid {
-  return tryUuid(key) ?? uuidV5(uuidNamespace, key);
+  if (last?.key === key && last.uuidNamespace === uuidNamespace) return last.uuid;
+  const uuid = tryUuid(key) ?? uuidV5(uuidNamespace, key);
+  last = { uuidNamespace, key, uuid };
+  return uuid;
 }
+
+/** Each layer that a write passes asks for the uuid of its key. */
+let last: { uuidNamespace: Uint8Array; key: string; uuid: Uuid } | undefined;
 
 /** Namespace, a key of at most 254 bytes, and the padding of the hash. */
 const scratch = new Uint8Array(16 + 256 + 72);

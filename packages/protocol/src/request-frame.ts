@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, ShortBytes } from '@themisdb/base';
+import { ByteReader, ByteWriter, latin1Decode, pooledBytes, ShortBytes } from '@themisdb/base';
 import { themisError } from './errors.ts';
 
 // HTTP requests and answers inside the frames between clients and servers. docs/internals/frames.md describes
@@ -50,7 +50,7 @@ export interface FramedAnswer {
 export function encodeRequest(request: FramedRequest): Uint8Array | undefined {
   const method = methods.indexOf(request.method as (typeof methods)[number]);
   if (method === -1) return undefined;
-  const out = new ByteWriter(256 + request.body.length);
+  const out = new ByteWriter(pooledBytes(256 + request.body.length));
   out.u8(method);
   if (!writeText(out, request.path)) return undefined;
   const names = Object.keys(request.headers);
@@ -78,7 +78,7 @@ export function encodeAnswer(
   head: readonly string[],
   body: Uint8Array,
 ): Uint8Array {
-  const out = new ByteWriter(256 + body.length);
+  const out = new ByteWriter(pooledBytes(256 + body.length));
   out.u16(status);
   out.u8(head.length / 2);
   for (let i = 0; i < head.length; i += 2) writeHeader(out, head[i]!, head[i + 1]!);
@@ -115,7 +115,7 @@ function readHeaders(input: ByteReader): Record<string, string> {
     const number = input.u8();
     const name = number === 0 ? readText(input) : headerNames[number - 1];
     // A name of a newer version could change what the request means.
-    if (name === undefined || !/^[a-z0-9-]+$/.test(name)) throw new ShortBytes();
+    if (name === undefined || (number === 0 && !/^[a-z0-9-]+$/.test(name))) throw new ShortBytes();
     const value = readText(input);
     // eslint-disable-next-line no-control-regex
     if (/[\x00-\x08\x0a-\x1f\x7f]/.test(value)) throw new ShortBytes();
@@ -141,7 +141,5 @@ function writeText(out: ByteWriter, text: string): boolean {
 
 function readText(input: ByteReader): string {
   const bytes = input.raw(input.u8() * 256 + input.u8());
-  let text = '';
-  for (let i = 0; i < bytes.length; i++) text += String.fromCharCode(bytes[i]!);
-  return text;
+  return latin1Decode(bytes);
 }

@@ -17,30 +17,11 @@ export function tryUuid(text: string): Uuid | undefined {
   return isUuid(lower) ? lower : undefined;
 }
 
-const digits = Array.from({ length: 256 }, (_, i) => i.toString(16).padStart(2, '0'));
+const textCodes: number[] = Array.from({ length: 36 }, () => 0);
 
-export function uuidFromBytes(b: Uint8Array, at = 0): Uuid {
-  const d = (i: number): string => digits[b[at + i]!]!;
-  return (d(0) +
-    d(1) +
-    d(2) +
-    d(3) +
-    '-' +
-    d(4) +
-    d(5) +
-    '-' +
-    d(6) +
-    d(7) +
-    '-' +
-    d(8) +
-    d(9) +
-    '-' +
-    d(10) +
-    d(11) +
-    d(12) +
-    d(13) +
-    d(14) +
-    d(15)) as Uuid;
+export function uuidFromBytes(bytes: Uint8Array, at = 0): Uuid {
+  writeUuidText(bytes, at, textCodes, 0);
+  return String.fromCharCode.apply(null, textCodes) as Uuid;
 }
 
 function nibble(code: number): number {
@@ -116,7 +97,7 @@ const hexCodes: readonly number[] = Array.from('0123456789abcdef', (each) => eac
 export function writeUuidText(
   source: Uint8Array,
   at: number,
-  target: Uint8Array,
+  target: Uint8Array | number[],
   targetAt: number,
 ): void {
   let to = targetAt;

@@ -1,4 +1,4 @@
-import { isThemisError, ThemisError, type Value } from '@themisdb/base';
+import { isThemisError, ShortLivedMap, ThemisError, type Value } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
 import { themisError } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
@@ -54,7 +54,7 @@ class Engine implements QueryEngine {
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTrees;
   readonly #planner: Planner;
-  readonly #running = new Map<string, ActiveQuery>();
+  readonly #running = new ShortLivedMap<string, ActiveQuery>();
   readonly #turns: Turns;
   readonly #pool: MemoryPool;
   readonly #results: ResultCache;

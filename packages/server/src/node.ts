@@ -49,7 +49,6 @@ import { openApiOf } from './http/observing/openapi.ts';
 import { ownStatus } from './http/observing/topology.ts';
 import { routes } from './http/routes/index.ts';
 import { brokenInvariant } from './http/routing/broken-invariant.ts';
-import { stoppedMeanwhile } from './http/routing/late-commit.ts';
 import { Listener } from './http/routing/listener.ts';
 import type { Services } from './http/routing/services.ts';
 import type { Carrier } from './http/wire/carrier.ts';
@@ -283,7 +282,7 @@ export class DatabaseNode {
   cutShort(): void {
     const message = 'the server stopped before the end';
     this.#stopNow.abort(themisError('SHUTTING_DOWN', { message }));
-    for (const commit of this.#services.commits) commit.giveUp(stoppedMeanwhile());
+    this.#listener.giveUpCommits();
   }
 
   /**
@@ -466,7 +465,6 @@ function makeServices(
     audit,
     auditHeads,
     certificates: given.certificates,
-    commits: new Set(),
     metrics,
     metricsHistory: metrics.keepHistory(data, ends.stopping),
     ...ends,

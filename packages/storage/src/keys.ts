@@ -1,4 +1,4 @@
-import { assert, prefixEnd } from '@themisdb/base';
+import { assert, latin1Decode, pooledBytes, prefixEnd } from '@themisdb/base';
 import { writeUuid, type Uuid } from '@themisdb/protocol';
 import type { KvRange } from '@themisdb/kv';
 import { tokenOfBytes } from '@themisdb/sharding';
@@ -107,8 +107,6 @@ export type TransactionRecord = keyof typeof transactionTag;
 /** Keys of one shard. Keys it makes are never changed afterwards; small ones share slabs. */
 export class KeySpace {
   readonly shard: number;
-  #slab = new Uint8Array(0);
-  #at = 0;
 
   constructor(shard: number) {
     assert(shard === shard >>> 0, 'a shard id is a 32-bit number');
@@ -123,14 +121,11 @@ export class KeySpace {
   }
 
   record(collectionId: number, token: bigint, uuid: Uuid): Uint8Array {
-    const at = this.#take(recordKeyBytes);
-    const slab = this.#slab;
-    setU32(slab, at, this.shard);
-    slab[at + 4] = space.record;
-    setU32(slab, at + 5, collectionId);
-    setU64(slab, at + 9, token);
-    writeUuid(uuid, slab, at + uuidOffset);
-    return slab.subarray(at, at + recordKeyBytes);
+    const key = this.#start(space.record, recordKeyBytes - prefixBytes);
+    setU32(key, prefixBytes, collectionId);
+    setU64(key, ownedPrefixBytes, token);
+    writeUuid(uuid, key, uuidOffset);
+    return key;
   }
 
   /** The history key of a record key at a version. */
@@ -221,21 +216,10 @@ export class KeySpace {
   }
 
   #start(of: Space, extra: number): Uint8Array {
-    const key = new Uint8Array(prefixBytes + extra);
+    const key = pooledBytes(prefixBytes + extra);
     setU32(key, 0, this.shard);
     key[4] = of;
     return key;
-  }
-
-  /** Records' keys are made by the million: they share slabs of 8 KiB. */
-  #take(bytes: number): number {
-    if (this.#at + bytes > this.#slab.length) {
-      this.#slab = new Uint8Array(8192);
-      this.#at = 0;
-    }
-    const at = this.#at;
-    this.#at += bytes;
-    return at;
   }
 }
 
@@ -281,6 +265,11 @@ export function transactionOf(key: Uint8Array): { kind: TransactionRecord; id: s
   return { kind, id: keyText(key.subarray(prefixBytes + 1)) };
 }
 
+/** Whether a key is in meta space and has that name. */
+export function isMeta(key: Uint8Array, name: string): boolean {
+  return key[4] === space.meta && key[prefixBytes] === name.charCodeAt(0);
+}
+
 /** The id of a key in meta space whose name has one. */
 export function idAtEnd(key: Uint8Array): number {
   assert(key[4] === space.meta && key.length === prefixBytes + 5, 'the name has no id');
@@ -293,15 +282,8 @@ export function idAtEnd(key: Uint8Array): number {
  */
 export type KeyText = string & { readonly __keyText: unique symbol };
 
-const fromCodes = String.fromCharCode;
-
 export function keyText(key: Uint8Array): KeyText {
-  if (key.length <= 4096) return fromCodes.apply(null, key as unknown as number[]) as KeyText;
-  let text = '';
-  for (let at = 0; at < key.length; at += 4096) {
-    text += fromCodes.apply(null, key.subarray(at, at + 4096) as unknown as number[]);
-  }
-  return text as KeyText;
+  return latin1Decode(key) as KeyText;
 }
 
 export function keyBytes(text: KeyText): Uint8Array {

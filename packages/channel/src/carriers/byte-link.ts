@@ -83,6 +83,10 @@ export class ByteLink implements FrameLink {
     if (!this.#isClosing) this.#writer.send(type, flags, callId, operation, value, body);
   }
 
+  hurry(): void {
+    if (!this.#isClosing) this.#writer.hurry();
+  }
+
   close(reason: GoodbyeReason, text: string): void {
     if (this.#isClosing) return;
     if (reason !== 'closing') this.#reason = protocolError(reason, text, 'us');

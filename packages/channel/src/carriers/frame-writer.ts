@@ -58,6 +58,11 @@ export class FrameWriter {
     this.#outbox.writeTo(this.#connection);
   }
 
+  /** Writes without waiting for the end of the turn, unless the connection is saturated. */
+  hurry(): void {
+    if (!this.#isSaturated) this.#turn();
+  }
+
   drained(): void {
     this.#isSaturated = false;
     this.#turn();
@@ -71,7 +76,7 @@ export class FrameWriter {
 
   readonly #flushScheduled = (): void => {
     this.#isScheduled = false;
-    if (!this.#isSaturated) this.#turn();
+    this.hurry();
   };
 
   #turn(): void {

@@ -15,6 +15,8 @@ export interface FrameLink {
     value: number,
     body: Uint8Array,
   ): void;
+  /** Sends what is waiting now, where that would otherwise happen at the end of the turn. */
+  hurry?(): void;
   /** Bytes waiting to be sent. */
   readonly bufferedBytes: number;
   /** Says goodbye with the reason, then closes; `closed` follows on a later turn. */

@@ -59,10 +59,20 @@ export function readOptionsOf(
   request: Pick<ClusterRequest<never>, 'remainingMs' | 'presence'>,
   timeoutMsMax: number,
 ): ReadOptions {
-  return {
-    timeoutMs: Math.min(request.remainingMs(), timeoutMsMax),
-    get signal() {
-      return request.presence;
-    },
-  };
+  return new ReadOfRequest(request, Math.min(request.remainingMs(), timeoutMsMax));
+}
+
+/** The signal is made only if the read has to wait. */
+class ReadOfRequest implements ReadOptions {
+  readonly timeoutMs: number;
+  readonly #request: Pick<ClusterRequest<never>, 'presence'>;
+
+  constructor(request: Pick<ClusterRequest<never>, 'presence'>, timeoutMs: number) {
+    this.#request = request;
+    this.timeoutMs = timeoutMs;
+  }
+
+  get signal(): AbortSignal {
+    return this.#request.presence;
+  }
 }

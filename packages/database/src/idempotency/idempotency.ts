@@ -1,4 +1,4 @@
-import { objectFrom, type ValueObject } from '@themisdb/base';
+import { objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   formatTimestamp,
@@ -36,7 +36,7 @@ export class Idempotency {
   readonly #store: Store;
   readonly #cipher: DocumentCipher;
   /** Keys of running requests: a repetition waits until the first request has ended. */
-  readonly #busy = new Map<string, Promise<unknown>>();
+  readonly #busy = new ShortLivedMap<string, Promise<unknown>>();
 
   constructor(store: Store, cipher: DocumentCipher) {
     this.#store = store;

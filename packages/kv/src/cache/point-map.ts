@@ -79,8 +79,8 @@ export class PointMap {
     let place = this.#placeOf(key, hash);
     if (place < 0) this.#evict((place = this.#victim(hash & this.#mask)));
     else this.#clearPlace(place);
-    // A copy: what comes from a native engine is costly to keep.
-    this.#points[place] = { key, value: value?.slice(), validFrom, bytes };
+    // Copies: keys share their buffers, and what comes from a native engine is costly to keep.
+    this.#points[place] = { key: key.slice(), value: value?.slice(), validFrom, bytes };
     this.#hashes[place] = hash;
     this.#bytes += bytes;
     while (this.#bytes > this.#bytesMax) this.#evict(this.#hand++ & this.#mask);

@@ -31,8 +31,9 @@ export class Run {
     entries: readonly KvEntry[],
     validFrom: number,
   ) {
-    this.from = from;
-    this.to = to;
+    // Copies, because keys share their buffers.
+    this.from = from.slice();
+    this.to = to?.slice();
     this.count = entries.length;
     this.validFrom = validFrom;
     this.#ends = new Uint32Array(2 * entries.length);

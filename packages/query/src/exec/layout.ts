@@ -51,7 +51,9 @@ export class Layout implements CompileScope {
 
   /** A row of nulls, as wide as all registers allocated so far. */
   emptyRow(): Row {
-    return Array.from({ length: this.#width }, () => null);
+    const row: Row = [];
+    while (row.length < this.#width) row.push(null);
+    return row;
   }
 }
 

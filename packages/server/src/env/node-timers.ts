@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { TimerHandle, Timers } from '@themisdb/base';
 
 // setTimeout fires at once for longer delays than this (2^31 - 1 ms, Node.js manual, "Timers").
@@ -21,7 +20,7 @@ export const nodeTimers: Timers = {
       signal?.addEventListener('abort', onAbort, { once: true });
     });
   },
-  yield: () => nextTurn(),
+  yield: () => new Promise((resolve) => void setImmediate(resolve)),
 };
 
 function after(delayMs: number, run: () => void): TimerHandle {

@@ -1,11 +1,12 @@
 import { getU32, setU32 } from '../codec/integers.ts';
 import {
+  ByteWriter,
   crc32c,
   makeObject,
   objectFrom,
+  pooledBytes,
   type Value,
   type ValueObject,
-  ByteWriter,
 } from '@themisdb/base';
 import { collectionUuidNamespace, themisError, type Model } from '@themisdb/protocol';
 import { decodeValue } from '../codec/decode.ts';
@@ -25,13 +26,15 @@ import type {
 
 /** A checksummed msgpack value: how catalog entries and other small things of meta space stand. */
 export function sealValue(value: Value): Uint8Array {
-  const writer = new ByteWriter();
+  const writer = new ByteWriter(pooledBytes(768));
   writer.u32(0);
-  encodeValue(writer, value, { ...defaultLimits, depthMax: 1000 });
-  const out = writer.slice();
+  encodeValue(writer, value, sealedLimits);
+  const out = writer.subarray();
   setU32(out, 0, crc32c(out, 4));
   return out;
 }
+
+const sealedLimits = { ...defaultLimits, depthMax: 1000 };
 
 export function openValue(sealed: Uint8Array, what: string): Value {
   if (sealed.length > 4 && getU32(sealed, 0) === crc32c(sealed, 4)) return decodeValue(sealed, 4);

@@ -1,4 +1,4 @@
-import { assert, objectFrom, utf8Encode, type ValueObject } from '@themisdb/base';
+import { assert, objectFrom, pooledBytes, utf8Encode, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { RememberedAnswer, Timestamp } from '../contract/transaction.ts';
 import { tokenOfBytes } from '@themisdb/sharding';
@@ -9,13 +9,18 @@ import { formatTimestamp, msOfTimestamp, timestampOfMs, tryTimestamp } from '../
 /** Bytes of an idempotency key. */
 export const answerKeyBytesMax = 1024;
 
+/** A commit asks twice in a row: to validate, and to write. */
+let last: { readonly key: string; readonly place: Uint8Array } | undefined;
+
 /**
  * Where the answer to a request stands: the token of its idempotency key, then the key. So answers
  * follow their range of tokens to another shard. INVALID_FIELD.
  */
 export function answerPlace(key: string): Uint8Array {
+  if (last?.key === key) return last.place;
   const name = utf8Encode(key);
-  if (name.length > 0 && name.length <= answerKeyBytesMax) return placeOfName(name);
+  if (name.length > 0 && name.length <= answerKeyBytesMax)
+    return (last = { key, place: placeOfName(name) }).place;
   throw themisError('INVALID_FIELD', {
     message: `an idempotency key must have 1 to ${answerKeyBytesMax} bytes; given were ${name.length}`,
   });
@@ -33,7 +38,7 @@ const uuidLength = 36;
 const atSign = 0x40;
 
 export function placeOfName(name: Uint8Array): Uint8Array {
-  const place = new Uint8Array(8 + name.length);
+  const place = pooledBytes(8 + name.length);
   setU64(place, 0, tokenOfBytes(hashedPart(name)));
   place.set(name, 8);
   return place;

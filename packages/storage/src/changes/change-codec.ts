@@ -1,4 +1,4 @@
-import { assert, crc32c } from '@themisdb/base';
+import { assert, crc32c, pooledBytes } from '@themisdb/base';
 import { getU16, getU32, getU64, setU16, setU32, setU64 } from '../codec/integers.ts';
 import { themisError, uuidFromBytes, writeUuid, type Uuid } from '@themisdb/protocol';
 import type { Change } from '../contract/store.ts';
@@ -57,7 +57,7 @@ export function encodeChanges(
   extras?: ChangeExtras,
 ): Uint8Array {
   const extraBytes = extras === undefined ? 0 : extrasBytes(extras);
-  const out = new Uint8Array(headerBytes + extraBytes + changes.length * changeBytes);
+  const out = pooledBytes(headerBytes + extraBytes + changes.length * changeBytes);
   setU64(out, 4, timestamp);
   if (extras !== undefined) writeExtras(out, timestamp, extras);
   let at = headerBytes + extraBytes;

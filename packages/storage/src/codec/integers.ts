@@ -3,6 +3,9 @@
 
 import { assert } from '@themisdb/base';
 
+/** Converts between a bigint and its halves without making other bigints. */
+const scratch = new DataView(new ArrayBuffer(8));
+
 export function setU16(target: Uint8Array, at: number, value: number): void {
   target[at] = value >>> 8;
   target[at + 1] = value;
@@ -17,8 +20,9 @@ export function setU32(target: Uint8Array, at: number, value: number): void {
 
 /** The low 64 bits, two's complement. */
 export function setU64(target: Uint8Array, at: number, value: bigint): void {
-  setU32(target, at, Number((value >> 32n) & 0xffffffffn));
-  setU32(target, at + 4, Number(value & 0xffffffffn));
+  scratch.setBigUint64(0, value);
+  setU32(target, at, scratch.getInt32(0));
+  setU32(target, at + 4, scratch.getInt32(4));
 }
 
 /** `value` is an integer in [0, 2^53]. */
@@ -39,7 +43,9 @@ export function getU32(bytes: Uint8Array, at: number): number {
 }
 
 export function getU64(bytes: Uint8Array, at: number): bigint {
-  return (BigInt(getU32(bytes, at)) << 32n) | BigInt(getU32(bytes, at + 4));
+  scratch.setUint32(0, getU32(bytes, at));
+  scratch.setUint32(4, getU32(bytes, at + 4));
+  return scratch.getBigUint64(0);
 }
 
 /** Reads what `setU53` wrote. */

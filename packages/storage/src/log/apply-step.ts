@@ -5,7 +5,7 @@ import { changeCount, versionOfChanges } from '../changes/change-codec.ts';
 import type { LastChange } from '../changes/change-log.ts';
 import type { AppliedPlace, LogEntry } from '../contract/command-log.ts';
 import type { StoreContext } from '../context.ts';
-import { metaName } from '../keys.ts';
+import { idAtEnd, isMeta, metaName } from '../keys.ts';
 import type { AppliedCommand } from '../participant/recent-states.ts';
 import { encodeApplied } from './applied.ts';
 import { operationsOf, timestampOfCommand } from './command.ts';
@@ -53,6 +53,7 @@ export class ApplyStep {
   /** Closes the batch: the applied place goes with the effects. */
   finish(): void {
     const { keys } = this.#context;
+    this.#dropOverwrittenCounts();
     if (this.membership !== undefined)
       this.operations.push({
         type: 'put',
@@ -67,6 +68,22 @@ export class ApplyStep {
   publish(): void {
     this.#foreign.publish();
     for (const each of this.own) each.formed.applied?.(each);
+  }
+
+  /** Each insert writes the count of its collection, and the engine needs only the last of a batch. */
+  #dropOverwrittenCounts(): void {
+    const { operations } = this;
+    const counted = new Set<number>();
+    let first = operations.length;
+    for (let i = first - 1; i >= 0; i--) {
+      const operation = operations[i]!;
+      if (operation.type === 'put' && isMeta(operation.key, metaName.count)) {
+        if (counted.has(idAtEnd(operation.key))) continue;
+        counted.add(idAtEnd(operation.key));
+      }
+      operations[--first] = operation;
+    }
+    operations.splice(0, first);
   }
 
   #addOwn(own: Proposed, parts: PartCollector): void {

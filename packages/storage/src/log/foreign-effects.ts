@@ -87,16 +87,16 @@ export class ForeignEffects {
     if (where === space.record) {
       pages.invalidate(ownerOf(key), key);
       presence.add(key);
-      written.push(lazyText(key));
+      written.push(new WrittenKey(key));
     } else if (where === space.placed) {
       presence.add(key);
-      written.push(lazyText(key));
+      written.push(new WrittenKey(key));
     } else if (where === space.index) {
-      written.push(lazyText(key));
+      written.push(new WrittenKey(key));
       const change = operation.type === 'put' ? 1 : -1;
       this.#after.push(() => statistics.note(ownerOf(key), key, false, change));
-    } else if (where === space.dedup) written.push(lazyText(key));
-    else if (operation.type === 'put' && isFresh(key)) written.push(lazyText(key));
+    } else if (where === space.dedup) written.push(new WrittenKey(key));
+    else if (operation.type === 'put' && isFresh(key)) written.push(new WrittenKey(key));
     return catalog;
   }
 
@@ -123,7 +123,7 @@ export class ForeignEffects {
     const id = key.length > 9 ? getU32(key, key.length - 4) : 0;
     switch (String.fromCharCode(key[5]!)) {
       case metaName.collection:
-        written.push(lazyText(key));
+        written.push(new WrittenKey(key));
         return catalog.with(decodeEntry(id, value));
       case metaName.graphs:
         return catalog.withNamed({ graphs: decodeGraphs(value) });
@@ -150,10 +150,15 @@ export class ForeignEffects {
   }
 }
 
-function lazyText(key: Uint8Array): Written {
-  return {
-    get text() {
-      return keyText(key);
-    },
-  };
+/** A written key whose text is made only if somebody asks, which followers rarely do. */
+class WrittenKey implements Written {
+  readonly #key: Uint8Array;
+
+  constructor(key: Uint8Array) {
+    this.#key = key;
+  }
+
+  get text(): Written['text'] {
+    return keyText(this.#key);
+  }
 }

@@ -1,4 +1,11 @@
-import { ByteReader, ByteWriter, type Value, type ValueObject, objectFrom } from '@themisdb/base';
+import {
+  ByteReader,
+  ByteWriter,
+  objectFrom,
+  pooledBytes,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { themisError, uuidFromBytes } from '@themisdb/protocol';
 import { openValue, sealValue } from '../catalog/catalog-codec.ts';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -81,7 +88,7 @@ export function writesAnything(part: Part): boolean {
 }
 
 export function encodePart(part: Part): Uint8Array {
-  const out = new ByteWriter(1024);
+  const out = new ByteWriter(pooledBytes(2048));
   out.varint(part.since);
   out.u8(part.reads === undefined ? 0 : 1);
   list(out, part.reads?.keys ?? [], (key) => out.sized(keyBytes(key)));
@@ -113,7 +120,7 @@ export function encodePart(part: Part): Uint8Array {
     });
   });
   out.optional(part.transfer);
-  return out.slice();
+  return out.subarray();
 }
 
 /** Views of `bytes`, which must not change. */

@@ -9,11 +9,11 @@ import type { OpenState, RecordHit } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import {
   idAtEnd,
+  isMeta,
   keyText,
   metaName,
   rangeOf,
   space,
-  spaceOf,
   uuidOffsetInRecordKey,
 } from '../keys.ts';
 import { decodeCount, encodeCount } from '../log/counters.ts';
@@ -172,8 +172,4 @@ export class StateReader implements OpenState {
     this.#isReleased = true;
     this.#release(this.#state);
   }
-}
-
-function isMeta(key: Uint8Array, name: string): boolean {
-  return spaceOf(key) === space.meta && key[5] === name.charCodeAt(0);
 }

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert, emptyBytes } from '@themisdb/base';
 import type { Timestamp } from '../contract/transaction.ts';
 import { answerPlace, encodeAnswer } from '../changes/answers.ts';
 import { encodeChanges, type ChangeRecord } from '../changes/change-codec.ts';
@@ -116,7 +116,7 @@ export class EffectsWriter {
       const expires = version + timestampOfMs(retention.answersMs);
       const at = keys.answer(place);
       command.put(at, encodeAnswer({ ...answer, timestamp: version, expires }));
-      command.put(keys.answerExpiry(expires, place), new Uint8Array(0));
+      command.put(keys.answerExpiry(expires, place), emptyBytes);
       written.push({ text: keyText(at) });
     }
   }

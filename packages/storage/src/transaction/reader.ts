@@ -30,6 +30,8 @@ export async function readRecord(
     if (pending !== undefined) return pending.after;
     state.noteRead(text);
   }
+  // Most reads find something, and the filter would only cost them time.
+  if (!state.readOnly && state.context.presence.isSurelyAbsent(key)) return undefined;
   const envelope = await state.context.engine.get(key, { snapshot: state.snapshot() });
   return envelope && new CommittedRecord(collection, key, envelope);
 }

@@ -13,6 +13,7 @@ import { decodeAnswer, encodeRequest, framesPath, framesProtocol } from '@themis
 import type { Carrier } from '../wire/carrier.ts';
 import { refuseConnection } from '../wire/malformed.ts';
 import { FrameCarrier, type FrameClient, type Gathered } from './frame-carrier.ts';
+import { Intake } from './intake.ts';
 
 export interface ClientFramesOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -43,13 +44,15 @@ export class ClientFrames {
   attach(server: Server, principalOf: (socket: Socket) => Principal | undefined): void {
     const event = 'setSecureContext' in server ? 'secureConnection' : 'connection';
     server.on('upgrade', (request: IncomingMessage, socket: Socket, rest: Buffer) => {
-      const { upgrade, ...headers } = request.headers;
+      const { upgrade } = request.headers;
       if (upgrade?.toLowerCase() !== framesProtocol || request.url !== framesPath) {
         socket.unshift(withoutUpgrade(request, rest));
         server.emit(event, socket);
         return;
       }
-      for (const name of ofOpening) delete headers[name];
+      const headers = Object.fromEntries(
+        Object.entries(request.headers).filter(([name]) => !ofOpening.includes(name)),
+      );
       const address = socket.remoteAddress ?? '';
       void this.#open(socket, rest, { principal: principalOf(socket), address, headers });
     });
@@ -71,7 +74,8 @@ export class ClientFrames {
     socket.setTimeout(0).removeAllListeners('timeout');
     socket.setNoDelay(true);
     const connection = new SocketConnection(socket);
-    const { status, body } = decodeAnswer(await this.#answer(whoIsAsking, atOpening, client));
+    const answerTo = this.#answering(client);
+    const { status, body } = decodeAnswer(await answerTo(whoIsAsking, atOpening));
     const isStranger = status === 200 && Buffer.from(body).includes('"type":"stranger"');
     if (isStranger || status !== 200) {
       return refuseConnection(socket, `${isStranger ? 401 : status} Refused`, env.timers);
@@ -80,7 +84,7 @@ export class ClientFrames {
     if (rest.length > 0) socket.unshift(rest);
     let channel: ShardChannel;
     const request: CallHandler = async (frame, context) => {
-      const answer = await this.#answer(frame, context, client);
+      const answer = await answerTo(frame, context);
       if (this.#isClosing) void env.timers.yield().then(() => this.#closeIfIdle(channel));
       return answer;
     };
@@ -101,10 +105,16 @@ export class ClientFrames {
     if (this.#isClosing) this.#closeIfIdle(channel);
   }
 
-  #answer(frame: Uint8Array, context: CallContext, client: FrameClient): Promise<Uint8Array> {
-    const carrier = new FrameCarrier(frame, context, client, this.#gathered);
-    void this.#options.handle(carrier).then(() => carrier.release());
-    return carrier.answer;
+  #answering(
+    client: FrameClient,
+  ): (frame: Uint8Array, context: CallContext) => Promise<Uint8Array> {
+    const { env, handle } = this.#options;
+    const intake = new Intake(env.timers);
+    return (frame, context) => {
+      const carrier = new FrameCarrier(frame, context, client, this.#gathered);
+      intake.add(() => void handle(carrier).then(() => carrier.release()));
+      return carrier.answer;
+    };
   }
 
   #closeIfIdle(channel: ShardChannel): void {

@@ -55,7 +55,7 @@ export class FrameCarrier implements Carrier {
     this.url = path;
     this.principal = client.principal;
     this.address = client.address;
-    const all: IncomingHttpHeaders = { ...client.headers, ...headers };
+    const all: IncomingHttpHeaders = Object.assign({}, client.headers, headers);
     if (body.length > 0) {
       all['content-length'] = String(body.length);
       all['content-type'] ??= jsonType;

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import {
   Cancellation,
   hasCode,
@@ -31,7 +31,7 @@ import { checkContentEncoding, checkContentType } from '../wire/media-type.ts';
 import { originOf } from '../wire/origin.ts';
 import { problemOf } from '../wire/problem.ts';
 import { brokenInvariant } from './broken-invariant.ts';
-import { LateCommit, tooLate, type Describe } from './late-commit.ts';
+import { LateCommit, stoppedMeanwhile, tooLate, type Describe } from './late-commit.ts';
 import type { Services } from './services.ts';
 
 /** The status of NOT_IMPLEMENTED, which is not a failure of the server and is not logged. */
@@ -58,6 +58,7 @@ export class Exchange implements Caller {
   #body: Promise<Uint8Array> | undefined;
   #received: Uint8Array | undefined;
   #isStreaming = false;
+  #hasEnded = false;
   #commit: LateCommit | undefined;
   #idempotency: IdempotencyKey | undefined;
   /** Whether the route supports Idempotency-Key. Set by the listener. */
@@ -140,12 +141,15 @@ export class Exchange implements Caller {
 
   /** A hash of method, URL, conditions and body, by which a repeated request is recognised. */
   #fingerprint(): string {
-    const hash = createHash('sha256');
-    hash.update(`${this.method} ${this.path}?${this.search}\n`);
+    let head = `${this.method} ${this.path}?${this.search}\n`;
     for (const name of ['if-match', 'if-none-match', 'x-themis-transaction']) {
-      hash.update(`${this.header(name) ?? ''}\n`);
+      head += `${this.header(name) ?? ''}\n`;
     }
-    return hash.update(this.#received ?? noBytes).digest('base64url');
+    return hash(
+      'sha256',
+      Buffer.concat([Buffer.from(head), this.#received ?? noBytes]),
+      'base64url',
+    );
   }
 
   /**
@@ -210,20 +214,29 @@ export class Exchange implements Caller {
     return work instanceof Promise ? this.#lateCommit.within(work) : work;
   }
 
+  giveUpCommit(): void {
+    this.#commit?.giveUp(stoppedMeanwhile());
+  }
+
   get #lateCommit(): LateCommit {
-    return (this.#commit ??= new LateCommit(this.services.env.timers, this.services.commits));
+    return (this.#commit ??= new LateCommit(this.services.env.timers));
   }
 
   /**
    * Aborts when the client has disconnected, the time is up, or the server stops waiting for requests.
    */
   get signal(): AbortSignal {
-    this.#untilOver ??= this.#untilGone(new Cancellation()).after(
-      this.services.env.timers,
-      this.remainingMs(),
-      requestTimeout,
-    );
-    return this.#untilOver.signal;
+    if (this.#untilOver !== undefined) return this.#untilOver.signal;
+    const { env, stopNow } = this.services;
+    const untilOver = (this.#untilOver = new Cancellation());
+    const watch = (): void => {
+      if (!this.#hasEnded)
+        this.#untilGone(untilOver).after(env.timers, this.remainingMs(), requestTimeout);
+    };
+    // Small queries are answered within this turn, and then need no timer and no listeners.
+    if (stopNow.aborted || this.denied !== undefined || this.isClientGone) watch();
+    else void env.timers.yield().then(watch);
+    return untilOver.signal;
   }
 
   /** Like `signal`, but does not abort when the time is up. */
@@ -347,6 +360,7 @@ export class Exchange implements Caller {
 
   /** Releases timers and event listeners. Called once the answer was sent. */
   end(): void {
+    this.#hasEnded = true;
     this.#untilOver?.end();
     this.#untilLeft?.end();
   }

@@ -10,18 +10,14 @@ const graceMs = 100;
  */
 export class LateCommit {
   readonly #timers: Timers;
-  readonly #underWay: Set<LateCommit>;
+  #isAwaited = false;
   #timer: TimerHandle | undefined;
   #reject: ((error: Error) => void) | undefined;
   #givenUp: Error | undefined;
   #describe: Describe = (error) => error;
 
-  /**
-   * A commit is in `underWay` while it is waited for, so that the server can give it up when it stops.
-   */
-  constructor(timers: Timers, underWay: Set<LateCommit>) {
+  constructor(timers: Timers) {
     this.#timers = timers;
-    this.#underWay = underWay;
   }
 
   /**
@@ -33,7 +29,7 @@ export class LateCommit {
     if (describe !== undefined) this.#describe = describe;
     this.#timer?.cancel();
     this.#timer = this.#timers.after(remainingMs + graceMs, () => this.giveUp(tooLate()));
-    this.#underWay.add(this);
+    this.#isAwaited = true;
   }
 
   /**
@@ -43,7 +39,9 @@ export class LateCommit {
     this.#timer?.cancel();
   }
 
+  /** Has no effect unless a commit is waited for. */
   giveUp(error: Error): void {
+    if (!this.#isAwaited) return;
     this.#givenUp ??= this.#describe(error);
     this.#reject?.(this.#givenUp);
     this.#end();
@@ -56,13 +54,13 @@ export class LateCommit {
   within<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#reject = reject;
-      void work.then(resolve, reject).finally(() => this.#end());
+      void work.then(resolve, reject).then(() => this.#end());
     });
   }
 
   #end(): void {
     this.#timer?.cancel();
-    this.#underWay.delete(this);
+    this.#isAwaited = false;
   }
 }
 

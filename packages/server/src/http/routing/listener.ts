@@ -1,4 +1,4 @@
-import { hasCode, type InvariantError } from '@themisdb/base';
+import { hasCode, ShortLivedMap, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
 import type { Decide } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
@@ -50,7 +50,7 @@ export class Listener {
   readonly #idPrefix: string;
   #ids = 0;
   #idlers: (() => void)[] = [];
-  readonly #underWay = new Set<Exchange>();
+  readonly #underWay = new ShortLivedMap<number, Exchange>();
 
   constructor({ services, routes, guard, idPrefix }: ListenerOptions) {
     this.#services = services;
@@ -69,9 +69,10 @@ export class Listener {
   async handle(carrier: Carrier): Promise<void> {
     const { metrics, env } = this.#services;
     const startedMs = env.clock.monotonicMs();
-    const exchange = new Exchange(this.#services, carrier, this.#requestId(carrier));
+    const number = this.#ids++;
+    const exchange = new Exchange(this.#services, carrier, this.#requestId(carrier, number));
     metrics.inFlight++;
-    this.#underWay.add(exchange);
+    this.#underWay.set(number, exchange);
     const endWatch = this.#cutWithServer(carrier);
     let target: Target | undefined;
     let status: number;
@@ -101,7 +102,7 @@ export class Listener {
       status = await this.#fail(exchange, error);
     }
     exchange.end();
-    this.#underWay.delete(exchange);
+    this.#underWay.delete(number);
     endWatch();
     if (exchange.broken !== undefined) await this.#giveUp(exchange, exchange.broken);
     if (--metrics.inFlight === 0) for (const wake of this.#idlers.splice(0)) wake();
@@ -112,7 +113,12 @@ export class Listener {
 
   /** Ends the requests that their principals may no longer make. */
   endDenied(decide: Decide): void {
-    for (const exchange of this.#underWay) exchange.endIfDenied(decide);
+    for (const exchange of this.#underWay.values()) exchange.endIfDenied(decide);
+  }
+
+  /** Ends the requests that wait for a commit, because the server stops. */
+  giveUpCommits(): void {
+    for (const exchange of this.#underWay.values()) exchange.giveUpCommit();
   }
 
   #cutWithServer(carrier: Carrier): () => void {
@@ -151,10 +157,10 @@ export class Listener {
     await new Promise<void>((resolve) => this.#idlers.push(resolve));
   }
 
-  #requestId({ headers }: Carrier): string {
+  #requestId({ headers }: Carrier, number: number): string {
     const given = headers['x-request-id'];
     if (typeof given === 'string' && /^[\w.:-]{1,128}$/.test(given)) return given;
-    return this.#idPrefix + (this.#ids++).toString(36);
+    return this.#idPrefix + number.toString(36);
   }
 
   #checkServing(route: Route): void {

@@ -1,9 +1,7 @@
 import { hasCode } from '@themisdb/base';
-import { revealsState, tokenAhead, type ClusterRequest, type Forwarded } from '@themisdb/cluster';
+import { revealsState, tokenAhead } from '@themisdb/cluster';
 import { mustBeAllowed } from '@themisdb/database';
-import { themisError } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
-import { forward } from '../forwarding/forward.ts';
 import type { Answer } from '../wire/answer.ts';
 import { replayedAnswer } from '../wire/written-answer.ts';
 import { freshnessOf } from './consistency.ts';
@@ -12,6 +10,7 @@ import type { Exchange } from './exchange.ts';
 import type { Placement } from './placement.ts';
 import type { Route, RouteInput } from './route.ts';
 import { readInput, type PathValues } from './route-input.ts';
+import { RoutedRequest } from './routed-request.ts';
 import { isOrder, mustBeSigned } from './signed.ts';
 
 type Input = RouteInput<never, never>;
@@ -69,7 +68,7 @@ export async function runRoute(
     }
     case 'anywhere':
       return cluster.requests.anywhere(
-        requestOf(exchange, async () => {
+        new RoutedRequest(exchange, async () => {
           // A route of one entity asks its shard alone.
           if (route.concerns !== 'entity') {
             const { store } = exchange.services.database;
@@ -81,10 +80,10 @@ export async function runRoute(
     case 'manager':
     case 'leader':
       return cluster.requests.atLeader(
-        requestOf(exchange, () => withReadToken(exchange, carryOut)),
+        new RoutedRequest(exchange, () => withReadToken(exchange, carryOut)),
       );
     case 'owner':
-      return cluster.requests.atOwner(requestOf(exchange, carryOut), {
+      return cluster.requests.atOwner(new RoutedRequest(exchange, carryOut), {
         ...placement,
         findAnswer: (otherwise) => findAnswer(exchange, otherwise),
       });
@@ -120,37 +119,6 @@ function transactionOf(route: Route, { transactionId }: Exchange): Placement | u
   // These routes can name the transaction in the body, and decide for themselves.
   if (route.path.startsWith('/transaction/')) return undefined;
   return { type: 'owner', of: 'transaction', id: transactionId };
-}
-
-function requestOf(exchange: Exchange, run: () => Promise<Answer>): ClusterRequest<Answer> {
-  return {
-    forwardedBy: exchange.carrier.forwardedBy,
-    isKeyed: exchange.isKeyed,
-    get isRepeatable() {
-      return exchange.isRepeatable;
-    },
-    get isClientGone() {
-      return exchange.isClientGone;
-    },
-    get signal() {
-      return exchange.signal;
-    },
-    get presence() {
-      return exchange.presence;
-    },
-    remainingMs: () => exchange.remainingMs(),
-    run,
-    forward: (node) => forwardTo(exchange, node),
-  };
-}
-
-async function forwardTo(exchange: Exchange, node: number): Promise<Forwarded<Answer>> {
-  const { nodes } = exchange.services.cluster;
-  const peer = nodes.peerOf(node);
-  if (peer !== undefined) return forward(peer, exchange);
-  throw themisError('NO_LEADER', {
-    message: `node ${node} is not among cluster.peers of node ${nodes.nodeId}`,
-  });
 }
 
 /**

@@ -13,7 +13,6 @@ import type { NodeData } from '../../node-data/open.ts';
 import type { Orders } from '../../orders/orders.ts';
 import type { ServerMetrics } from '../observing/metrics.ts';
 import type { MetricsHistory } from '../observing/metrics-history.ts';
-import type { LateCommit } from './late-commit.ts';
 
 /** The components that handlers use. There is one set per server. */
 export interface Services {
@@ -38,8 +37,6 @@ export interface Services {
   readonly keyChanges: KeyChanges;
   readonly audit: AuditLog;
   readonly auditHeads: AuditHeads;
-  /** Commits that requests wait for. */
-  readonly commits: Set<LateCommit>;
   readonly metrics: ServerMetrics;
   readonly metricsHistory: MetricsHistory;
   /** Aborts when the server begins to stop. Requests that only wait end at once. */

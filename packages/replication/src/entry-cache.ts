@@ -6,6 +6,9 @@ interface Place {
   readonly term: number;
 }
 
+/** Takes the place of a dropped entry, whose data may be megabytes long. */
+const dropped: Entry = { term: 0, index: 0, type: undefined, data: undefined };
+
 /**
  * The stable entries a replica holds in memory, without a gap, for peers that are behind; and the place
  * before them. The oldest are dropped to stay within a size: a peer that needs them gets a snapshot.
@@ -77,7 +80,9 @@ export class EntryCache {
     );
     const { term } = this.#at(index)!;
     for (let at = this.firstIndex; at <= index; at++) this.#bytes -= bytesOf(this.#at(at)!);
-    this.#head += index - this.#before.index;
+    const head = this.#head + index - this.#before.index;
+    this.#entries.fill(dropped, this.#head, head);
+    this.#head = head;
     this.#before = { index, term };
     if (this.#head < 1024 && this.#head < this.#entries.length) return;
     this.#entries = this.#entries.slice(this.#head);

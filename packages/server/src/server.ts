@@ -1,6 +1,7 @@
 import { checkCluster, isRouter } from './config/cluster.ts';
 import { checkAddresses } from './config/loopback.ts';
 import type { ServerConfig } from './config/server-config.ts';
+import { tuneCollector } from './env/tune-collector.ts';
 import { HttpFront } from './http/wire/http-front.ts';
 import { DatabaseNode, type StartOptions } from './node.ts';
 import { countProcesses, startProcesses } from './processes/supervisor.ts';
@@ -40,6 +41,8 @@ export async function startInThisProcess(
   options: StartOptions,
   siblings?: Siblings,
 ): Promise<RunningServer> {
+  // Only a server that has its process to itself runs with the watchdog.
+  if (options.watchdog === true) tuneCollector();
   if (isRouter(config)) return startRouter(config, options);
   if (config.store.thread === 'worker') return startInWorker(config, options);
   const node = await DatabaseNode.open(config, options);

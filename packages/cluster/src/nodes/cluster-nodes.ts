@@ -258,7 +258,9 @@ export class ClusterNodes {
   #connect(id: number, address: string): void {
     const peer = this.#peers.peer(address, { nodeId: id });
     peer.onChange((state) => {
-      if (state === 'down') this.transport.peerDown(id);
+      if (state !== 'down') return;
+      this.transport.peerDown(id);
+      this.service?.shard?.peerDown?.(id);
     });
     this.#byId.set(id, peer);
   }

@@ -8,6 +8,8 @@ import { themisError } from '@themisdb/protocol';
 export interface ShardService {
   call(shard: number, body: Uint8Array, context: CallContext): Promise<Uint8Array>;
   stream(shard: number, body: Uint8Array, context: CallContext): AsyncIterable<Uint8Array>;
+  /** The connection to that node broke. */
+  peerDown?(node: number): void;
 }
 
 /** How one node asks the replicas of another. CONNECTION_FAILED, REQUEST_TIMEOUT, and what the other one answers. */

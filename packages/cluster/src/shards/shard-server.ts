@@ -21,8 +21,11 @@ import {
 
 /** A state that nobody reads for so long is given up: the node that held it may be gone. */
 const idleMsMax = 10 * 60_000;
+/** The same after the connection to that node broke. A state keeps the engine from giving up what was deleted since. */
+const orphanMsMax = 30_000;
 
 interface Held {
+  readonly node: number;
   readonly state: OpenState;
   usedMs: number;
 }
@@ -31,22 +34,28 @@ interface Held {
 export class ShardServer implements ShardService {
   readonly #shards: ReadonlyMap<number, Shard>;
   readonly #clock: Env['clock'];
+  readonly #timers: Env['timers'];
   /** States that other nodes hold; the one used longest ago first. */
   readonly #held = new Map<number, Held>();
   #lastState: number;
 
   constructor(
     shards: ReadonlyMap<number, Shard>,
-    { clock, random }: Pick<Env, 'clock' | 'random'>,
+    { clock, timers, random }: Pick<Env, 'clock' | 'timers' | 'random'>,
   ) {
     this.#shards = shards;
     this.#clock = clock;
+    this.#timers = timers;
     // Other nodes may still hold numbers from before a restart, which must not name another state now.
     this.#lastState =
       Math.floor(random.float() * 2 ** 24) * 2 ** 28 + Math.floor(random.float() * 2 ** 24);
   }
 
-  async call(shard: number, body: Uint8Array): Promise<Uint8Array> {
+  async call(
+    shard: number,
+    body: Uint8Array,
+    { peer }: Pick<CallContext, 'peer'>,
+  ): Promise<Uint8Array> {
     const request = decodeShardRequest(body);
     if (request.type === 'get')
       return encodeValues(await this.#use(request.state).get(request.keys));
@@ -54,7 +63,16 @@ export class ShardServer implements ShardService {
       this.#release(request.state);
       return emptyBytes;
     }
-    return this.#ask(this.#mustHave(shard), request);
+    return this.#ask(this.#mustHave(shard), request, peer.nodeId);
+  }
+
+  peerDown(down: number): void {
+    if (![...this.#held.values()].some(({ node }) => node === down)) return;
+    const downMs = this.#clock.monotonicMs();
+    this.#timers.after(orphanMsMax, () => {
+      for (const [id, { node, usedMs }] of this.#held)
+        if (node === down && usedMs <= downMs) this.#release(id);
+    });
   }
 
   async *stream(
@@ -98,16 +116,17 @@ export class ShardServer implements ShardService {
   async #ask(
     shard: Shard,
     request: Exclude<ShardRequest, { type: 'get' | 'release' }>,
+    node: number,
   ): Promise<Uint8Array> {
     switch (request.type) {
       case 'latest':
         return encodeStamp(await shard.latest());
       case 'open':
-        return this.#opened(await shard.open(request.moment));
+        return this.#opened(await shard.open(request.moment), node);
       case 'open-now': {
         const { moment } = request;
         const state = await shard.openNow(moment === 0n ? undefined : moment);
-        return state === undefined ? emptyBytes : this.#opened(state);
+        return state === undefined ? emptyBytes : this.#opened(state, node);
       }
       case 'changed':
         return encodeStamp(await shard.changed(request.moment));
@@ -141,19 +160,19 @@ export class ShardServer implements ShardService {
     });
   }
 
-  #opened(state: OpenState): Uint8Array {
+  #opened(state: OpenState, node: number): Uint8Array {
     const { index, timestamp, catalog, owned } = state;
-    return encodeOpened({ state: this.#hold(state), index, timestamp, catalog, owned });
+    return encodeOpened({ state: this.#hold(state, node), index, timestamp, catalog, owned });
   }
 
-  #hold(state: OpenState): number {
+  #hold(state: OpenState, node: number): number {
     const nowMs = this.#clock.monotonicMs();
     for (const [id, { usedMs }] of this.#held) {
       if (usedMs > nowMs - idleMsMax) break;
       this.#release(id);
     }
     const id = ++this.#lastState;
-    this.#held.set(id, { state, usedMs: nowMs });
+    this.#held.set(id, { node, state, usedMs: nowMs });
     return id;
   }
 

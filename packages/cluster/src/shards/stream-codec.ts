@@ -116,7 +116,8 @@ interface Entry {
 }
 
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
-  const out = new ByteWriter(16 * 1024);
+  const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length + 8, 32);
+  const out = new ByteWriter(bytes);
   writeList(out, entries, ({ key, value }) => {
     out.sized(key);
     out.sized(value);

@@ -25,7 +25,8 @@ export interface Shard {
   open(moment: Timestamp): Promise<OpenState>;
   /**
    * `latest` and `open` in one: the state at `moment` if that has everything that was acknowledged before this was
-   * called, and undefined if it may not. Without a moment, the state as it is now.
+   * called, and undefined if it may not. Without a moment, the state as it is now; it is good only for keys under
+   * the tokens in its `owned`, which lacks those that are just being given away.
    */
   openNow(moment?: Timestamp): Promise<OpenState | undefined>;
 

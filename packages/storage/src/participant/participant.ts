@@ -1,5 +1,6 @@
 import { Cancellation, hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
 import type { SchemaChanges } from '../catalog/schema-changes.ts';
 import type { ChangeLog } from '../changes/change-log.ts';
 import type { DecideOptions, OpenState, Outcome, Shard } from '../contract/shard.ts';
@@ -8,14 +9,15 @@ import type { StoreContext } from '../context.ts';
 import { CommandWriter } from '../log/command.ts';
 import { catalogNumber } from '../catalog/catalog-number.ts';
 import { keyText, metaName } from '../keys.ts';
-import { decodeOwnership, type OwnershipChange } from '../transfer/owned.ts';
-import { decodeTransfer } from '../transfer/transfer.ts';
+import { decodeOwnership, withoutRange, type OwnershipChange } from '../transfer/owned.ts';
+import { decodeTransfer, rangeGivenBy } from '../transfer/transfer.ts';
 import type { Formed, Proposal } from '../log/pipeline.ts';
 import { formatTimestamp, isFarAhead } from '../timestamp.ts';
 import type { Fragments } from '../spanning/fragments.ts';
 import { Expected } from './expected.ts';
 import { Horizon } from './horizon.ts';
 import { decodePart, type Part } from './part.ts';
+import { endOf, type Prepared } from './prepared-book.ts';
 import { DecideProposal, EndProposal, PrepareProposal } from './proposals.ts';
 import { RecentStates, type StateAt } from './recent-states.ts';
 import { hasPassed, outcomeOf } from './rules.ts';
@@ -73,16 +75,22 @@ export class Participant implements Shard {
   async openNow(moment?: Timestamp): Promise<OpenState | undefined> {
     this.#mustLead();
     const { env, views, prepared } = this.#context;
-    if (moment === undefined) {
-      await this.#settled();
-      this.#mustLead();
-      return this.#reader(this.states.at(views.current.timestamp)!);
-    }
+    if (moment === undefined) return this.#openAlone();
     // The clock of whoever asks may be wrong.
     if (isFarAhead(moment, env.clock)) return undefined;
     if (hasPassed(moment, { applied: views.current.timestamp, prepared: prepared.all }))
       return undefined;
     return this.open(moment);
+  }
+
+  /** A range that is being given away is left out instead of waited for: it does not concern the other tokens. */
+  async #openAlone(): Promise<OpenState> {
+    const { views, prepared } = this.#context;
+    const knowsOwned = views.current.catalog.owned !== undefined;
+    await this.#ended(prepared.all.filter(({ part }) => !(knowsOwned && rangeGivenBy(part))));
+    this.#mustLead();
+    const inDoubt = prepared.all.flatMap(({ part }) => rangeGivenBy(part) ?? []);
+    return this.#reader(this.states.at(views.current.timestamp)!, inDoubt);
   }
 
   async open(moment: Timestamp): Promise<OpenState> {
@@ -122,7 +130,7 @@ export class Participant implements Shard {
       return await this.#submit(proposal);
     } catch (error) {
       // Run again at once, it would meet the same locks. It holds none itself, so it can wait for them.
-      const ended = prepared.ended();
+      const ended = endOf(prepared.all);
       if (hasCode(error, 'WRITE_CONFLICT') && ended !== undefined)
         await Promise.race([ended, env.timers.sleep(lockWaitMsMax)]);
       throw error;
@@ -196,10 +204,15 @@ export class Participant implements Shard {
     return part;
   }
 
-  /** Waits for what was prepared up to `moment`, or at all. NO_LEADER if the shard that decides stays silent. */
+  /** Waits for what was prepared up to `moment`, or at all. */
   #settled(moment?: Timestamp): Promise<unknown> | undefined {
+    return this.#ended(this.#context.prepared.upTo(moment));
+  }
+
+  /** NO_LEADER if the shard that decides stays silent. */
+  #ended(entries: readonly Prepared[]): Promise<unknown> | undefined {
     const { prepared, env } = this.#context;
-    const ended = prepared.ended(moment);
+    const ended = endOf(entries);
     if (ended === undefined) return undefined;
     return new Promise((resolve, reject) => {
       const timer = env.timers.after(doubtMsMax, () => {
@@ -211,15 +224,17 @@ export class Participant implements Shard {
     });
   }
 
-  #reader(state: StateAt): StateReader {
+  #reader(state: StateAt, inDoubt: readonly TokenRange[] = []): StateReader {
     const { catalogs, views, keys } = this.#context;
     const catalog = catalogs.at(state.index) ?? views.current.catalog;
     // A range that another shard has taken was gone from the version of its decision on, and that may lie before
     // the command that said so here.
-    const owned = state.overlay?.get(keyText(keys.meta(metaName.ownedRanges)));
+    const laid = state.overlay?.get(keyText(keys.meta(metaName.ownedRanges)));
+    const owned =
+      laid === undefined ? state.view.catalog.owned : decodeOwnership(laid.value!).owned;
     return new StateReader(this.#context, state, {
       catalog: catalogNumber(catalog),
-      owned: owned === undefined ? state.view.catalog.owned : decodeOwnership(owned.value!).owned,
+      owned: owned && inDoubt.reduce(withoutRange, owned),
       release: (held) => this.states.release(held),
       fragments: this.fragments,
     });

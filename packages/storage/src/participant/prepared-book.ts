@@ -155,13 +155,15 @@ export class PreparedBook {
     });
   }
 
-  /** Resolves when all that was prepared at or before `moment`, or at all, has ended and is visible. */
-  ended(moment?: Timestamp): Promise<unknown> | undefined {
-    const waits: Promise<void>[] = [];
-    for (const entry of this.#entries.values())
-      if (moment === undefined || isAwaited(entry, moment)) waits.push(entry.ended);
-    return waits.length === 0 ? undefined : Promise.all(waits);
+  /** What was prepared at or before `moment`, or at all. */
+  upTo(moment?: Timestamp): readonly Prepared[] {
+    return this.all.filter((entry) => moment === undefined || isAwaited(entry, moment));
   }
+}
+
+/** Resolves when all have ended and that is visible; undefined if there are none. */
+export function endOf(entries: readonly Prepared[]): Promise<unknown> | undefined {
+  return entries.length === 0 ? undefined : Promise.all(entries.map(({ ended }) => ended));
 }
 
 function hasScanned({ reads }: Effects, footprint: Footprint): boolean {

@@ -1,7 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import { ShardMap, sizeOf, tokensEnd, type OwnedRange } from '@themisdb/sharding';
 import type { OpenState } from '../contract/shard.ts';
-import type { OwnedRanges } from '../transfer/owned.ts';
+import { withoutRange, type OwnedRanges } from '../transfer/owned.ts';
 
 /**
  * Puts together which shard had which tokens at a moment, from what each says of itself: ranges change their owner in one
@@ -27,13 +27,11 @@ export class MapOfStates {
       owned.every((ranges, n) => isSame(ranges, known.owned[n]))
     )
       return known.map;
-    const ranges: OwnedRange[] = [];
-    for (const [shard, state] of states)
-      for (const range of this.#knownToOwn(shard, state))
-        ranges.push({ ...range, shard, epoch: 1 });
+    const ranges = [...states].flatMap(([shard, state]) =>
+      ofShard(shard, this.#knownToOwn(shard, state)),
+    );
     if (this.#initial === undefined && sizeOf(ranges) < tokensEnd) throw notKnownYet();
-    ranges.sort((a, b) => (a.start < b.start ? -1 : 1));
-    const next = new ShardMap(ranges, (known?.map.version ?? 1) + 1);
+    const next = mapOf(ranges, (known?.map.version ?? 1) + 1);
     this.#known = { owned, map: next };
     return next;
   }
@@ -52,10 +50,31 @@ export class MapOfStates {
     throw notKnownYet();
   }
 
+  /** A map that is right about one shard: `last`, or else one that gives all other tokens to an unknown shard. */
+  seenFrom(last: ShardMap, shard: number, state: OpenState): ShardMap {
+    if (this.agrees(last, shard, state)) return last;
+    const own = this.#knownToOwn(shard, state);
+    const others = own.reduce<OwnedRanges>(withoutRange, [{ start: 0n, end: tokensEnd }]);
+    return mapOf([...ofShard(shard, own), ...ofShard(unknownShard, others)], last.version);
+  }
+
   /** Whether the shard has the same tokens by the map. */
   agrees(map: ShardMap, shard: number, state: OpenState): boolean {
     return isSame(this.#knownToOwn(shard, state), map.rangesOf(shard));
   }
+}
+
+const unknownShard = 0xffff_ffff;
+
+function ofShard(shard: number, ranges: OwnedRanges): OwnedRange[] {
+  return ranges.map(({ start, end }) => ({ start, end, shard, epoch: 1 }));
+}
+
+function mapOf(ranges: OwnedRange[], version: number): ShardMap {
+  return new ShardMap(
+    ranges.sort((a, b) => (a.start < b.start ? -1 : 1)),
+    version,
+  );
 }
 
 function notKnownYet(): Error {

@@ -12,6 +12,8 @@ import { SpanningSnapshot } from './spanning-engine.ts';
 export interface NearShardParts {
   /** The shard that has the entity by the last map that is known. */
   readonly shard: Shard;
+  /** The tokens of the entities. */
+  readonly tokens: readonly bigint[];
   readonly map: ShardMap;
   readonly maps: MapOfStates;
   readonly context: TransactionContext;
@@ -36,12 +38,13 @@ export class NearShard implements Beginner {
   }
 
   async refresh(options?: Parameters<Beginner['refresh']>[0]): Promise<void> {
-    const { shard, all, catalogOf, map, maps } = this.#parts;
+    const { shard, all, catalogOf, tokens, maps } = this.#parts;
     this.#isWide ||= this.#snapshot?.isTooNarrow === true;
     if (!this.#isWide) {
       const state = (await shard.openNow())!;
       const catalog = catalogOf(state.catalog);
-      if (catalog !== undefined && maps.agrees(map, shard.id, state)) {
+      const map = maps.seenFrom(this.#parts.map, shard.id, state);
+      if (catalog !== undefined && tokens.every((token) => map.shardOf(token) === shard.id)) {
         const snapshot = new SpanningSnapshot(new Map([[shard.id, state]]), map);
         const { index, timestamp } = state;
         this.#snapshot = snapshot;

@@ -180,13 +180,16 @@ export class SpanningStore implements Store {
     const shards = this.#shards;
     const map = this.shardMap;
     let owner: number | undefined;
+    const tokens: bigint[] = [];
     for (const uuid of uuids) {
-      const shard = map.shardOf(this.#context.tokenOf(uuid));
+      tokens.push(this.#context.tokenOf(uuid));
+      const shard = map.shardOf(tokens.at(-1)!);
       if (shard !== (owner ??= shard)) return undefined;
     }
     if (owner === undefined) return undefined;
     return new NearShard({
       shard: shards.get(owner)!,
+      tokens,
       map,
       maps: this.#maps,
       context: this.#context,

@@ -1,10 +1,10 @@
-import { equalArcs, tokensEnd } from '@themisdb/sharding';
-import { expect, test } from 'vitest';
+import { equalArcs, loadTokenHash, tokensEnd } from '@themisdb/sharding';
+import { expect, test, vi } from 'vitest';
 import { allOf, doc, idOf, plain, withShards } from '../testing/test-store.ts';
 import { runTransaction } from '../transaction/run.ts';
 import { verify } from '../verify.ts';
 import type { MovedPart, RangeMove } from './range-mover.ts';
-import type { SpanningStore } from '../spanning/spanning-store.ts';
+import { participantOf, preparedOn, type SpanningStore } from '../spanning/spanning-store.ts';
 
 const all = { start: 0n, end: tokensEnd };
 
@@ -126,4 +126,35 @@ test('an entity that is larger than a step takes a few steps, not one for each b
     expect(stores.get(2)!.approximateCount(books)).toBe(large.length);
     expect(Math.max(...entities)).toBe(1);
     expect(entities.length).toBeLessThan(30);
+  }));
+
+test('while a step is in doubt, only those wait who use its tokens', () =>
+  withShards(10, 2, async ({ store, stores, env }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const tokenOf = await loadTokenHash();
+    const keys = Array.from({ length: 20 }, (_, n) => `b${n}`);
+    const [moving, staying] = keys
+      .map((key) => idOf(books, key))
+      .filter((id) => store.shardMap.shardOf(tokenOf(id)) === 1);
+    await runTransaction(store, {}, (t) =>
+      t.insertMany(
+        books,
+        keys.map((key) => doc({ _key: key, n: 0 })),
+      ),
+    );
+    await store.rememberOwners();
+    await store.refresh();
+    // The source does not hear of the decision, and has to ask for it.
+    vi.spyOn(participantOf(stores.get(1)!), 'finish').mockRejectedValueOnce(new Error('lost'));
+    const range = { start: tokenOf(moving!), end: tokenOf(moving!) + 1n };
+    await store.moveRange({ from: 1, to: 2, range }).next();
+    await env.timers.sleep(1);
+
+    await runTransaction(store.near([staying!])!, {}, (t) =>
+      t.update(books, staying!, doc({ n: 1 })),
+    );
+    expect(preparedOn(stores.get(1)!)).toHaveLength(1);
+    await runTransaction(store.near([moving!])!, {}, (t) => t.get(books, moving!));
+    expect(preparedOn(stores.get(1)!)).toHaveLength(0);
+    expect((await verify(...stores.values())).faults).toEqual([]);
   }));

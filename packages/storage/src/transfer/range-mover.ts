@@ -10,7 +10,8 @@ import type { OpenState, Shard } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { checkEnvelope, envelopeBytes } from '../envelope.ts';
 import { ownerOfEntry } from '../index/entries.ts';
-import { KeySpace, ownerOf, space, spaceOf, tokenBytes } from '../keys.ts';
+import { KeySpace, metaName, ownerOf, space, spaceOf, tokenBytes } from '../keys.ts';
+import { decodeCount } from '../log/counters.ts';
 import { sinceNothing, type Part } from '../participant/part.ts';
 import { onShard } from '../spanning/route.ts';
 import { withoutRange, withRange, type OwnedRanges } from './owned.ts';
@@ -40,7 +41,7 @@ export interface RangeMoverParts {
   readonly commit: (parts: ReadonlyMap<number, Part>, decider: number) => Promise<Timestamp>;
 }
 
-/** The size that steps aim at, unless they are asked to be smaller. Users of the shard wait until one is done. */
+/** The size that steps aim at, unless they are asked to be smaller. Reads of all shards wait until one is done. */
 export const stepBytesMax: number = 512 * 1024;
 const scansAtOnce = 16;
 const stepsFirst = 256n;
@@ -68,18 +69,19 @@ export class RangeMover {
     bytes: number = stepBytesMax,
   ): Promise<MovedPart | undefined> {
     this.#stepBytes = bytes;
-    const { env } = this.#parts;
+    const { env, shards } = this.#parts;
     for (let attempt = 1; ; attempt++) {
       try {
-        const found = await this.#tryStep({ from, to, range });
-        if (found === undefined || found === 'too much') {
-          if (found === undefined) return undefined;
-          this.#halve();
-          continue;
-        }
-        return found;
+        // The first attempt reads while the last step is still being finished. It does not see tokens that are in
+        // doubt, so only a later one can tell that none are left.
+        const shard = shards.get(from)!;
+        const source = await (attempt === 1 ? shard.openNow() : shard.open(await shard.latest()));
+        const found = await this.#tryStep(source!, { from, to, range });
+        if (found === 'too much') this.#halve();
+        else if (found !== undefined || attempt > 1) return found;
       } catch (error) {
-        if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMax) throw error;
+        if (!hasCode(error, 'WRITE_CONFLICT', 'SNAPSHOT_TOO_OLD') || attempt >= attemptsMax)
+          throw error;
         // Somebody writes there all the time: fewer tokens are more likely to be left alone for a moment.
         if (attempt % 3 === 0) this.#halve();
         await env.timers.sleep(retryMs * (0.5 + env.random.float()));
@@ -91,9 +93,12 @@ export class RangeMover {
     this.#width = (this.#width ?? 2n) / 2n || 1n;
   }
 
-  async #tryStep({ from, to, range }: RangeMove): Promise<MovedPart | 'too much' | undefined> {
+  /** Releases `source`. */
+  async #tryStep(
+    source: OpenState,
+    { from, to, range }: RangeMove,
+  ): Promise<MovedPart | 'too much' | undefined> {
     const { shards, ownedBy, catalogOf, commit } = this.#parts;
-    const source = (await shards.get(from)!.openNow())!;
     try {
       const before = ownedBy(from, source);
       const left = firstWithin(before, range);
@@ -174,7 +179,10 @@ export class RangeMover {
       if (hasPoints) content.deletes.push({ type: 'deleteRange', gte, lt });
     };
     // There are three ranges for each collection, most of them empty, and each costs a round trip.
-    const waiting = [...keyRangesOf(keys, catalog, range)];
+    const empty = await emptyCollections(source, keys, catalog);
+    const waiting = keyRangesOf(keys, catalog, range).filter(
+      ({ gte }) => !(spaceOf(gte) === space.record && empty.has(ownerOf(gte))),
+    );
     while (waiting.length > 0 && !isTooMuch()) {
       const reads = waiting.splice(0, scansAtOnce).map(({ gte, lt }) => read(gte, lt));
       // The state is released after a failure, so no scan may still be under way then.
@@ -190,8 +198,10 @@ export class RangeMover {
     const id = ownerOf(key);
     content.counts.set(id, (content.counts.get(id) ?? 0) + 1);
     content.entities++;
+    const indexes = catalog.byId(id)?.indexes ?? [];
+    if (indexes.length === 0) return;
     const document = decodeValue(value, envelopeBytes);
-    for (const index of catalog.byId(id)?.indexes ?? [])
+    for (const index of indexes)
       for (const entry of this.#parts.context
         .encoderOf(index)
         .entriesOf(document, ownerOfEntry(key))) {
@@ -219,6 +229,20 @@ interface Content {
   readonly counts: Map<number, number>;
   entities: number;
   bytes: number;
+}
+
+/**
+ * A scan of RocksDB ends only at the next key that exists. Behind an empty collection it would pass all the records of the
+ * next one that earlier steps have deleted, and each step would take longer than the last.
+ */
+async function emptyCollections(
+  state: OpenState,
+  keys: KeySpace,
+  catalog: CatalogView,
+): Promise<ReadonlySet<number>> {
+  const ids = Array.from(catalog.content.entries, ({ info }) => info.id);
+  const counts = await state.get(ids.map((id) => keys.meta(metaName.count, id)));
+  return new Set(ids.filter((_, i) => decodeCount(counts[i]) === 0));
 }
 
 /** What remembers when an answer can be forgotten goes with it. */

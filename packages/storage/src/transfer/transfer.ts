@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, hasCode } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
-import type { TokenRange } from '@themisdb/sharding';
+import { sizeOf, type TokenRange } from '@themisdb/sharding';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { setU64 } from '../codec/integers.ts';
@@ -40,7 +40,7 @@ export interface Transfer {
 const type = { put: 1, delete: 2, deleteRange: 3 } as const;
 
 export function encodeTransfer(transfer: Transfer): Uint8Array {
-  const out = new ByteWriter(64 * 1024);
+  const out = new ByteWriter(transfer.operations.reduce((sum, each) => sum + bytesOf(each), 1024));
   out.u64(transfer.range.start);
   out.u64(transfer.range.end - 1n);
   out.sized(encodeOwned(transfer.before));
@@ -58,15 +58,25 @@ export function encodeTransfer(transfer: Transfer): Uint8Array {
     if (operation.type === 'put') out.sized(operation.value);
     if (operation.type === 'deleteRange') out.sized(operation.lt);
   }
-  return out.slice();
+  return out.subarray();
 }
 
-export function decodeTransfer(bytes: Uint8Array): Transfer {
-  const from = new ByteReader(bytes);
+function bytesOf(operation: KvOperation): number {
+  if (operation.type === 'deleteRange') return 8 + operation.gte.length + operation.lt.length;
+  return 8 + operation.key.length + (operation.type === 'put' ? operation.value.length : 0);
+}
+
+function readHead(from: ByteReader): Pick<Transfer, 'range' | 'before' | 'after'> {
   const token = (): bigint => (BigInt(from.u32()) << 32n) | BigInt(from.u32());
   const range = { start: token(), end: token() + 1n };
   const before = readOwned(new ByteReader(from.sized()));
   const after = readOwned(new ByteReader(from.sized()));
+  return { range, before, after };
+}
+
+export function decodeTransfer(bytes: Uint8Array): Transfer {
+  const from = new ByteReader(bytes);
+  const { range, before, after } = readHead(from);
   const addsOwner = from.u8() === 1;
   const counts = Array.from({ length: from.varint() }, () => {
     const id = from.varint();
@@ -82,6 +92,13 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
     else operations.push({ type: 'deleteRange', gte: key, lt: from.sized() });
   }
   return { range, before, after, operations, counts, addsOwner };
+}
+
+/** The tokens that a shard gives away by this part, if any. */
+export function rangeGivenBy({ transfer }: Part): TokenRange | undefined {
+  if (transfer === undefined) return undefined;
+  const { range, before, after } = readHead(new ByteReader(transfer));
+  return sizeOf(after) < sizeOf(before) ? range : undefined;
 }
 
 /** The part of a transaction in which a shard only remembers what it owns. */

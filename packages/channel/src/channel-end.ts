@@ -71,7 +71,7 @@ export class ChannelEnd implements ShardChannel, FrameSink {
       checkSize: (operation: string, body: Uint8Array) => this.#checkSize(operation, body),
       defect: (operation: string, error: unknown) => this.#defect(operation, error),
     };
-    this.#host = { ...base, over: (id) => void this.#calls.delete(id) };
+    this.#host = { ...base, over: (id) => this.#calls.delete(id) };
     this.#servedHost = { ...base, over: (id) => this.#servedIsOver(id) };
   }
 

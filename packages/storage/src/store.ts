@@ -229,6 +229,11 @@ export class ShardStore implements Store {
     return this.#changes.wait(token, signal);
   }
 
+  /** The timestamp of the last command that changed entities. */
+  get lastChange(): Timestamp {
+    return this.#changes.last.timestamp;
+  }
+
   changesEnd(): ChangeToken {
     return this.#changes.end();
   }

@@ -1,4 +1,4 @@
-import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
+import { hasCode, type Env, type TimerHandle, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { loadTokenHash, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
 import { catalogNumber } from '../catalog/catalog-number.ts';
@@ -46,6 +46,7 @@ import { CatalogCopies } from './catalog-copies.ts';
 import { ChangeWatch } from './change-watch.ts';
 import { Committer } from './committer.ts';
 import { Fragments } from './fragments.ts';
+import { renewMoments } from './moment-renewal.ts';
 import { Moments } from './moments.ts';
 import { MapOfStates } from './map-of-states.ts';
 import { NearShard } from './near-shard.ts';
@@ -95,6 +96,7 @@ export class SpanningStore implements Store {
   readonly #maps: MapOfStates;
   readonly #committer: Committer;
   readonly #resolver: Resolver;
+  readonly #renewal: TimerHandle;
   readonly #changes: ChangeWatch;
   readonly #context: TransactionContext;
   readonly fragments: Fragments;
@@ -124,6 +126,7 @@ export class SpanningStore implements Store {
     this.#changes = new ChangeWatch(shards);
     this.#resolver = new Resolver({ env, shards, stores });
     this.#resolver.start();
+    this.#renewal = renewMoments({ env, moments: this.#moments, views: this.#views, stores });
     this.#context = spanningContext({
       ...options,
       ...parts,
@@ -399,6 +402,7 @@ export class SpanningStore implements Store {
   /** The shards stay open. */
   close(): Promise<void> {
     this.#resolver.stop();
+    this.#renewal.cancel();
     this.#changes.wakeAll();
     this.#views.close();
     return Promise.resolve();

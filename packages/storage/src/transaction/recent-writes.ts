@@ -26,9 +26,11 @@ export interface WrittenKeys {
 interface Commit {
   readonly index: number;
   readonly count: number;
-  readonly written: readonly Written[];
+  written: readonly Written[];
   readonly ranges: readonly TextRange[];
 }
+
+const unstrippedKeysMax = 500;
 
 /**
  * Which keys commits wrote, with the log index of the last one, for as long as a transaction is open
@@ -56,6 +58,8 @@ export class RecentWrites {
   /** Those of `#commits` that wrote whole ranges; few. */
   #withRanges: Commit[] = [];
   #floor = 0;
+  /** Commits up to this index have kept only the texts of their keys. */
+  #strippedIndex = 0;
 
   constructor(keysMax = 2_000_000) {
     this.#keysMax = keysMax;
@@ -121,6 +125,20 @@ export class RecentWrites {
     if (this.#withKeys.length > 0)
       this.#withKeys = this.#withKeys.filter((commit) => commit.index > index);
     if (index > this.#floor) this.#floor = index;
+    this.#strip();
+  }
+
+  /** A written key refers to its whole document, and one reader can keep millions of them here. */
+  #strip(): void {
+    if (this.#size < unstrippedKeysMax) return;
+    for (let i = this.#commits.length - 1; i >= this.#head; i--) {
+      const commit = this.#commits[i]!;
+      if (commit.index <= this.#strippedIndex) break;
+      commit.written = commit.written.map((each) =>
+        each.all === undefined ? { text: each.text } : each,
+      );
+    }
+    this.#strippedIndex = this.lastIndex;
   }
 
   /** Whether what `index` saw is older than anything remembered: nothing can be said then. */

@@ -1,6 +1,7 @@
 export { compileSchema, type Validate, type Violation } from './document/json-schema.ts';
 export { compileDocumentSchema, type ValidateDocument } from './document/schema-rules.ts';
 export { indexKinds } from './index-kinds.ts';
+export type * from './index-planner.ts';
 export { collectionRules } from './rules/collection-rules.ts';
 export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
 export { area, centroid, distance, isMostOfEarth, type Ellipsoid } from './geo/measure.ts';
@@ -13,16 +14,7 @@ export {
   shapeOf,
   type GeoShape,
 } from './geo/geo-shape.ts';
-export {
-  numberAt,
-  positionOf,
-  rangesAround,
-  rangesTouching,
-  squareMetresPerNumber,
-  type NumberRange,
-} from './geo/cells.ts';
-export { geoIndex, tryShape } from './geo/geo-index.ts';
-export { angle, earthRadius, type Vector } from './geo/vector.ts';
+export { rangesAround } from './geo/cells.ts';
 export { cosine, innerProduct, l1Distance, l2Distance, type Measure } from './vector/measures.ts';
 export { metricOf, metrics, type Metric } from './vector/metric.ts';
 export { searchOptionsOf } from './vector/search-options.ts';

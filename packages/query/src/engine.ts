@@ -1,5 +1,6 @@
 import { isThemisError, ShortLivedMap, ThemisError, type Value } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
+import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
 import { ActiveQuery, type QuerySettings } from './active-query.ts';
@@ -67,7 +68,12 @@ class Engine implements QueryEngine {
     this.#pool = new MemoryPool(this.#limits.memoryBytesTotalMax);
     this.#results = new ResultCache(this.#limits.resultCacheBytes);
     this.#trees = new SyntaxTrees(this.#limits.textLengthMax);
-    this.#planner = new Planner(options.store, this.#limits, this.#trees);
+    this.#planner = new Planner(
+      options.store,
+      this.#limits,
+      this.#trees,
+      options.indexKinds ?? indexKinds,
+    );
     const { fragments } = options.store;
     if (fragments !== undefined)
       fragments.runner = (transaction, fragment) => this.#runFragment(transaction, fragment);
@@ -81,6 +87,7 @@ class Engine implements QueryEngine {
       turns: this.#turns,
       pool: this.#pool,
       name: { id: String(++this.#lastId), namespace, text },
+      indexKinds: this.#planner.indexKinds,
       memoryBytesMax: this.#limits.memoryBytesMax,
     });
   }

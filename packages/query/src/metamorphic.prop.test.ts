@@ -1,11 +1,14 @@
 import { parse } from '@themisdb/aql';
 import { objectFrom, Prng, type Value } from '@themisdb/base';
+import { indexKinds } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
-import { rules } from './plan/rules/index.ts';
+import { rulesFor } from './plan/rules/index.ts';
 import { evaluateNaively } from './testing/naive.ts';
 import { randomDocuments, randomQuery } from './testing/random-query.ts';
 import { TestDatabase } from './testing/test-database.ts';
+
+const rules = rulesFor(indexKinds);
 
 /**
  * A query means what the naive evaluator says, and gives the same rows whatever the optimizer may do, whatever indexes there are, and

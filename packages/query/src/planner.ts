@@ -1,5 +1,6 @@
 import { equalValues, isArray, typeRank, type Value } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
+import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import type { Catalog, Store } from '@themisdb/storage';
 import { lowerPlan, type Program } from './exec/lower.ts';
@@ -10,7 +11,8 @@ import { checkCopies } from './plan/copies.ts';
 import { withFullCount } from './plan/full-count.ts';
 import type { Plan } from './plan/node.ts';
 import { optimise } from './plan/optimise.ts';
-import type { Statistics } from './plan/rule.ts';
+import type { Rule, Statistics } from './plan/rule.ts';
+import { rulesFor } from './plan/rules/index.ts';
 import type { QueryLimits, QueryRequest } from './query-engine.ts';
 
 /** A query ready to run with the parameters given. */
@@ -48,13 +50,22 @@ interface CachedPlan {
 /** From text to programs, keeping those of queries that come again. */
 export class Planner {
   readonly statistics: Statistics;
+  readonly indexKinds: readonly PlannedIndexKind[];
+  readonly #rules: readonly Rule[];
   readonly #store: Store;
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTrees;
   /** By text and options, oldest use first. */
   readonly #cache = new Map<string, CachedPlan[]>();
 
-  constructor(store: Store, limits: QueryLimits, trees: SyntaxTrees) {
+  constructor(
+    store: Store,
+    limits: QueryLimits,
+    trees: SyntaxTrees,
+    indexKinds: readonly PlannedIndexKind[],
+  ) {
+    this.indexKinds = indexKinds;
+    this.#rules = rulesFor(indexKinds);
     this.#store = store;
     this.#limits = limits;
     this.#trees = trees;
@@ -107,7 +118,7 @@ export class Planner {
     };
     const start = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
     yield;
-    const { plan, applied } = yield* optimise(start, options?.optimizer?.rules ?? [], {
+    const { plan, applied } = yield* optimise(start, this.#rules, options?.optimizer?.rules ?? [], {
       id: () => bound.context.id(),
       param: valueOf,
       indexesReadable: indexesReadable(request),
@@ -116,7 +127,7 @@ export class Planner {
       repeats: 1,
       warn: (code, message) => bound.context.warn(code, message),
     });
-    const program = lowerPlan(plan, catalog);
+    const program = lowerPlan(plan, { catalog, indexKinds: this.indexKinds });
     const counts = plan.reads.map((collection) => ({
       collection,
       count: this.statistics.approximateCount(collection),

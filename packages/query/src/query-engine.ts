@@ -1,5 +1,6 @@
 import type { Env, TextPosition, Value, ValueObject } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
+import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog, Isolation, Store, Timestamp, Transaction } from '@themisdb/storage';
 import type { Strategy } from './plan/strategy.ts';
 
@@ -61,6 +62,8 @@ export interface ResultCacheStats {
 export interface QueryEngineOptions {
   readonly store: Store;
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  /** The kinds of index that the store was opened with. Default: those of `@themisdb/models`. */
+  readonly indexKinds?: readonly PlannedIndexKind[] | undefined;
   readonly limits?: Partial<QueryLimits> | undefined;
   /**
    * Called when another query begins to compute, and with undefined when none does any more. It is

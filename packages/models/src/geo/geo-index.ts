@@ -1,15 +1,18 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { parseAttributePath, valueAt, type IndexInfo, type IndexKind } from '@themisdb/storage';
+import { parseAttributePath, valueAt, type IndexInfo } from '@themisdb/storage';
+import type { PlannedIndexKind } from '../index-planner.ts';
 import { numbersOf } from './cells.ts';
-import { NotAShape, shapeOf, type GeoShape } from './geo-shape.ts';
+import { geoPlanner } from './geo-planner.ts';
+import { NotAShape, shapeOf, tryShape } from './geo-shape.ts';
 
 /**
  * A geo index over one attribute with GeoJSON or `[longitude, latitude]`, or over two with latitude and
  * longitude. Entities without a place are indexed under null, so that none is missing.
  */
-export const geoIndex: IndexKind = {
+export const geoIndex: PlannedIndexKind = {
   type: 'geo',
+  planner: geoPlanner,
   define({ fields, unique, sparse, storedValues = [], deduplicate, params = {} }) {
     if (fields.length < 1 || fields.length > 2)
       refuse('a geo index has one field (GeoJSON), or two (latitude and longitude)');
@@ -50,15 +53,6 @@ function placeOf({ paths }: IndexInfo, document: Value): Value {
   const values = paths.map(({ steps }) => valueAt(document, steps));
   if (values.includes(null)) return null;
   return values.length === 1 ? values[0]! : [values[1]!, values[0]!];
-}
-
-export function tryShape(value: Value): GeoShape | undefined {
-  try {
-    return shapeOf(value);
-  } catch (error) {
-    if (error instanceof NotAShape) return undefined;
-    throw error;
-  }
 }
 
 function refuse(why: string): never {

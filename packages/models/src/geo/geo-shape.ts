@@ -180,3 +180,12 @@ export function positionCount({ points, lines, polygons }: GeoShape): number {
     count += holes.reduce((sum, hole) => sum + hole.vertices.length, outer.vertices.length);
   return count;
 }
+
+export function tryShape(value: Value): GeoShape | undefined {
+  try {
+    return shapeOf(value);
+  } catch (error) {
+    if (error instanceof NotAShape) return undefined;
+    throw error;
+  }
+}

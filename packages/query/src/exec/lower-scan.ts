@@ -1,11 +1,12 @@
 import type { Expression } from '@themisdb/aql';
+import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog, IndexEntry, StoredRecord } from '@themisdb/storage';
 import type { Evaluate } from '../expression/contract.ts';
 import type { Access, IndexAccess, PointsAccess, ScanNode } from '../plan/node.ts';
 import type { Test } from './filter.ts';
-import { geoScan } from './geo-scan.ts';
 import { makeHashJoin } from './hash-join.ts';
 import { entryScan, recordScan, type IndexParts } from './index-scan.ts';
+import { kindScan } from './kind-scan.ts';
 import type { Layout } from './layout.ts';
 import type { Operator } from './operator.ts';
 import { pointsScan } from './points-scan.ts';
@@ -18,6 +19,7 @@ import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
 export interface LoweringTools {
   readonly layout: Layout;
   readonly catalog: Catalog;
+  readonly indexKinds: readonly PlannedIndexKind[];
   compile(expression: Expression): Evaluate;
   maybe(expression: Expression | undefined): Evaluate | undefined;
   /** All conditions together; undefined when there are none. */
@@ -62,17 +64,13 @@ function sourceOf(
   if (access.type === 'full') {
     return (fields) => ({ source: fullScan(node.collection), reader: recordReader(fields) });
   }
-  if (access.type === 'geo') {
-    const { index, region } = access;
-    const source = geoScan({
+  if (access.type === 'kind') {
+    const { index } = access;
+    const source = kindScan({
       collection: node.collection,
       index,
-      region: region && {
-        shape: lowering.compile(region.shape),
-        metres: lowering.maybe(region.metres),
-        withNull: region.withNull,
-      },
-      nearest: lowering.maybe(access.nearest),
+      planner: lowering.indexKinds.find(({ type }) => type === index.type)!.planner!,
+      inputs: Object.entries(access.inputs).map(([name, value]) => [name, lowering.compile(value)]),
     });
     return (fields) => ({ source, reader: recordReader(fields) });
   }

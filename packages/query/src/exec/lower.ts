@@ -44,6 +44,8 @@ import { makeUpsert } from './upsert.ts';
 import { makeWindow } from './window.ts';
 import { makeWordCount } from './word-count.ts';
 
+type Schema = Pick<LoweringTools, 'catalog' | 'indexKinds'>;
+
 /** A plan ready to run, any number of times, also at once. */
 export interface Program {
   readonly chain: Chain;
@@ -56,8 +58,8 @@ export interface Program {
  * Turns a plan into operators: registers for variables, closures for expressions. Errors are those of
  * the expression compiler, with the `span` in their details.
  */
-export function lowerPlan(plan: Plan, catalog: Catalog): Program {
-  const lowering = new Lowering(catalog);
+export function lowerPlan(plan: Plan, schema: Schema): Program {
+  const lowering = new Lowering(schema);
   const parameters = plan.parameters.map((name) => ({
     name,
     register: lowering.layout.declare(`@${name}`),
@@ -70,14 +72,14 @@ export function lowerPlan(plan: Plan, catalog: Catalog): Program {
 export function lowerFragment(
   body: Pipeline,
   { inputs, variables, projections }: Pick<Fragment, 'inputs' | 'variables' | 'projections'>,
-  catalog: Catalog,
+  schema: Schema,
 ): {
   readonly chain: Chain;
   readonly layout: Layout;
   readonly inputs: readonly { readonly name: string; readonly register: number }[];
   readonly registers: readonly number[];
 } {
-  const lowering = new Lowering(catalog);
+  const lowering = new Lowering(schema);
   const { layout } = lowering;
   const given = Object.keys(inputs).map((name) => ({ name, register: layout.declare(name) }));
   const chain = lowering.chain(body);
@@ -91,8 +93,10 @@ export function lowerFragment(
 class Lowering implements LoweringTools {
   readonly layout: Layout = new Layout();
   readonly catalog: Catalog;
+  readonly indexKinds: Schema['indexKinds'];
 
-  constructor(catalog: Catalog) {
+  constructor({ catalog, indexKinds }: Schema) {
+    this.indexKinds = indexKinds;
     this.catalog = catalog;
   }
 

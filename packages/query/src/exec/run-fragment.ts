@@ -1,4 +1,5 @@
 import { objectFrom, type Env, type Value, type ValueObject } from '@themisdb/base';
+import type { PlannedIndexKind } from '@themisdb/models';
 import type { Transaction } from '@themisdb/storage';
 import { valueBytes } from '../expression/value-bytes.ts';
 import { openChain } from './chain.ts';
@@ -9,6 +10,7 @@ import { Execution, type ExecutionOptions } from './run.ts';
 
 export interface FragmentServices extends Pick<ExecutionOptions, 'turns' | 'pool' | 'name'> {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly indexKinds: readonly PlannedIndexKind[];
   /** What a query may use on this node, whatever the asking node allows. */
   readonly memoryBytesMax: number;
 }
@@ -32,7 +34,10 @@ export async function* runFragment(
   const startMs = clock.monotonicMs();
   const fragment = fragmentOf(given as ValueObject);
   const { catalog } = transaction;
-  const program = lowerFragment(pipelineOf(fragment.body, catalog), fragment, catalog);
+  const program = lowerFragment(pipelineOf(fragment.body, catalog), fragment, {
+    catalog,
+    indexKinds: services.indexKinds,
+  });
   const { memoryBytes, runtimeMs } = fragment;
   const execution = new Execution({
     ...services,

@@ -40,7 +40,7 @@ export function searchScan(parts: SearchParts): Source<StoredRecord> {
       const isKept = rest || within !== undefined;
       if (within?.isNarrow !== true) {
         const enough = Math.max(hitsMin, patience * (request.wanted ?? Infinity));
-        for await (const records of search(parts, request, run)) {
+        for await (const records of searchRecords(parts, request, run)) {
           if (isKept) for (const { uuid } of records) seen.add(uuid);
           yield records;
           if (within !== undefined && seen.size >= enough) break;
@@ -48,7 +48,7 @@ export function searchScan(parts: SearchParts): Source<StoredRecord> {
       }
       if (within !== undefined) {
         const among = await entitiesOf(within.entries, seen, outer, run);
-        yield* search(parts, { ...request, among }, run);
+        yield* searchRecords(parts, { ...request, among }, run);
       }
       if (!rest) return;
       for await (const records of run.transaction.scan(collection)) {
@@ -59,8 +59,8 @@ export function searchScan(parts: SearchParts): Source<StoredRecord> {
   };
 }
 
-async function* search(
-  { collection, index }: SearchParts,
+export async function* searchRecords(
+  { collection, index }: Pick<SearchParts, 'collection' | 'index'>,
   request: SearchRequest,
   run: Run,
 ): AsyncGenerator<readonly StoredRecord[], void> {

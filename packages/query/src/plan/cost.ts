@@ -119,9 +119,9 @@ export function estimateAccess(
       const perRow = costs.entry + (access.covering ? 0 : costs.fetch);
       return { rows, cost: seeks * costs.seek + rows * perRow };
     }
-    case 'geo': {
-      const rows = access.region === undefined ? count : count * geoShare(access.region.metres);
-      return { rows, cost: geoCost + rows * (costs.entry + costs.fetch) };
+    case 'kind': {
+      const rows = count * access.share;
+      return { rows, cost: searchCost + rows * (costs.entry + costs.fetch) };
     }
     case 'search': {
       const rows = Math.min(count, access.rows ?? count);
@@ -149,16 +149,6 @@ export function estimateAccess(
 const searchCost = 100;
 /** Nothing is known of how long series are. */
 const pointsPerSeries = 1000;
-
-/** Finding the ranges of a region takes as long as reading this many records. */
-const geoCost = 100;
-
-/** Places are not spread evenly: a hundred times as many as the area says. */
-function geoShare(metres: Expression | undefined): number {
-  if (metres?.type !== 'Number') return 0.01;
-  const earthArea = 5.1e14;
-  return Math.min(1, (100 * Math.PI * Number(metres.value) ** 2) / earthArea);
-}
 
 function rangeCount({ equal }: IndexRangePlan, statistics: Statistics): number {
   return equal.reduce((n, { value, many }) => n * (many ? listLengthOf(value, statistics) : 1), 1);

@@ -7,7 +7,6 @@ import type { Estimate } from './cost-factors.ts';
 import { graphDetails, pathSearchText, traversalText } from './graph/explain.ts';
 import type {
   Access,
-  GeoAccess,
   IndexRangePlan,
   Pipeline,
   Plan,
@@ -225,8 +224,8 @@ function accessText(access: Access): string {
       if (access.covering) words.push('covering');
       return words.join(' ');
     }
-    case 'geo':
-      return geoText(access);
+    case 'kind':
+      return `index ${access.index.name} ${access.text}`;
     case 'search':
       return searchText(access);
     case 'points':
@@ -265,15 +264,6 @@ function pointsText({ series, seriesFilters, times, ends }: PointsAccess): strin
   return words.join(', ');
 }
 
-function geoText({ index, region, nearest }: GeoAccess): string {
-  const words = [`index ${index.name}`];
-  if (region?.metres !== undefined) {
-    words.push(`within ${show(region.metres)} m of ${show(region.shape)}`);
-  } else if (region !== undefined) words.push(`touching ${show(region.shape)}`);
-  if (nearest !== undefined) words.push(`nearest to ${show(nearest)} first`);
-  return words.join(' ');
-}
-
 function rangeText({ index, equal, lower, upper }: IndexRangePlan): string {
   const conditions = equal.map(
     ({ value, many }, i) => `${index.fields[i]!} ${many ? 'IN' : '=='} ${show(value)}`,
@@ -301,13 +291,13 @@ function scanDetails(node: ScanNode): ValueObject {
   const used = access.type === 'hash' ? access.build : access;
   const details = makeObject();
   details['collection'] = node.collection.name;
-  details['access'] = access.type;
+  details['access'] = access.type === 'kind' ? access.index.type : access.type;
   if (used.type === 'index') {
     details['indexes'] = [...new Set(used.ranges.map(({ index }) => index.name))];
     details['covering'] = used.covering;
     details['reverse'] = used.reverse;
   }
-  if (used.type === 'geo' || used.type === 'search') details['indexes'] = [used.index.name];
+  if (used.type === 'kind' || used.type === 'search') details['indexes'] = [used.index.name];
   details['filters'] = node.filters.map(show);
   details['document'] = output.document !== 'none';
   details['projections'] = output.projections.map(({ steps }) => [...steps]);

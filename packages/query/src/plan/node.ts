@@ -1,5 +1,6 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import type { Expression, Span } from '@themisdb/aql';
+import type { IndexPlan } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
 import type { AnalysisNode } from './graph/analysis.ts';
 import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
@@ -95,7 +96,7 @@ export interface IndexHint {
 }
 
 export type Access =
-  FullAccess | PrimaryAccess | IndexAccess | GeoAccess | SearchAccess | PointsAccess | HashAccess;
+  FullAccess | PrimaryAccess | IndexAccess | KindAccess | SearchAccess | PointsAccess | HashAccess;
 
 export interface FullAccess {
   readonly type: 'full';
@@ -137,21 +138,10 @@ export interface RangeBound {
   readonly inclusive: boolean;
 }
 
-/** By where the entities are. The filters it was made from are still tried. */
-export interface GeoAccess {
-  readonly type: 'geo';
+/** An index that its own kind plans and reads. The filters it was made from are still tried. */
+export interface KindAccess extends IndexPlan {
+  readonly type: 'kind';
   readonly index: IndexInfo;
-  readonly region: GeoRegion | undefined;
-  /** Rows come by rising distance from this place. */
-  readonly nearest: Expression | undefined;
-}
-
-/** What lies within `metres` of a shape, or without a distance what touches it. */
-export interface GeoRegion {
-  readonly shape: Expression;
-  readonly metres: Expression | undefined;
-  /** Entities without a place belong to it as well. */
-  readonly withNull: boolean;
 }
 
 /** Hits of a resident index, best first. The filters are still tried. */

@@ -3,7 +3,6 @@ import type { Estimate } from './cost-factors.ts';
 import { estimatePipeline } from './cost.ts';
 import type { Pipeline, Plan } from './node.ts';
 import { mapNested, type Rule, type RuleContext } from './rule.ts';
-import { rules } from './rules/index.ts';
 
 export interface OptimisedPlan {
   readonly plan: Plan;
@@ -17,10 +16,11 @@ export interface OptimisedPlan {
  */
 export function* optimise(
   plan: Plan,
+  rules: readonly Rule[],
   selection: readonly string[],
   context: RuleContext,
 ): Generator<void, OptimisedPlan, void> {
-  const isOn = ruleSwitch(selection, context);
+  const isOn = ruleSwitch(rules, selection, context);
   const applied: string[] = [];
   let { root } = plan;
   for (const rule of rules) {
@@ -47,7 +47,11 @@ function applyDeep(rule: Rule, pipeline: Pipeline, context: RuleContext): Pipeli
   return rule.apply(inner, context);
 }
 
-function ruleSwitch(selection: readonly string[], context: RuleContext): (name: string) => boolean {
+function ruleSwitch(
+  rules: readonly Rule[],
+  selection: readonly string[],
+  context: RuleContext,
+): (name: string) => boolean {
   const names = rules.map((rule) => rule.name);
   for (const entry of selection) {
     const name = entry.replace(/^[-+]/, '');

@@ -104,14 +104,11 @@ function mapAccess(access: Access, change: Change): Access {
       return { ...access, value: change(access.value) };
     case 'index':
       return { ...access, ranges: access.ranges.map((range) => mapRange(range, change)) };
-    case 'geo': {
-      const { region, nearest } = access;
-      const metres = region?.metres && change(region.metres);
-      return {
-        ...access,
-        region: region && { ...region, shape: change(region.shape), metres },
-        nearest: nearest && change(nearest),
-      };
+    case 'kind': {
+      const inputs = Object.entries(access.inputs).map(
+        ([name, value]) => [name, change(value)] as const,
+      );
+      return { ...access, inputs: Object.fromEntries(inputs) };
     }
     case 'search':
       return {

@@ -4,3 +4,7 @@ import { printExpression, type Expression } from '@themisdb/aql';
 export function show(node: Expression): string {
   return printExpression(node).replace(/`([@#][\w.]+|[^`]+~\d+)`/g, '$1');
 }
+
+export function sameExpression(a: Expression, b: Expression): boolean {
+  return printExpression(a) === printExpression(b);
+}

@@ -104,10 +104,8 @@ function accessExpressions(access: Access): readonly Expression[] {
           bound === undefined ? [] : [bound.value],
         ),
       ]);
-    case 'geo':
-      return [access.region?.shape, access.region?.metres, access.nearest].filter(
-        (part) => part !== undefined,
-      );
+    case 'kind':
+      return Object.values(access.inputs);
     case 'search':
       return [
         access.query,

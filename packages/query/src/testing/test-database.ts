@@ -1,6 +1,6 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
-import { indexKinds } from '@themisdb/models';
+import { indexKinds as builtInKinds } from '@themisdb/models';
 import { loadTokenHash } from '@themisdb/sharding';
 import {
   openLocalShards,
@@ -34,6 +34,7 @@ export class TestDatabase {
     body: (database: TestDatabase) => Promise<void>,
     limits: Partial<QueryLimits> = {},
     shards = 1,
+    indexKinds: typeof builtInKinds = builtInKinds,
   ): Promise<void> {
     const env = makeSimEnv(1);
     await env.run(async () => {
@@ -41,7 +42,7 @@ export class TestDatabase {
       const options = { env, engine: makeMemoryEngine(), wal, indexKinds };
       const several = shards === 1 ? undefined : await openLocalShards(options, shards);
       const store = several?.store ?? (await openStore(options));
-      const engine = makeQueryEngine({ store, env, limits });
+      const engine = makeQueryEngine({ store, env, limits, indexKinds });
       await body(new TestDatabase(env, store, engine));
       await (several ?? store).close();
       await wal.close();

@@ -58,7 +58,7 @@ function splitAt(pipeline: Pipeline, found: Found, context: RuleContext): Split 
     };
   }
   // An index may be read for its order, which the rows of several shards together would not have.
-  if (scan.access.type === 'index' || scan.access.type === 'geo') return undefined;
+  if (scan.access.type === 'index' || scan.access.type === 'kind') return undefined;
   if (scan.output.document === 'record') return undefined;
   const isFiltered = scan.filters.length > 0 || body.some(({ type }) => type === 'filter');
   return isFiltered ? { body, rest: pipeline.slice(end) } : undefined;
@@ -98,7 +98,7 @@ function givesOneRow(node: PlanNode): boolean {
 function canRunThere(scan: ScanNode): boolean {
   // Attributes are decrypted at the node that knows who is asking; the shards would compare ciphertext.
   if (hasServerKeys(scan.collection)) return false;
-  return ['full', 'index', 'geo', 'points'].includes(scan.access.type) && isEachMovable(scan);
+  return ['full', 'index', 'kind', 'points'].includes(scan.access.type) && isEachMovable(scan);
 }
 
 function isForEachRow(node: PlanNode | undefined): boolean {

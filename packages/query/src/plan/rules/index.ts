@@ -1,3 +1,4 @@
+import type { PlannedIndexKind } from '@themisdb/models';
 import type { Rule } from '../rule.ts';
 import { countWordsByIndex } from './count-words-by-index.ts';
 import { collectCount } from './collect-count.ts';
@@ -21,7 +22,7 @@ import { replaceOrWithIn } from './replace-or-with-in.ts';
 import { sortLimit } from './sort-limit.ts';
 import { splitFilters } from './split-filters.ts';
 import { useCoveringIndex } from './use-covering-index.ts';
-import { useGeoIndex, useGeoIndexForSort } from './use-geo-index.ts';
+import { filterRules, sortRules } from './use-index-kind.ts';
 import { useIndexForSort } from './use-index-for-sort.ts';
 import { useIndexes } from './use-indexes.ts';
 import { useTextIndex } from './use-text-index.ts';
@@ -30,36 +31,38 @@ import { useVectorIndex } from './use-vector-index.ts';
 import { usePointEnds, useTimeSeries } from './use-time-series.ts';
 
 /** All rules in the order they run. */
-export const rules: readonly Rule[] = [
-  foldConstantParts,
-  inlineSubqueries,
-  inlineLets,
-  inlineObjectAttributes,
-  removeUnnecessaryCalculations,
-  optimizeSubqueries,
-  splitFilters,
-  moveFiltersUp,
-  replaceOrWithIn,
-  evaluateSubqueriesOnce,
-  collectCount,
-  useGeoIndex,
-  useTextIndex,
-  useTextIndexForSort,
-  countWordsByIndex,
-  useTimeSeries,
-  useIndexes,
-  hashJoin,
-  useGeoIndexForSort,
-  useVectorIndex,
-  useIndexForSort,
-  usePointEnds,
-  sortLimit,
-  fuseFilters,
-  optimizeTraversals,
-  limitIntoScan,
-  reduceModificationToKey,
-  reduceExtractionToProjection,
-  lateDocumentMaterialization,
-  useCoveringIndex,
-  gatherFromShards,
-];
+export function rulesFor(indexKinds: readonly PlannedIndexKind[]): readonly Rule[] {
+  return [
+    foldConstantParts,
+    inlineSubqueries,
+    inlineLets,
+    inlineObjectAttributes,
+    removeUnnecessaryCalculations,
+    optimizeSubqueries,
+    splitFilters,
+    moveFiltersUp,
+    replaceOrWithIn,
+    evaluateSubqueriesOnce,
+    collectCount,
+    ...indexKinds.flatMap(filterRules),
+    useTextIndex,
+    useTextIndexForSort,
+    countWordsByIndex,
+    useTimeSeries,
+    useIndexes,
+    hashJoin,
+    ...indexKinds.flatMap(sortRules),
+    useVectorIndex,
+    useIndexForSort,
+    usePointEnds,
+    sortLimit,
+    fuseFilters,
+    optimizeTraversals,
+    limitIntoScan,
+    reduceModificationToKey,
+    reduceExtractionToProjection,
+    lateDocumentMaterialization,
+    useCoveringIndex,
+    gatherFromShards,
+  ];
+}

@@ -1,7 +1,10 @@
 import { objectFrom } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
+import { indexKinds } from '@themisdb/models';
 import { TestDatabase } from '../../testing/test-database.ts';
-import { rules } from './index.ts';
+import { rulesFor } from './index.ts';
+
+const rules = rulesFor(indexKinds);
 
 /** A query each rule changes; what it changes it to stands in testdata/explain. */
 const examples: Readonly<Record<string, string>> = {

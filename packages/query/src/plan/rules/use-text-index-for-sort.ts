@@ -2,7 +2,7 @@ import type { Expression } from '@themisdb/aql';
 import { assert } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/storage';
 import { accessChoices, cheapest } from '../choose-access.ts';
-import { sameExpression } from '../geo.ts';
+import { sameExpression } from '../show.ts';
 import type { CountNode, Pipeline, PlanNode, ScanNode, SearchAccess } from '../node.ts';
 import { findOrderedScan, writtenOut } from '../ordered-scan.ts';
 import type { Rule, RuleContext } from '../rule.ts';

@@ -2,12 +2,11 @@ import type { Expression, Property } from '@themisdb/aql';
 import { vectorIndex } from '@themisdb/models';
 import { asAccess, sameSteps } from '../attribute-access.ts';
 import { estimateAccess } from '../cost.ts';
-import { sameExpression } from '../geo.ts';
 import { nearnessOf, type Nearness } from '../nearness.ts';
 import type { PlanNode, ScanNode, SearchAccess, SearchLimits } from '../node.ts';
 import { findOrderedScan, writtenOut } from '../ordered-scan.ts';
 import type { Rule, RuleContext } from '../rule.ts';
-import { show } from '../show.ts';
+import { sameExpression, show } from '../show.ts';
 import { definitionsOf, variablesOf } from '../variables.ts';
 import { rowsWanted } from './sort-limit.ts';
 

@@ -1,0 +1,101 @@
+import type { Expression } from '@themisdb/aql';
+import type { IndexPlan, IndexPlanner, IndexScope } from '../index-planner.ts';
+import { geoScan } from './geo-scan.ts';
+
+/** `GEO_DISTANCE(shape, d.location)` and its other names, on a sphere. */
+const distances: ReadonlySet<string> = new Set(['GEO_DISTANCE', 'ST_DISTANCE', 'PROXIMITY']);
+/** True only where the two shapes have a point in common. */
+const touching: ReadonlySet<string> = new Set([
+  'GEO_CONTAINS',
+  'GEO_INTERSECTS',
+  'GEO_EQUALS',
+  'ST_CONTAINS',
+  'ST_WITHIN',
+  'ST_INTERSECTS',
+  'ST_EQUALS',
+]);
+
+/** The inputs of its plans are described at `geoScan`. */
+export const geoPlanner: IndexPlanner = {
+  forFilter(condition, scope) {
+    if (condition.type === 'Binary') {
+      const { operator, left, right } = condition;
+      if (operator === '<' || operator === '<=') return nearerThan(left, right, scope);
+      return operator === '>' || operator === '>=' ? nearerThan(right, left, scope) : undefined;
+    }
+    if (condition.type !== 'FunctionCall') return undefined;
+    const shape = otherShape(condition.arguments, scope);
+    if (shape !== undefined && touching.has(condition.name))
+      return { inputs: { shape }, share: shareDefault, text: `touching ${scope.show(shape)}` };
+    const most = { ST_DWITHIN: 2, GEO_IN_RANGE: 3 }[condition.name];
+    return most === undefined ? undefined : circle(shape, condition.arguments[most], scope);
+  },
+
+  forSort({ expression, descending }, scope, filtered) {
+    const nearest = descending ? undefined : centreOf(expression, scope);
+    if (nearest === undefined) return undefined;
+    const text = `nearest to ${scope.show(nearest)} first`;
+    if (filtered === undefined) return { inputs: { nearest }, share: 1, text };
+    const { shape, metres } = filtered.inputs;
+    // Around another point, or within a shape, reading the region and sorting it is the better way.
+    if (metres === undefined || scope.show(shape!) !== scope.show(nearest)) return undefined;
+    return { inputs: { nearest, metres }, share: filtered.share, text: `${filtered.text} ${text}` };
+  },
+
+  read: geoScan,
+};
+
+/** The distance of a row without a place is null, which is less than any number. */
+function nearerThan(
+  distance: Expression,
+  metres: Expression,
+  scope: IndexScope,
+): IndexPlan | undefined {
+  const plan = circle(centreOf(distance, scope), metres, scope);
+  const withNull: Expression = { type: 'Boolean', span: metres.span, value: true };
+  return plan && { ...plan, inputs: { ...plan.inputs, withNull } };
+}
+
+function circle(
+  shape: Expression | undefined,
+  metres: Expression | undefined,
+  scope: IndexScope,
+): IndexPlan | undefined {
+  if (shape === undefined || metres === undefined || !scope.isKnown(metres)) return undefined;
+  const text = `within ${scope.show(metres)} m of ${scope.show(shape)}`;
+  return { inputs: { shape, metres }, share: shareWithin(metres), text };
+}
+
+const shareDefault = 0.01;
+const earthArea = 5.1e14;
+
+/** Places are not spread evenly: a hundred times as many as the area says. */
+function shareWithin(metres: Expression): number {
+  if (metres.type !== 'Number') return shareDefault;
+  return Math.min(1, (100 * Math.PI * Number(metres.value) ** 2) / earthArea);
+}
+
+/** The place from which an expression measures the distance to the row. */
+function centreOf(node: Expression, scope: IndexScope): Expression | undefined {
+  if (node.type !== 'FunctionCall') return undefined;
+  const { name, arguments: given } = node;
+  if (name === 'DISTANCE') return otherPoint(given, scope);
+  return distances.has(name) && given.length === 2 ? otherShape(given, scope) : undefined;
+}
+
+/** The argument that the indexed attribute is compared with. */
+function otherShape([a, b]: readonly Expression[], scope: IndexScope): Expression | undefined {
+  if (a === undefined || b === undefined) return undefined;
+  if (scope.areFields([a]) && scope.isKnown(b)) return b;
+  return scope.areFields([b]) && scope.isKnown(a) ? a : undefined;
+}
+
+/** The same for `DISTANCE(d.latitude, d.longitude, latitude, longitude)`, in either order. */
+function otherPoint(given: readonly Expression[], scope: IndexScope): Expression | undefined {
+  const pairs = [given.slice(0, 2), given.slice(2)];
+  const own = pairs.findIndex((pair) => scope.areFields(pair));
+  if (own < 0) return undefined;
+  const elements = pairs[1 - own]!.toReversed();
+  const point: Expression = { type: 'Array', span: given[0]!.span, elements };
+  return scope.isKnown(point) ? point : undefined;
+}

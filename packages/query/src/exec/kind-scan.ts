@@ -1,0 +1,50 @@
+import type { IndexPlanner, IndexSource } from '@themisdb/models';
+import type { CollectionInfo, IndexInfo, StoredRecord } from '@themisdb/storage';
+import type { Evaluate } from '../expression/contract.ts';
+import type { Row, Run } from './operator.ts';
+import { fullScan, type Source } from './scan.ts';
+import { searchRecords } from './search-scan.ts';
+
+export interface KindParts {
+  readonly collection: CollectionInfo;
+  readonly index: IndexInfo;
+  readonly planner: IndexPlanner;
+  readonly inputs: readonly (readonly [name: string, value: Evaluate])[];
+}
+
+/** Records from an index that is read by its own kind: see `IndexPlanner`. */
+export function kindScan(parts: KindParts): Source<StoredRecord> {
+  return {
+    async *open(outer, run, limit) {
+      const inputs = await run.evaluate((context) =>
+        parts.inputs.map(([name, value]) => [name, value(outer, context)] as const),
+      );
+      yield* parts.planner.read(Object.fromEntries(inputs), sourceOf(parts, outer, run, limit));
+    },
+  };
+}
+
+function sourceOf(parts: KindParts, outer: Row, run: Run, limit: number | undefined): IndexSource {
+  const { collection, index } = parts;
+  const { transaction, counters } = run;
+  return {
+    index,
+    limit,
+    async *entries(range, request) {
+      for await (const entries of transaction.scanIndex(collection, index, range, request)) {
+        counters.scannedIndex += entries.length;
+        yield entries;
+        if (run.checkpoint()) await run.pause();
+      }
+    },
+    async recordsOf(entries) {
+      if (run.checkpoint()) await run.pause();
+      counters.documentLookups += entries.length;
+      const uuids = entries.map(({ uuid }) => uuid);
+      const records = await transaction.getMany(collection, uuids);
+      return records.filter((record) => record !== undefined);
+    },
+    search: (request) => searchRecords(parts, request, run),
+    all: () => fullScan(collection).open(outer, run, undefined),
+  };
+}

@@ -1,0 +1,92 @@
+import type { Expression } from '@themisdb/aql';
+import { makeObject, type Value } from '@themisdb/base';
+import { indexKinds, type IndexScope, type PlannedIndexKind } from '@themisdb/models';
+import { valueAt } from '@themisdb/storage';
+import { expect, test } from 'vitest';
+import { TestDatabase } from './testing/test-database.ts';
+
+// Two kinds of index, each in full. Nothing else in the program knows them.
+
+const define: PlannedIndexKind['define'] = ({ fields }) => {
+  const plain = { unique: false, sparse: false, deduplicate: true };
+  return { fields, ...plain, storedValues: [], params: makeObject() };
+};
+const lengthOf = (value: Value): number => (value as string).length;
+const isLength = (node: Expression, scope: IndexScope): boolean =>
+  node.type === 'FunctionCall' && node.name === 'LENGTH' && scope.areFields(node.arguments);
+
+/** An entry index for `FILTER LENGTH(d.word) == n`. */
+const byLength: PlannedIndexKind = {
+  type: 'length',
+  define,
+  tuplesOf: (index) => (document) => [[lengthOf(valueAt(document, index.paths[0]!.steps))]],
+  planner: {
+    forFilter(condition, scope) {
+      if (condition.type !== 'Binary' || condition.operator !== '==') return undefined;
+      const { left, right: length } = condition;
+      if (!isLength(left, scope) || !scope.isKnown(length)) return undefined;
+      return { inputs: { length }, share: 0.1, text: `of length ${scope.show(length)}` };
+    },
+    async *read({ length }, source) {
+      for await (const entries of source.entries({ equal: [length!] }))
+        yield await source.recordsOf(entries);
+    },
+  },
+};
+
+/** A resident index for `SORT LENGTH(d.word) DESC LIMIT n`. */
+const longest: PlannedIndexKind = {
+  type: 'longest',
+  define,
+  open({ paths: [path] }) {
+    const all: { slot: number; score: number }[] = [];
+    return {
+      bytes: 0,
+      put: (slot, record) => void all.push({ slot, score: lengthOf(record.read(path!)) }),
+      search: (_, visible) => ({
+        hits: () => [all.filter(({ slot }) => visible.has(slot)).sort((a, b) => b.score - a.score)],
+        score: (record) => lengthOf(record.read(path!)),
+      }),
+    };
+  },
+  planner: {
+    forSort: ({ expression, descending }, scope) =>
+      descending && isLength(expression, scope)
+        ? { inputs: {}, share: 1, text: 'longest first' }
+        : undefined,
+    read: (_, source) => source.search({ query: null, wanted: source.limit }),
+  },
+};
+
+test.each([1, 3])(
+  'a kind that is only registered is planned, explained and read, on %i shards',
+  async (shards) => {
+    const body = async (database: TestDatabase): Promise<void> => {
+      const words = ['a', 'to', 'of', 'the', 'four', 'seven'].map((word) => ({ word }));
+      await database.load(
+        'words',
+        words,
+        ['length', 'longest'].map((type) => ({ type, name: type, fields: ['word'] })),
+      );
+
+      const count = 'FOR d IN words FILTER LENGTH(d.word) == @n COLLECT WITH COUNT INTO c RETURN c';
+      expect(database.plan(count, { n: 2 })).toContain('index length of length @n');
+      const run = await database.start(count, { n: 2 });
+      expect(await run.all()).toEqual([2]);
+      expect(run.stats).toMatchObject({ scannedIndex: 2, scannedFull: 0 });
+      const without = await database.start(
+        count,
+        { n: 2 },
+        { optimizer: { rules: ['-use-length-index'] } },
+      );
+      expect(await without.all()).toEqual([2]);
+      expect(without.stats).toMatchObject({ scannedIndex: 0, scannedFull: 6 });
+
+      const top = 'FOR d IN words SORT LENGTH(d.word) DESC LIMIT 2 RETURN d.word';
+      expect(database.plan(top)).toContain('index longest longest first');
+      expect(database.plan(top)).not.toContain('SORT');
+      expect(await database.query(top)).toEqual(['seven', 'four']);
+    };
+    await TestDatabase.with(body, {}, shards, [...indexKinds, byLength, longest]);
+  },
+);

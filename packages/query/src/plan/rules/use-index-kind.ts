@@ -1,0 +1,94 @@
+import type { IndexPlanner, IndexScope, PlannedIndexKind } from '@themisdb/models';
+import { isMovable } from '../../expression/movable.ts';
+import { asAccess, sameSteps } from '../attribute-access.ts';
+import { accessChoices, cheapest } from '../choose-access.ts';
+import { estimateAccess } from '../cost.ts';
+import type { KindAccess, Pipeline, ScanNode } from '../node.ts';
+import { findOrderedScan, writtenOut } from '../ordered-scan.ts';
+import type { Rule, RuleContext } from '../rule.ts';
+import { show } from '../show.ts';
+import { definitionsOf, variablesOf } from '../variables.ts';
+import { filtersAfter } from './use-indexes.ts';
+
+/** A scan reads what an index of this kind finds for one of its filters. The filter stays. */
+export function filterRules({ type, planner }: PlannedIndexKind): Rule[] {
+  if (planner?.forFilter === undefined) return [];
+  const apply: Rule['apply'] = (pipeline, context) => {
+    const out = pipeline.map((node, i) => {
+      if (node.type !== 'scan' || node.access.type !== 'full') return node;
+      const scopes = scopesOf(type, node, [], context);
+      if (scopes.length === 0) return node;
+      const filters = filtersAfter(pipeline, i).map(({ condition }) => condition);
+      const access = narrowest(planner, scopes, filters);
+      if (access === undefined) return node;
+      const { cost } = estimateAccess(access, node, context.statistics);
+      const other = cheapest(accessChoices(node, filters, context));
+      return other !== undefined && other.cost < cost ? node : { ...node, access };
+    });
+    return out.every((node, i) => node === pipeline[i]) ? pipeline : out;
+  };
+  return [{ name: `use-${type}-index`, apply }];
+}
+
+function narrowest(
+  planner: IndexPlanner,
+  scopes: readonly IndexScope[],
+  filters: ScanNode['filters'],
+): KindAccess | undefined {
+  const choices = scopes.flatMap((scope) =>
+    filters.flatMap((filter): KindAccess[] => {
+      const plan = planner.forFilter!(filter, scope);
+      return plan === undefined ? [] : [{ type: 'kind', index: scope.index, ...plan }];
+    }),
+  );
+  return choices.sort((a, b) => a.share - b.share)[0];
+}
+
+/** `SORT key LIMIT n` reads rows in that order from an index of this kind, and no more than the LIMIT lets pass. */
+export function sortRules({ type, planner }: PlannedIndexKind): Rule[] {
+  if (planner?.forSort === undefined) return [];
+  const apply: Rule['apply'] = (pipeline, context) => {
+    const ordered = findOrderedScan(pipeline);
+    if (ordered?.sort.keys.length !== 1) return pipeline;
+    const { scan, sort, between } = ordered;
+    const { expression, descending } = sort.keys[0]!;
+    const key = { expression: writtenOut(expression, between), descending };
+    const filtered = scan.access.type === 'kind' ? scan.access : undefined;
+    for (const scope of scopesOf(type, scan, between, context)) {
+      const { index } = scope;
+      if (scan.access.type !== 'full' && filtered?.index !== index) continue;
+      const plan = planner.forSort!(key, scope, filtered);
+      if (plan !== undefined)
+        return ordered.replace({ ...scan, access: { type: 'kind', index, ...plan } });
+    }
+    return pipeline;
+  };
+  return [{ name: `use-${type}-index-for-sort`, apply }];
+}
+
+/** The indexes of a kind that a scan may read. The variables of `later` nodes have no value when it begins. */
+function scopesOf(
+  type: string,
+  scan: ScanNode,
+  later: Pipeline,
+  context: RuleContext,
+): IndexScope[] {
+  if (!context.indexesReadable || scan.hint !== undefined) return [];
+  const unknown = [scan.variable, ...later.flatMap(definitionsOf)];
+  return scan.collection.indexes
+    .filter((index) => index.type === type && index.state === 'ready')
+    .map((index) => ({
+      index,
+      show,
+      isKnown: (expression) =>
+        isMovable(expression) && !unknown.some((name) => variablesOf(expression).has(name)),
+      areFields: (expressions) =>
+        expressions.length === index.paths.length &&
+        expressions
+          .map(asAccess)
+          .every(
+            (path, i) =>
+              path?.variable === scan.variable && sameSteps(path.steps, index.paths[i]!.steps),
+          ),
+    }));
+}

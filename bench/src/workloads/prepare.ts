@@ -76,3 +76,18 @@ export async function jsonlFile(context: Pick<Context, 'folder'>, rows: number):
 export function readFile(path: string): AsyncIterable<Uint8Array> {
   return createReadStream(path, { highWaterMark: 1 << 20 }) as AsyncIterable<Uint8Array>;
 }
+
+/** Resolves with its bytes when what a collection has in memory is complete. */
+export async function untilResident(
+  { themis }: Pick<Context, 'themis'>,
+  name: string,
+): Promise<number> {
+  for (;;) {
+    const { indexes } = await themis.client.collection(name).info();
+    const resident = indexes.find((index) => index.resident !== undefined)?.resident;
+    if (resident === undefined || resident.state === 'over-memory')
+      throw new Error(`${name} has no index in memory`);
+    if (resident.state === 'ready' && resident.waiting === 0) return resident.bytes;
+    await new Promise((resolve) => setTimeout(resolve, 200));
+  }
+}

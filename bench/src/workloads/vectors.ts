@@ -1,7 +1,7 @@
 import { Prng } from '@themisdb/base';
 import { hasExtension } from '../postgres.ts';
 import type { Context, Result } from '../workload.ts';
-import { once } from './prepare.ts';
+import { once, untilResident } from './prepare.ts';
 import { measure } from './queries.ts';
 
 const clusters = 100;
@@ -63,12 +63,7 @@ async function prepareThemis({ themis }: Context, set: VectorSet): Promise<void>
     await collection.import(lines.join('\n'));
   }
   const loadedMs = performance.now() - began;
-  for (;;) {
-    const { indexes } = await collection.info();
-    const { resident } = indexes.find(({ type }) => type === 'vector')!;
-    if (resident?.state === 'ready' && resident.waiting === 0) break;
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
+  await untilResident({ themis }, name);
   tell('ThemisDB', set, loadedMs, performance.now() - began);
 }
 
@@ -168,9 +163,14 @@ interface Measured {
 async function withRecall(context: Context, measured: Measured): Promise<Result> {
   const { system, set, expected, search } = measured;
   const found: (readonly string[])[] = [];
-  const result = await measure(context, { ...measured, warmUp: 3 * queries }, system, async (n) => {
-    found[n % queries] = await search(set.targets[n % queries]!);
-  });
+  const result = await measure(
+    context,
+    { ...measured, warmUp: 10 * queries },
+    system,
+    async (n) => {
+      found[n % queries] = await search(set.targets[n % queries]!);
+    },
+  );
   const short = found.filter((keys) => keys.length < wanted).length;
   return {
     ...result,

@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import type { Context, Result, Workload } from '../workload.ts';
-import { loadBoth } from './prepare.ts';
+import { loadBoth, untilResident } from './prepare.ts';
 import { runPair } from './queries.ts';
 
 const edgesPerVertex = 10;
@@ -53,4 +53,13 @@ async function prepare(context: Context, vertices: number): Promise<void> {
   );
   await postgres?.pool.query('CREATE INDEX ON follows (source) INCLUDE (target)');
   await postgres?.pool.query('VACUUM ANALYZE follows');
+
+  // Traversals make the server load its adjacency lists.
+  const began = performance.now();
+  await themis.client
+    .query(`FOR p IN people LIMIT ${Math.ceil(vertices / 50)} FOR v IN OUTBOUND p follows RETURN 1`)
+    .all();
+  const megabytes = Math.round((await untilResident(context, 'follows')) / 1e6);
+  const seconds = ((performance.now() - began) / 1000).toFixed(1);
+  console.log(`  ThemisDB: adjacency lists of ${megabytes} MB loaded in ${seconds} s`);
 }

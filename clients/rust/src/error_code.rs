@@ -97,6 +97,9 @@ pub enum ErrorCode {
     /// A vector is not what it has to be: an array of finite numbers, as many as the index says,
     /// and for cosine not all zero.
     InvalidVector,
+    /// An index is still being loaded into memory after a start, and the search has waited ten
+    /// seconds for it. The details say how far it is.
+    IndexLoading,
     /// An index that lives in memory has no room for all entities, so it answers no searches.
     IndexOverMemory,
     /// No such index.
@@ -338,6 +341,7 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::GraphExists, "GRAPH_EXISTS", ErrorKind::Conflict, false),
     (ErrorCode::InvalidGraph, "INVALID_GRAPH", ErrorKind::Invalid, false),
     (ErrorCode::InvalidVector, "INVALID_VECTOR", ErrorKind::Invalid, false),
+    (ErrorCode::IndexLoading, "INDEX_LOADING", ErrorKind::Unavailable, true),
     (ErrorCode::IndexOverMemory, "INDEX_OVER_MEMORY", ErrorKind::Exhausted, false),
     (ErrorCode::IndexNotFound, "INDEX_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::IndexExists, "INDEX_EXISTS", ErrorKind::Conflict, false),

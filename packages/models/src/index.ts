@@ -7,15 +7,18 @@ export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
 export { area, centroid, distance, isMostOfEarth, type Ellipsoid } from './geo/measure.ts';
 export { contains, equals, intersects, isInside } from './geo/relate.ts';
 export {
+  isCompound,
   NotAShape,
   pointShape,
   polygonOf,
   positionCount,
+  shapeInSteps,
   shapeOf,
   type GeoShape,
 } from './geo/geo-shape.ts';
 export { rangesAround } from './geo/cells.ts';
 export { cosine, innerProduct, l1Distance, l2Distance, type Measure } from './vector/measures.ts';
+export { MemoryVectors } from './vector/memory-vectors.ts';
 export { metricOf, metrics, type Metric } from './vector/metric.ts';
 export { searchOptionsOf } from './vector/search-options.ts';
 export { vectorIndex } from './vector/vector-index.ts';

@@ -19,3 +19,18 @@ export function finished<T>(steps: Iterator<unknown, T, void>): T {
     if (next.done === true) return next.value;
   }
 }
+
+/** `map` with pauses, for a conversion that takes so many units of work. */
+export function* mapInSteps<T, U>(
+  items: readonly T[],
+  convert: (item: T, i: number) => U,
+  units: number,
+  meter: Meter,
+): Steps<U[]> {
+  const out: U[] = [];
+  for (const item of items) {
+    out.push(convert(item, out.length));
+    if (meter.work(units)) yield;
+  }
+  return out;
+}

@@ -451,7 +451,7 @@ export interface IndexBody extends IndexSpecBody {
 }
 
 export interface ResidentIndexBody {
-  /** Searches wait while it is `loading`, and end with INDEX_OVER_MEMORY when it is `over-memory`. */
+  /** Searches wait ten seconds at most while it is `loading`, and end with INDEX_OVER_MEMORY when it is `over-memory`. */
   readonly state: 'loading' | 'ready' | 'over-memory';
   readonly entities: number;
   /** How many there will be once it is loaded, roughly. */

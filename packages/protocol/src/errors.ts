@@ -251,6 +251,13 @@ export const errorCatalogue = {
     meaning:
       'A vector is not what it has to be: an array of finite numbers, as many as the index says, and for cosine not all zero.',
   },
+  INDEX_LOADING: {
+    kind: 'unavailable',
+    status: 503,
+    retryable: true,
+    meaning:
+      'An index is still being loaded into memory after a start, and the search has waited ten seconds for it. The details say how far it is.',
+  },
   INDEX_OVER_MEMORY: {
     kind: 'exhausted',
     status: 507,

@@ -3,7 +3,7 @@ import { runSeed } from './run/run-seed.ts';
 import { drawSettings } from './run/settings.ts';
 import { reportOf, Tally } from './run/tally.ts';
 
-const models = { texts: 1, vectors: 1, places: 1, series: 2, clients: 5, seconds: 15 };
+const models = { texts: 1, vectors: 1, edges: 1, places: 1, series: 2, clients: 5, seconds: 15 };
 const others = { registers: 0, lists: 0, bank: 0, keyed: 0, packs: 0 };
 
 test.each([1, 3])(
@@ -18,7 +18,13 @@ test.each([1, 3])(
         ),
       );
     expect(tally.failed.map(({ seed, text }) => `seed ${seed}: ${text}`)).toEqual([]);
-    const marks = ['texts searched', 'vectors searched', 'places searched', 'series read'];
+    const marks = [
+      'texts searched',
+      'vectors searched',
+      'edges searched',
+      'places searched',
+      'series read',
+    ];
     expect(marks.filter((mark) => !tally.marks.has(mark))).toEqual([]);
   },
 );

@@ -2,6 +2,8 @@ export type * from './contract/catalog.ts';
 export type * from './contract/command-log.ts';
 export type * from './contract/id-source.ts';
 export type * from './contract/index-kind.ts';
+export type * from './contract/adjacency.ts';
+export { edgeUuid } from './resident/adjacency.ts';
 export type * from './contract/resident-index.ts';
 export type * from './contract/shard.ts';
 export type * from './contract/series.ts';

@@ -282,6 +282,14 @@ class InvalidVector(InvalidError):
     code = "INVALID_VECTOR"
 
 
+class IndexLoading(UnavailableError):
+    """An index is still being loaded into memory after a start, and the search has waited ten
+    seconds for it. The details say how far it is."""
+
+    code = "INDEX_LOADING"
+    retryable = True
+
+
 class IndexOverMemory(ExhaustedError):
     """An index that lives in memory has no room for all entities, so it answers no searches."""
 
@@ -884,6 +892,7 @@ _classes: tuple[type[ThemisError], ...] = (
     GraphExists,
     InvalidGraph,
     InvalidVector,
+    IndexLoading,
     IndexOverMemory,
     IndexNotFound,
     IndexExists,
@@ -1041,6 +1050,7 @@ __all__ = [
     "IdempotencyMismatch",
     "ImmutableAttribute",
     "IndexExists",
+    "IndexLoading",
     "IndexNotFound",
     "IndexOverMemory",
     "Internal",

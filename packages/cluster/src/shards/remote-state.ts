@@ -2,6 +2,8 @@ import { emptyBytes, hasCode, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   openValue,
+  type EdgeLists,
+  type EdgeRequest,
   type OpenState,
   type RecordHit,
   type SearchRequest,
@@ -10,6 +12,7 @@ import {
 import type { ShardCalls } from '../nodes/shard-calls.ts';
 import { decodeValues, encodeShardRequest, type OpenedBody } from './shard-codec.ts';
 import {
+  decodeEdges,
   decodeEntries,
   decodeHits,
   decodeNumbers,
@@ -92,6 +95,14 @@ export class RemoteState implements OpenState {
       yield;
     }
     return [];
+  }
+
+  async edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {
+    const { state } = this.#opened;
+    let lists: EdgeLists = [];
+    for await (const chunk of this.#stream({ type: 'edges', state, collection, request }))
+      lists = decodeEdges(chunk);
+    return lists;
   }
 
   async *run(fragment: Value): AsyncGenerator<Value, void> {

@@ -13,6 +13,7 @@ import {
 } from './shard-codec.ts';
 import {
   decodeStreamRequest,
+  encodeEdges,
   encodeEntries,
   encodeHits,
   encodeNumbers,
@@ -108,6 +109,9 @@ export class ShardServer implements ShardService {
         yield encodeNumbers(step.value);
         return;
       }
+      case 'edges':
+        yield encodeEdges(await state.edges(request.collection, request.request));
+        return;
       case 'run':
         for await (const value of state.run(request.fragment)) yield sealValue(value);
     }

@@ -1,10 +1,17 @@
 import { ByteReader, ByteWriter, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import { openValue, sealValue, type RecordHit, type SearchRequest } from '@themisdb/storage';
+import {
+  openValue,
+  sealValue,
+  type EdgeLists,
+  type EdgeRequest,
+  type RecordHit,
+  type SearchRequest,
+} from '@themisdb/storage';
 import { readList, writeList } from './shard-codec.ts';
 
 /** What one node reads of a state that the leader of a shard holds for it, as bytes; the answer is a stream. */
-export type StreamRequest = ScanBody | SearchBody | MeasureBody | FragmentBody;
+export type StreamRequest = ScanBody | SearchBody | MeasureBody | FragmentBody | EdgesBody;
 
 export interface ScanBody {
   readonly type: 'scan';
@@ -31,6 +38,13 @@ export interface MeasureBody {
   readonly query: Value;
 }
 
+export interface EdgesBody {
+  readonly type: 'edges';
+  readonly state: number;
+  readonly collection: number;
+  readonly request: EdgeRequest;
+}
+
 /** A fragment of a query, which the leader runs. */
 export interface FragmentBody {
   readonly type: 'run';
@@ -39,7 +53,7 @@ export interface FragmentBody {
 }
 
 /** Their numbers on the wire: never change or reuse one. */
-const types: readonly StreamRequest['type'][] = ['scan', 'search', 'measure', 'run'];
+const types: readonly StreamRequest['type'][] = ['scan', 'search', 'measure', 'run', 'edges'];
 
 export function encodeStreamRequest(request: StreamRequest): Uint8Array {
   const out = new ByteWriter(128);
@@ -60,6 +74,10 @@ export function encodeStreamRequest(request: StreamRequest): Uint8Array {
     case 'measure':
       out.varint(request.index);
       out.sized(sealValue(request.query));
+      break;
+    case 'edges':
+      out.varint(request.collection);
+      out.sized(sealValue(objectFrom({ ...request.request })));
       break;
     case 'run':
       out.sized(sealValue(request.fragment));
@@ -91,6 +109,8 @@ export function decodeStreamRequest(bytes: Uint8Array): StreamRequest {
       return { type, state, index: from.varint(), query: value() };
     case 'run':
       return { type, state, fragment: value() };
+    case 'edges':
+      return { type, state, collection: from.varint(), request: value() as unknown as EdgeRequest };
     default:
       throw themisError('PROTOCOL_ERROR', {
         message: `a node asked a shard for a stream this version does not know (${number})`,
@@ -98,13 +118,14 @@ export function decodeStreamRequest(bytes: Uint8Array): StreamRequest {
   }
 }
 
-function searchValue({ query, wanted, among }: SearchRequest): Value {
-  return objectFrom({ query, wanted: wanted ?? null, among: among ? [...among] : null });
+function searchValue({ query, wanted, among, where = [] }: SearchRequest): Value {
+  return objectFrom({ query, wanted: wanted ?? null, among: among ? [...among] : null, where });
 }
 
-function searchOf({ query, wanted, among }: ValueObject): SearchRequest {
+function searchOf({ query, wanted, among, where }: ValueObject): SearchRequest {
   return {
     query: query!,
+    where: where as SearchRequest['where'],
     wanted: (wanted as number | null) ?? undefined,
     among: among === null ? undefined : new Set(among as readonly Uuid[]),
   };
@@ -155,4 +176,21 @@ export function encodeNumbers(numbers: readonly number[]): Uint8Array {
 export function decodeNumbers(bytes: Uint8Array): number[] {
   const from = new ByteReader(bytes);
   return readList(from, () => from.f64());
+}
+
+export function encodeEdges(lists: EdgeLists): Uint8Array {
+  const out = new ByteWriter(16 * 1024);
+  out.sized(sealValue(lists.map((list) => list?.targets ?? null)));
+  for (const list of lists) list?.targets.forEach((_, i) => out.sized(list.ownerAt(i)));
+  return out.subarray();
+}
+
+export function decodeEdges(bytes: Uint8Array): EdgeLists {
+  const from = new ByteReader(bytes);
+  const all = openValue(from.sized(), 'the edges that a shard gave') as (string[] | null)[];
+  return all.map((targets) => {
+    if (targets === null) return undefined;
+    const owners = targets.map(() => from.sized());
+    return { targets, ownerAt: (position) => owners[position]! };
+  });
 }

@@ -3,6 +3,8 @@ import type { Uuid } from '@themisdb/protocol';
 import type {
   Catalog,
   CollectionInfo,
+  EdgeLists,
+  EdgeRequest,
   EncodedRows,
   IndexEntry,
   IndexInfo,
@@ -112,6 +114,11 @@ export class GatedTransaction implements Transaction {
   ): AsyncIterableIterator<IndexEntry[]> {
     this.#mayRead(collection);
     return this.inner.scanIndex(collection, index, range, request);
+  }
+
+  edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
+    this.#mayRead(collection);
+    return this.inner.edges(collection, request);
   }
 
   search(

@@ -11,6 +11,8 @@ import {
   type InsertOptions,
   type PutOptions,
   type ScanRequest,
+  type SearchHit,
+  type SearchRequest,
   type StoredRecord,
   type Transaction,
   type WriteOptions,
@@ -73,6 +75,18 @@ export class DecryptingTransaction extends GatedTransaction {
     for (const stretch of tokenRanges(this.#cipher, collection, index, range)) {
       yield* super.scanIndex(collection, index, stretch, request);
     }
+  }
+
+  override async *search(
+    collection: CollectionInfo,
+    index: IndexInfo,
+    request: SearchRequest,
+  ): AsyncIterableIterator<readonly SearchHit[]> {
+    for await (const hits of super.search(collection, index, request))
+      yield hits.map(({ record, score }) => ({
+        record: this.#decrypted(collection, record)!,
+        score,
+      }));
   }
 
   /** What was decrypted must not be kept: it would outlive its key. */

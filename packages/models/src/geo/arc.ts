@@ -1,4 +1,4 @@
-import { between, chord, cross, dot, normalized, type Vector } from './vector.ts';
+import { between, chord, cross, dot, minus, normalized, type Vector } from './vector.ts';
 
 /** Points closer than this (in radians, less than a millimetre) count as the same. */
 export const tolerance = 1e-10;
@@ -20,8 +20,7 @@ const zero: Vector = [0, 0, 0];
 
 export function arcOf(start: Vector, end: Vector = start): Arc {
   // The product of the ends themselves would lose most digits for a short arc.
-  const step: Vector = [end[0] - start[0], end[1] - start[1], end[2] - start[2]];
-  const normal = normalized(cross(start, step)) ?? zero;
+  const normal = normalized(cross(start, minus(end, start))) ?? zero;
   return { start, end, normal, centre: between(start, end, 0.5), radius: chord(start, end) / 2 };
 }
 

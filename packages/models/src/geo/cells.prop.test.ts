@@ -1,11 +1,18 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { finished, unmetered } from '../meter.ts';
-import { numbersOf, rangesAround, rangesTouching, type NumberRange } from './cells.ts';
-import { tryShape } from './geo-index.ts';
-import type { GeoShape } from './geo-shape.ts';
+import {
+  numberAt,
+  numbersOf,
+  positionOf,
+  rangesAround,
+  rangesTouching,
+  type NumberRange,
+} from './cells.ts';
+import { tryShape, type GeoShape } from './geo-shape.ts';
 import { centroid, distance } from './measure.ts';
 import { intersects } from './relate.ts';
+import { angle, earthRadius } from './vector.ts';
 
 /** What lies near a point, or touches a shape, stands within the ranges that are read for it. */
 test.each([1, 2, 3])('no place is missed (seed %i)', (seed) => {
@@ -45,6 +52,23 @@ test('the rim of a circle is within its ranges, anywhere on earth', () => {
     const centre = tryShape([x, y])!;
     const rim = tryShape([x + size * (prng.float() - 0.5), y + size * (prng.float() - 0.5)])!;
     expect(isIn(numbersOf(rim), rangesAround(centroid(centre), distance(centre, rim)))).toBe(true);
+  }
+});
+
+test('positions of cells, areas and insides of rings are those of S2', () => {
+  const prng = new Prng(5);
+  const arctic = [0, 120, -120, 0].map((longitude) => [longitude, 70]);
+  const caps = [arctic, arctic.toReversed()].map((ring) =>
+    tryShape(objectFrom({ type: 'Polygon', coordinates: [ring] }))!,
+  );
+  for (const shape of [...caps, ...Array.from({ length: 400 }, () => randomShape(prng))]) {
+    const centre = centroid(shape);
+    expect(angle(centre, positionOf(numberAt(centre))) * earthRadius).toBeLessThan(0.5);
+    for (const { outer } of shape.polygons) {
+      expect(outer.area / outer.loop.area()).toBeCloseTo(1, 6);
+      expect(outer.enclosesOrigin).toBe(outer.loop.originInside);
+      expect(outer.isMostOfEarth).toBe(!outer.loop.isNormalized());
+    }
   }
 });
 

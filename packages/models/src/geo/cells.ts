@@ -1,7 +1,7 @@
 import { s2 } from './s2.ts';
 import { positionCount, type GeoShape } from './geo-shape.ts';
 import { centroid } from './measure.ts';
-import { earthRadius, type Vector } from './vector.ts';
+import { earthRadius, normalized, type Vector } from './vector.ts';
 
 const { cellid } = s2;
 
@@ -60,9 +60,34 @@ export const squareMetresPerNumber: number =
  * under it.
  */
 export function positionOf(number: number): Vector {
-  const { x, y, z } = cellid.point(BigInt(number) << unusedBits).vector;
-  return [x, y, z];
+  // S2's `cellid.point`, without its bigints.
+  const high = Math.floor(number / 2 ** 25);
+  const low = (number - high * 2 ** 25) >> 1;
+  const face = high >> 24;
+  let orientation = face & 1;
+  let i = 0;
+  let j = 0;
+  for (let shift = 2 * levelMax - 2; shift >= 0; shift -= 2) {
+    const child = (shift >= 24 ? high >> (shift - 24) : low >> shift) & 3;
+    const quadrant = hilbertQuadrants[4 * orientation + child]!;
+    i = 2 * i + (quadrant >> 1);
+    j = 2 * j + (quadrant & 1);
+    orientation ^= hilbertTurns[child]!;
+  }
+  const side = 1 << levelMax;
+  return normalized(faces[face]!(fromGrid((i + 0.5) / side), fromGrid((j + 0.5) / side)))!;
 }
+
+const hilbertQuadrants = [0, 1, 3, 2, 0, 2, 3, 1, 3, 2, 0, 1, 3, 1, 0, 2];
+const hilbertTurns = [1, 0, 0, 3];
+const faces: readonly ((u: number, v: number) => Vector)[] = [
+  (u, v) => [1, u, v],
+  (u, v) => [-u, 1, v],
+  (u, v) => [-u, -v, 1],
+  (u, v) => [-1, -v, -u],
+  (u, v) => [v, -1, -u],
+  (u, v) => [v, u, -1],
+];
 
 /** The ranges that contain all centroids within a distance of a point. */
 export function rangesAround(centre: Vector, metres: number): NumberRange[] {

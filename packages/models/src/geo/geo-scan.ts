@@ -167,6 +167,6 @@ async function radiusOf(wanted: number, centre: Vector, source: IndexSource): Pr
 }
 
 function placeIn(record: StoredRecord, { paths }: IndexInfo): Value {
-  const values = paths.map(({ steps }) => record.read({ steps }));
+  const values = paths.map((path) => record.read(path));
   return values.length === 1 ? values[0]! : [values[1]!, values[0]!];
 }

@@ -1,8 +1,6 @@
-import { isArray, isObject, type Value } from '@themisdb/base';
-import { s2 } from './s2.ts';
-import { unmetered, type Meter } from '../meter.ts';
-import { ArcTree } from './arc-tree.ts';
-import { arcOf, crosses } from './arc.ts';
+import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
+import { finished, mapInSteps, unmetered, type Meter, type Steps } from '../meter.ts';
+import { crossesItself, enclosingLess, ringOf, type GeoRing } from './geo-ring.ts';
 import { fromDegrees, samePoint, type Vector } from './vector.ts';
 
 /**
@@ -18,14 +16,6 @@ export interface GeoShape {
 
 export type GeoType =
   'Point' | 'MultiPoint' | 'LineString' | 'MultiLineString' | 'Polygon' | 'MultiPolygon';
-
-/** A ring without its closing position. The inside is to the left of its edges. */
-export interface GeoRing {
-  readonly vertices: readonly Vector[];
-  readonly edges: ArcTree;
-  readonly isMostOfEarth: boolean;
-  readonly loop: InstanceType<typeof s2.Loop>;
-}
 
 export interface GeoPolygon {
   readonly outer: GeoRing;
@@ -45,20 +35,33 @@ const known = new WeakMap<object, GeoShape>();
  * Converts GeoJSON or `[longitude, latitude]` to a shape, and caches it by the value. Throws
  * `NotAShape`.
  */
-export function shapeOf(value: Value, meter: Meter = unmetered): GeoShape {
-  if (typeof value !== 'object' || value === null) {
+export function shapeOf(value: Value): GeoShape {
+  if (isCompound(value)) return finished(shapeInSteps(value, unmetered));
+  if (typeof value !== 'object' || value === null)
     throw new NotAShape('expected GeoJSON, or [longitude, latitude]');
-  }
   // A point is read faster than it is cached.
-  if (isArray(value) || value['type'] === 'Point') return readShape(value);
+  return {
+    ...nothing,
+    type: 'Point',
+    points: [position(isArray(value) ? value : (value['coordinates'] ?? null))],
+  };
+}
+
+/** Whether a value may be a shape of many positions. */
+export function isCompound(value: Value): value is ValueObject & { readonly type: Value } {
+  return isObject(value) && value['type'] !== 'Point';
+}
+
+/** `shapeOf` with pauses, for values that are compound. */
+export function* shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape> {
   let shape = known.get(value);
   if (shape !== undefined) return shape;
   admit(value['coordinates'] ?? null, meter);
-  known.set(value, (shape = readShape(value)));
+  known.set(value, (shape = yield* readShape(value, meter)));
   return shape;
 }
 
-/** A shape is read without a pause, in about 5 µs a position. */
+/** An index reads a shape without a pause, in about 5 µs a position. */
 const positionsMax = 100_000;
 
 /** Accounts for reading a shape, or refuses it as too large. */
@@ -71,7 +74,7 @@ function admit(coordinates: Value, meter: Meter): void {
   };
   visit(coordinates);
   meter.charge(count * 800);
-  meter.work(count * 250);
+  meter.work(count);
 }
 
 const nothing = { points: [], lines: [], polygons: [] };
@@ -80,22 +83,24 @@ export function pointShape(longitude: number, latitude: number): GeoShape {
   return { ...nothing, type: 'Point', points: [position([longitude, latitude])] };
 }
 
-function readShape(value: Value): GeoShape {
-  if (isArray(value)) return { ...nothing, type: 'Point', points: [position(value)] };
-  const { type, coordinates = null } = isObject(value) ? value : {};
+function* readShape({ type, coordinates = null }: ValueObject, meter: Meter): Steps<GeoShape> {
   switch (type) {
-    case 'Point':
-      return { ...nothing, type, points: [position(coordinates)] };
     case 'MultiPoint':
-      return { ...nothing, type, points: list(coordinates, 1).map(position) };
+      return { ...nothing, type, points: yield* positionsIn(coordinates, 1, meter) };
     case 'LineString':
-      return { ...nothing, type, lines: [line(coordinates)] };
-    case 'MultiLineString':
-      return { ...nothing, type, lines: list(coordinates, 1).map(line) };
+    case 'MultiLineString': {
+      const lines: Vector[][] = [];
+      for (const each of type === 'LineString' ? [coordinates] : list(coordinates, 1))
+        lines.push(yield* positionsIn(each, 2, meter));
+      return { ...nothing, type, lines };
+    }
     case 'Polygon':
-      return { ...nothing, type, polygons: [polygon(coordinates)] };
-    case 'MultiPolygon':
-      return { ...nothing, type, polygons: list(coordinates, 1).map(polygon) };
+    case 'MultiPolygon': {
+      const polygons: GeoPolygon[] = [];
+      for (const each of type === 'Polygon' ? [coordinates] : list(coordinates, 1))
+        polygons.push(yield* polygon(each, meter));
+      return { ...nothing, type, polygons };
+    }
     default:
       throw new NotAShape(
         'type must be Point, MultiPoint, LineString, MultiLineString, Polygon or MultiPolygon',
@@ -120,56 +125,39 @@ function position(value: Value): Vector {
   return fromDegrees(longitude, latitude);
 }
 
-function line(value: Value): readonly Vector[] {
-  return list(value, 2).map(position);
+function positionsIn(value: Value, lengthMin: number, meter: Meter): Steps<Vector[]> {
+  return mapInSteps(list(value, lengthMin), position, 30, meter);
 }
 
-function polygon(value: Value): GeoPolygon {
-  const [outer, ...holes] = list(value, 1).map(ring);
-  return { outer: outer!, holes: holes.map(enclosingLess) };
+function* polygon(value: Value, meter: Meter): Steps<GeoPolygon> {
+  const [first, ...others] = list(value, 1);
+  const outer = yield* ring(first!, meter);
+  const holes: GeoRing[] = [];
+  for (const each of others) holes.push(yield* enclosingLess(yield* ring(each, meter), meter));
+  return { outer, holes };
 }
 
-function ring(value: Value): GeoRing {
-  const positions = list(value, 4).map(position);
-  const [first, last] = [positions[0]!, positions.at(-1)!];
-  if (!samePoint(first, last)) throw new NotAShape('a ring must end where it begins');
-  const found = ringOf(positions.slice(0, -1));
-  if (crossesItself(found.edges)) throw new NotAShape('a ring must not cross itself');
+function* ring(value: Value, meter: Meter): Steps<GeoRing> {
+  const positions = yield* positionsIn(value, 4, meter);
+  if (!samePoint(positions[0]!, positions.at(-1)!))
+    throw new NotAShape('a ring must end where it begins');
+  const found = yield* ringOf(verticesOf(positions.slice(0, -1)), meter);
+  if (yield* crossesItself(found, meter)) throw new NotAShape('a ring must not cross itself');
   return found;
 }
 
-/** Real borders need a third of it. Where most edges are near each other, the check ends early. */
-const checkUnitsPerEdge = 200;
-
-function crossesItself(edges: ArcTree): boolean {
-  let left = edges.arcs.length * checkUnitsPerEdge;
-  const budget = { work: (units: number) => (left -= units) < 0 };
-  return edges.arcs.some(
-    (edge) => left > 0 && edges.near(edge, budget).some((other) => crosses(edge, other)),
-  );
-}
-
-/** Makes a ring of these vertices, without repeated neighbours. */
-export function ringOf(positions: readonly Vector[]): GeoRing {
+/** The positions of a ring without repeated neighbours. */
+function verticesOf(positions: readonly Vector[]): readonly Vector[] {
   const vertices = positions.filter((each, i) => !samePoint(each, positions.at(i - 1)!));
   if (vertices.length < 3) throw new NotAShape('a ring needs three different positions');
-  const points = vertices.map(([x, y, z]) => s2.Point.fromCoords(x, y, z));
-  const arcs = vertices.map((start, i) => arcOf(start, vertices[(i + 1) % vertices.length]));
-  const loop = new s2.Loop(points);
-  return { vertices, edges: new ArcTree(arcs), isMostOfEarth: !loop.isNormalized(), loop };
-}
-
-/** The ring turned so that it encloses less than half of the earth. */
-export function enclosingLess(given: GeoRing): GeoRing {
-  return given.isMostOfEarth ? ringOf(given.vertices.toReversed()) : given;
+  return vertices;
 }
 
 /** The polygon of one ring, closed or not, that encloses less than half of the earth. */
-export function polygonOf(positions: Value, meter: Meter): GeoShape {
+export function* polygonOf(positions: Value, meter: Meter): Steps<GeoShape> {
   admit(positions, meter);
-  const vertices = list(positions, 3).map(position);
-  const isClosed = samePoint(vertices[0]!, vertices.at(-1)!);
-  const outer = enclosingLess(ringOf(isClosed ? vertices.slice(0, -1) : vertices));
+  const vertices = verticesOf(yield* positionsIn(positions, 3, meter));
+  const outer = yield* enclosingLess(yield* ringOf(vertices, meter), meter);
   return { ...nothing, type: 'Polygon', polygons: [{ outer, holes: [] }] };
 }
 

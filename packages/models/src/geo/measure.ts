@@ -1,5 +1,7 @@
 import geographiclib from 'geographiclib-geodesic';
-import type { GeoRing, GeoShape } from './geo-shape.ts';
+import type { Meter, Steps } from '../meter.ts';
+import type { GeoRing } from './geo-ring.ts';
+import type { GeoShape } from './geo-shape.ts';
 import { angle, earthRadius, normalized, scaled, sumOf, toDegrees, type Vector } from './vector.ts';
 
 const wgs84 = geographiclib.Geodesic.WGS84;
@@ -48,13 +50,16 @@ function centroidOfRing({ loop }: GeoRing): Vector {
 }
 
 /** The area in square metres; 0 for points and lines. */
-export function area({ polygons }: GeoShape, ellipsoid: Ellipsoid = 'sphere'): number {
-  const areaOf = ellipsoid === 'sphere' ? areaOnSphere : areaOnEllipsoid;
-  return polygons.reduce(
-    (sum, { outer, holes }) =>
-      sum + holes.reduce((left, hole) => left - areaOf(hole), areaOf(outer)),
-    0,
-  );
+export function* area({ polygons }: GeoShape, ellipsoid: Ellipsoid, meter: Meter): Steps<number> {
+  let sum = 0;
+  for (const { outer, holes } of polygons) {
+    for (const ring of [outer, ...holes]) {
+      const own =
+        ellipsoid === 'sphere' ? ring.area * earthRadius ** 2 : yield* areaOnEllipsoid(ring, meter);
+      sum += ring === outer ? own : -own;
+    }
+  }
+  return sum;
 }
 
 /** Whether a ring encloses more than a hemisphere, as one does that was written clockwise by mistake. */
@@ -62,15 +67,12 @@ export function isMostOfEarth({ polygons }: GeoShape): boolean {
   return polygons.some(({ outer }) => outer.isMostOfEarth);
 }
 
-function areaOnSphere({ loop }: GeoRing): number {
-  return loop.area() * earthRadius ** 2;
-}
-
-function areaOnEllipsoid({ vertices }: GeoRing): number {
+function* areaOnEllipsoid({ vertices }: GeoRing, meter: Meter): Steps<number> {
   const polygon = wgs84.Polygon(false);
   for (const vertex of vertices) {
     const { latitude, longitude } = toDegrees(vertex);
     polygon.AddPoint(latitude, longitude);
+    if (meter.work(200)) yield;
   }
   return polygon.Compute(false, false).area!;
 }

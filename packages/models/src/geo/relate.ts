@@ -1,7 +1,8 @@
 import type { Meter, Steps } from '../meter.ts';
 import { ArcTree } from './arc-tree.ts';
 import { arcOf, crosses, isOn, meets, middle, passes, tolerance, type Arc } from './arc.ts';
-import type { GeoPolygon, GeoRing, GeoShape } from './geo-shape.ts';
+import { origin, type GeoRing } from './geo-ring.ts';
+import type { GeoPolygon, GeoShape } from './geo-shape.ts';
 import { s2 } from './s2.ts';
 import { between, chord, normalized, samePoint, type Vector } from './vector.ts';
 
@@ -96,23 +97,18 @@ function sameRing({ vertices: a }: GeoRing, { vertices: b }: GeoRing): boolean {
 export function isInside({ polygons }: GeoShape, point: Vector, meter: Meter): boolean {
   const way = arcOf(point, origin);
   const hasDirection = way.radius > 1e-6 && way.radius < 1 - 1e-6;
-  const encloses = ({ loop, edges }: GeoRing): boolean => {
+  const encloses = (ring: GeoRing): boolean => {
+    const { edges, enclosesOrigin } = ring;
     if (hasDirection)
-      return edges
-        .near(way, meter)
-        .reduce((is, edge) => is !== passes(way, edge), loop.originInside);
+      return edges.near(way, meter).reduce((is, edge) => is !== passes(way, edge), enclosesOrigin);
     meter.work(10 * edges.arcs.length);
-    return loop.bruteForceContainsPoint(s2.Point.fromCoords(...point));
+    return ring.loop.bruteForceContainsPoint(s2.Point.fromCoords(...point));
   };
   return polygons.reduce(
     (is, { outer, holes }) => is !== (encloses(outer) && !holes.some(encloses)),
     false,
   );
 }
-
-/** Every loop of S2 knows whether it encloses this point. */
-const { vector: s2Origin } = s2.Point.originPoint();
-const origin: Vector = [s2Origin.x, s2Origin.y, s2Origin.z];
 
 const outlines = new WeakMap<GeoShape, ArcTree>();
 

@@ -27,6 +27,10 @@ export function cross(a: Vector, b: Vector): Vector {
   return [a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]];
 }
 
+export function minus(a: Vector, b: Vector): Vector {
+  return [a[0] - b[0], a[1] - b[1], a[2] - b[2]];
+}
+
 export function sumOf(vectors: readonly Vector[]): Vector {
   const sum: [number, number, number] = [0, 0, 0];
   for (const vector of vectors) for (const i of [0, 1, 2] as const) sum[i] += vector[i];

@@ -18,11 +18,15 @@ export interface Analyzer {
   /** The name or definition it was made from. */
   readonly definition: Value;
   /** Tokens by rising position. Made while they are read, so that readers of a long text can pause. */
-  tokens(text: string): Iterable<Token>;
+  readonly tokens: Tokenizer;
 }
 
 /** One transformation: each analyzer is one, or a pipeline of them. */
-export type Tokenizer = (text: string) => Iterable<Token>;
+export interface Tokenizer {
+  (text: string): Iterable<Token>;
+  /** Given where the tokens are the words of `wordsOf`, each converted by this; those converted to "" are left out. */
+  readonly termOf?: (written: string) => string;
+}
 
 /** The text as a whole. */
 export function* wholeText(text: string, term: string = text): Generator<Token, void> {

@@ -1,6 +1,5 @@
 import type { Meter, Steps } from '../meter.ts';
 import type { Analyzer, Token } from './analyzer.ts';
-import { phraseStarts } from './occurrences.ts';
 import type { Pattern, PatternLeaf, PhrasePart } from './pattern.ts';
 import type { TermTest } from './term-test.ts';
 
@@ -26,49 +25,59 @@ export function* placesOf(
     meter.charge(48);
     if (meter.work(20)) yield;
   }
-  const found = new Set<Token>();
+  meter.charge(4 * text.length);
+  // For each start, the end of the longest place.
+  const ends = new Int32Array(text.length);
+  const add = (start: number, end: number): void => {
+    if (end > ends[start]!) ends[start] = end;
+  };
   for (const leaf of pattern.leaves) {
-    if (leaf.isExcluded === true) continue;
-    if (leaf.type !== 'phrase') yield* addTokens(leaf, tokens, found, meter);
-    else
-      for (const words of yield* phrasesIn(leaf.parts, tokens, meter)) {
-        if (joinsPhrases) found.add({ ...words[0]!, end: words.at(-1)!.end });
-        else for (const word of words) found.add(word);
-      }
+    if (leaf.isExcluded === true || leaf.type === 'scalar') continue;
+    yield* eachOccurrence(partsOf(leaf), tokens, meter, (words) => {
+      if (joinsPhrases && leaf.type === 'phrase') add(words[0]!.start, words.at(-1)!.end);
+      else for (const { start, end } of words) add(start, end);
+    });
   }
-  return merged([...found].sort((a, b) => a.start - b.start));
+  return yield* merged(ends, meter);
 }
 
-function* addTokens(
-  leaf: PatternLeaf,
-  tokens: readonly Token[],
-  found: Set<Token>,
-  meter: Meter,
-): Steps<void> {
-  if (leaf.type === 'terms') {
-    for (const token of yield* accepted(leaf.test, tokens, meter)) found.add(token);
-  } else if (leaf.type === 'sequence') {
-    for (const token of tokens) if (leaf.terms.includes(token.term)) found.add(token);
-  }
+/** Single words are phrases of one part. */
+function partsOf(leaf: Exclude<PatternLeaf, { type: 'scalar' }>): readonly PhrasePart[] {
+  if (leaf.type === 'phrase') return leaf.parts;
+  if (leaf.type === 'terms') return [{ test: leaf.test, offset: 0 }];
+  const terms = new Set(leaf.terms);
+  return [
+    { test: { prefix: '', terms: leaf.terms, accepts: (term) => terms.has(term) }, offset: 0 },
+  ];
 }
 
-/** The words of each occurrence of a phrase. */
-function* phrasesIn(
+/** Calls `visit` with the words of each occurrence of a phrase. */
+function* eachOccurrence(
   parts: readonly PhrasePart[],
   tokens: readonly Token[],
   meter: Meter,
-): Steps<Iterable<readonly Token[]>> {
-  const ofParts: (readonly Token[])[] = [];
-  for (const { test } of parts) ofParts.push(yield* accepted(test, tokens, meter));
-  const positions = ofParts.map((list) => list.map(({ position }) => position));
-  const starts = new Map(
-    Array.from(phraseStarts(parts, positions), (start) => [start, [] as Token[]]),
-  );
-  for (const [i, list] of ofParts.entries()) {
-    const distance = parts[i]!.offset - parts[0]!.offset;
-    for (const token of list) starts.get(token.position - distance)?.push(token);
+  visit: (words: readonly Token[]) => void,
+): Steps<void> {
+  const cursors: { readonly list: readonly Token[]; readonly distance: number; at: number }[] = [];
+  for (const { test, offset } of parts)
+    cursors.push({
+      list: yield* accepted(test, tokens, meter),
+      distance: offset - parts[0]!.offset,
+      at: 0,
+    });
+  for (const first of cursors[0]?.list ?? []) {
+    const words: Token[] = [];
+    const isWhole = cursors.every((cursor) => {
+      const { list, distance } = cursor;
+      const position = first.position + distance;
+      const before = words.length;
+      for (; cursor.at < list.length && list[cursor.at]!.position <= position; cursor.at++)
+        if (list[cursor.at]!.position === position) words.push(list[cursor.at]!);
+      return words.length > before;
+    });
+    if (isWhole) visit(words);
+    if (meter.work(5 * parts.length)) yield;
   }
-  return starts.values();
 }
 
 function* accepted(test: TermTest, tokens: readonly Token[], meter: Meter): Steps<Token[]> {
@@ -81,9 +90,12 @@ function* accepted(test: TermTest, tokens: readonly Token[], meter: Meter): Step
   return out;
 }
 
-function merged(sorted: readonly TextRange[]): TextRange[] {
+function* merged(ends: Int32Array, meter: Meter): Steps<TextRange[]> {
   const out: TextRange[] = [];
-  for (const { start, end } of sorted) {
+  for (let start = 0; start < ends.length; start++) {
+    if (start % 256 === 0 && meter.work(256)) yield;
+    const end = ends[start]!;
+    if (end <= start) continue;
     const last = out.at(-1);
     if (last === undefined || start >= last.end) out.push({ start, end });
     else out[out.length - 1] = { start: last.start, end: Math.max(last.end, end) };
@@ -99,17 +111,25 @@ export interface Marks {
 }
 
 /** The text with a mark around each place. */
-export function marked(text: string, places: readonly TextRange[], marks: Marks): string {
+export function* marked(
+  text: string,
+  places: readonly TextRange[],
+  marks: Marks,
+  meter: Meter,
+): Steps<string> {
   const { start, end } = excerptOf(text, places, marks.length ?? Infinity);
   let out = start > 0 ? '…' : '';
   let at = start;
+  const pieces: string[] = [];
   for (const place of places) {
     if (place.start < start || place.end > end) continue;
     const found = text.slice(place.start, place.end);
-    out += text.slice(at, place.start) + marks.before + found + marks.after;
+    pieces.push(text.slice(at, place.start), marks.before, found, marks.after);
+    if (pieces.length >= 4096) out += pieces.splice(0).join('');
+    if (meter.work(10)) yield;
     at = place.end;
   }
-  return out + text.slice(at, end) + (end < text.length ? '…' : '');
+  return out + pieces.join('') + text.slice(at, end) + (end < text.length ? '…' : '');
 }
 
 function excerptOf(text: string, places: readonly TextRange[], length: number): TextRange {

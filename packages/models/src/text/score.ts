@@ -23,9 +23,6 @@ export interface Scorer {
 /** Makes the scorer of one thing that is searched for. */
 export type Scoring = (counts: WordCounts) => Scorer;
 
-/** Texts up to this length have the part of the formula that depends on it in a table. */
-const tableLength = 1024;
-
 /**
  * BM25 (Robertson and Zaragoza, "The probabilistic relevance framework", 2009), with the idf that is never
  * negative, as Lucene has it.
@@ -34,12 +31,9 @@ export function bm25({ k, b }: Bm25Options = { k: 1.2, b: 0.75 }): Scoring {
   return ({ documents, words, matches }) => {
     const idf = Math.log(1 + (documents - matches + 0.5) / (matches + 0.5));
     const lengthMean = words / documents;
-    const known = new Float64Array(tableLength);
-    const damping = (length: number): number => k * (1 - b + (b * length) / lengthMean);
     return {
       scoreOf(occurrences, length) {
-        let least = length < tableLength ? known[length]! : damping(length);
-        if (least === 0) known[length] = least = damping(length);
+        const least = k * (1 - b + (b * length) / lengthMean);
         return (idf * occurrences * (k + 1)) / (occurrences + least);
       },
     };

@@ -167,13 +167,14 @@ function words(
     const word = normalise(written).replaceAll(/[\u2018\u2019]/g, "'");
     return stopwords.has(word) ? omitted : stem(word);
   });
-  return function* (text) {
+  const tokens: Tokenizer = function* (text) {
     let position = 0;
     for (const { start, end } of split(text)) {
       const term = termOf(text.slice(start, end));
       if (term !== omitted) yield { term, position: position++, start, end };
     }
   };
+  return split === wordsOf ? Object.assign(tokens, { termOf }) : tokens;
 }
 
 /** No word has it. */

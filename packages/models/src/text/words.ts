@@ -19,19 +19,48 @@ export interface WordRange {
  * what is left of it is the next one.
  */
 export function* wordsOf(text: string): Generator<WordRange, void> {
-  for (let at = 0; ;) {
-    anyWord.lastIndex = at;
-    const match = anyWord.exec(text);
-    if (match === null) return;
-    const start = match.index;
-    at = anyWord.lastIndex;
-    while (at - start < 255 && isJoined(text, at)) {
-      anyWord.lastIndex = at + 1;
-      anyWord.exec(text);
-      at = anyWord.lastIndex;
-    }
-    yield { start, end: at };
+  for (let word = nextWord(text, 0); word !== undefined; word = nextWord(text, word.end))
+    yield word;
+}
+
+const isAsciiWord = Uint8Array.from(
+  { length: 128 },
+  (_, unit) => +/\w/.test(String.fromCharCode(unit)),
+);
+
+/** The first word from an offset on. */
+export function nextWord(text: string, from: number): WordRange | undefined {
+  const { length } = text;
+  // Plain ASCII words need no regular expression.
+  let start = from;
+  for (
+    let unit;
+    start < length && (unit = text.charCodeAt(start)) < 128 && isAsciiWord[unit] === 0;
+  )
+    start++;
+  if (start >= length) return undefined;
+  for (let end = start; end < start + 255; end++) {
+    const unit = end < length ? text.charCodeAt(end) : 32;
+    if (unit >= 128) break;
+    if (isAsciiWord[unit] === 1) continue;
+    if (unit !== 32 && isJoined(text, end)) break;
+    return { start, end };
   }
+  return nextUnicodeWord(text, start);
+}
+
+function nextUnicodeWord(text: string, from: number): WordRange | undefined {
+  anyWord.lastIndex = from;
+  const match = anyWord.exec(text);
+  if (match === null) return undefined;
+  const start = match.index;
+  let end = anyWord.lastIndex;
+  while (end - start < 255 && isJoined(text, end)) {
+    anyWord.lastIndex = end + 1;
+    anyWord.exec(text);
+    end = anyWord.lastIndex;
+  }
+  return { start, end };
 }
 
 /** The words of a text, and between them each character that the global expression `others` matches. */
@@ -51,9 +80,9 @@ export function* segmentsOf(text: string, others: RegExp): Generator<WordRange, 
 
 /** Whether the character at `at` belongs to the word around it. */
 function isJoined(text: string, at: number): boolean {
-  const unit = text.charCodeAt(at);
-  // Nearly always a space.
-  if (unit === 32 || Number.isNaN(unit)) return false;
+  // Nearly always one of them is a space.
+  if (at + 1 >= text.length || text.charCodeAt(at) === 32 || text.charCodeAt(at + 1) === 32)
+    return false;
   const around = text.slice(at - 1, at + 2);
   return joinedLetters.test(around) || joinedDigits.test(around);
 }

@@ -32,7 +32,7 @@ export class VectorGraph {
   readonly #upper = new Map<number, readonly Int32Array[]>();
   #entry = -1;
   #top = 0;
-  #visited = new Uint32Array(64);
+  #visited = new Uint8Array(64);
   #round = 0;
   readonly #candidates = new ScoreHeap();
   readonly #best = new ScoreHeap();
@@ -80,12 +80,18 @@ export class VectorGraph {
 
   /**
    * The nearest that are wanted, best first; `width` says how many are kept in sight, and so how many of the true nearest are
-   * found. The target must be loaded.
+   * found. The target must be loaded. Finds nothing if that takes more than `visitsMax` vectors, as it does when those that
+   * are wanted lie far from the target.
    */
-  search(target: Target, width: number, isWanted: (position: number) => boolean): Found[] {
+  search(
+    target: Target,
+    width: number,
+    isWanted: (position: number) => boolean,
+    visitsMax: number = Infinity,
+  ): Found[] {
     if (this.#entry < 0) return [];
     const from = this.#descend(target, 0);
-    return this.#searchLayer(target, from, { layer: 0, width, isWanted });
+    return this.#searchLayer(target, from, { layer: 0, width, isWanted, visitsMax });
   }
 
   /** The nearest vectors of the layer above `level`. Several, as one alone may be at the edge of the wrong cluster. */
@@ -104,14 +110,19 @@ export class VectorGraph {
     how: {
       readonly layer: number;
       readonly width: number;
+      readonly visitsMax?: number;
       readonly isWanted?: (position: number) => boolean;
     },
   ): Found[] {
-    const { layer, width, isWanted } = how;
+    const { layer, width, isWanted, visitsMax = Infinity } = how;
+    let visits = 0;
     const [candidates, best] = [this.#candidates, this.#best];
     candidates.clear();
     best.clear();
-    this.#round++;
+    if (++this.#round > 0xff) {
+      this.#visited.fill(0);
+      this.#round = 1;
+    }
     for (const position of from) {
       this.#visited[position] = this.#round;
       const score = this.#scoreOf(target, position);
@@ -123,6 +134,8 @@ export class VectorGraph {
       const nearest = -candidates.lowest;
       if (best.size >= width && nearest < best.lowest) break;
       const count = this.#gather(candidates.pop(), layer, true);
+      visits += count;
+      if (visits > visitsMax) return [];
       this.#codes.compare(target, this.#batch, count, this.#scores);
       for (let i = 0; i < count; i++) {
         const score = this.#scores[i]!;
@@ -146,14 +159,16 @@ export class VectorGraph {
   #gather(position: number, layer: number, isNewOnly: boolean): number {
     const { links, at } = this.#listOf(position, layer);
     const end = at + links[at]!;
+    const batch = this.#batch;
+    const visited = this.#visited;
+    const seen = isNewOnly ? this.#round : -1;
     let count = 0;
     for (let i = at + 1; i <= end; i++) {
       const neighbour = links[i]!;
-      if (isNewOnly) {
-        if (this.#visited[neighbour] === this.#round) continue;
-        this.#visited[neighbour] = this.#round;
-      }
-      this.#batch[count++] = neighbour;
+      // Without a branch, which the processor could not predict.
+      batch[count] = neighbour;
+      count += +(visited[neighbour] !== seen);
+      visited[neighbour] = this.#round;
     }
     return count;
   }
@@ -204,7 +219,7 @@ export class VectorGraph {
   }
 
   #isCovered({ position, score }: Found, chosen: readonly Found[]): boolean {
-    chosen.forEach((each, i) => (this.#batch[i] = each.position));
+    for (let i = 0; i < chosen.length; i++) this.#batch[i] = chosen[i]!.position;
     const target = this.#codes.targetAt(position);
     this.#codes.compare(target, this.#batch, chosen.length, this.#scores);
     for (let i = 0; i < chosen.length; i++) if (this.#scores[i]! > score) return true;
@@ -221,7 +236,7 @@ export class VectorGraph {
     const links = new Int32Array(this.#links.length * 2);
     links.set(this.#links);
     this.#links = links;
-    const visited = new Uint32Array(this.#visited.length * 2);
+    const visited = new Uint8Array(this.#visited.length * 2);
     visited.set(this.#visited);
     this.#visited = visited;
   }

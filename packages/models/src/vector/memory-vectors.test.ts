@@ -83,6 +83,21 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
     expect(recallOf(1)).toBe(1);
   });
 
+  test.each([2, 50])('are found among one in %i, which lie far from the target', (every) => {
+    const target = randomVector();
+    const order = exactOrder(target);
+    const far = order.slice(-Math.floor(order.length / every));
+    const members = new Set(far);
+    const among = {
+      ...visible,
+      has: (slot: number) => members.has(slot),
+      few: Int32Array.from(far).sort(),
+    };
+    const [hits = []] = index.search({ query: target, wanted: 10 }, among as never).hits();
+    expect(hits.filter(({ slot }) => !members.has(slot))).toEqual([]);
+    expect(hits.filter(({ slot }) => far.indexOf(slot) < 10).length).toBeGreaterThanOrEqual(9);
+  });
+
   test('are found right after they were put, and everything by who reads on', () => {
     // Three times as long as the others, it is the nearest to itself by the inner product as well.
     const target = randomVector().map((each) => 3 * each);

@@ -18,16 +18,27 @@ import { RecallTable } from './recall-table.ts';
 import { searchOptionsOf } from './search-options.ts';
 import { targetOf } from './vector-value.ts';
 
-/** Fewer vectors are compared one by one in less time than a graph takes. */
-const graphMin = 5_000;
+/** When a graph is worth it. */
+export interface GraphCosts {
+  /** Fewer vectors are compared one by one in less time than a graph takes. */
+  readonly graphMin: number;
+  /** In the time that each unit of width adds to a search of the graph, so many vectors are compared one by one. */
+  readonly comparedPerWidth: number;
+}
+
+export const measuredCosts: GraphCosts = { graphMin: 5_000, comparedPerWidth: 40 };
 /** Linked in about 2 ms. */
 const linksAtOnce = 8;
+/** A search of the graph cannot pause, so it gives up after so many vectors. */
+const visitsMax = 30_000;
+const visitsPerWidth = 32;
 /** How many numbers are compared in about 2 ms. */
 const sliceNumbers = 8_000_000;
-/** In the time that each unit of width adds to a search of the graph, so many vectors are compared one by one. */
-const comparedPerWidth = 40;
 /** How many hits come first where nobody says how many are wanted. */
 const wantedDefault = 100;
+/** Filled and read without a pause in between. */
+const batch = new Int32Array(rowsMax);
+const scores = new Float64Array(rowsMax);
 
 /**
  * The vectors of an index in the memory of a replica: short codes of all, and a graph that leads to the near ones. What is not in
@@ -37,6 +48,7 @@ export class MemoryVectors implements ResidentIndex {
   /** Comparing vectors one by one is fast enough: nobody has to wait for the graph. */
   readonly waitingMax: number = Infinity;
   readonly #index: IndexInfo;
+  readonly #costs: GraphCosts;
   readonly #metric: Metric;
   readonly #codes: CodeTable;
   readonly #graph: VectorGraph;
@@ -44,7 +56,8 @@ export class MemoryVectors implements ResidentIndex {
   /** The slot of each vector; not every slot has one. */
   #slots = new Int32Array(64);
 
-  constructor(index: IndexInfo) {
+  constructor(index: IndexInfo, costs: GraphCosts = measuredCosts) {
+    this.#costs = costs;
     this.#index = index;
     this.#metric = metricOf(index);
     this.#codes = new CodeTable(Number(index.params['dimension']), this.#metric);
@@ -59,7 +72,7 @@ export class MemoryVectors implements ResidentIndex {
   }
 
   get waiting(): number {
-    return this.#codes.count < graphMin ? 0 : this.#codes.count - this.#graph.linked;
+    return this.#codes.count < this.#costs.graphMin ? 0 : this.#codes.count - this.#graph.linked;
   }
 
   put(slot: number, record: StoredRecord): void {
@@ -104,7 +117,7 @@ export class MemoryVectors implements ResidentIndex {
     return value.every(isNumber) ? value.map(Number) : undefined;
   }
 
-  /** First what the graph finds; then, for readers who want more, all the others. */
+  /** First what the graph finds; for readers who want more, what wider searches find, and then all the others. */
   *#hits(
     code: Code,
     { wanted, recall }: { readonly wanted: number; readonly recall: number },
@@ -115,30 +128,44 @@ export class MemoryVectors implements ResidentIndex {
       found.map(({ position, score }) => ({ slot: this.#slots[position]!, score }));
     // The last of the list waits until it is certain that nothing better follows: so it has a few more than wanted.
     const first = wanted + 10 + (wanted >> 1);
-    if (visible.few !== undefined) {
-      const few = new Ranking();
-      const positions = this.#positionsOf(visible.few);
-      for (const _ of this.#compareAll(code, few, { positions })) yield [];
-      for (const list of few.lists(first)) yield toHits(list);
-      return;
-    }
     const given = new Set<number>();
-    const width = Math.max(first, recall === 1 ? Infinity : this.#recalls.widthFor(recall));
-    if (width * comparedPerWidth < this.#graph.linked) {
+    const isWanted = (position: number): boolean =>
+      isVisible(position) && (given.size === 0 || !given.has(position));
+    const { few } = visible;
+    const { linked } = this.#graph;
+    const count = Math.min(few?.length ?? Infinity, linked);
+    // Under a filter the graph is walked through all vectors, and only a share of them counts.
+    const widthMax = count ** 2 / linked / this.#costs.comparedPerWidth;
+    let width = Math.max(first, recall === 1 ? Infinity : this.#recalls.widthFor(recall));
+    for (; width < widthMax; width *= 4) {
+      // A walk that is much longer than the share suggests has left the region of the target, where it misses too much.
+      const visits =
+        few === undefined ? count : Math.min(count / 2, (visitsPerWidth * width * linked) / count);
+      const found = this.#graph.search(
+        this.#codes.load(code),
+        width,
+        isWanted,
+        Math.min(visits, visitsMax),
+      );
+      if (found.length === 0) break;
       const near = new Ranking();
-      const target = this.#codes.load(code);
-      for (const { position, score } of this.#graph.search(target, width, isVisible))
-        near.add(position, score);
-      const unlinked = { from: this.#graph.linked, isWanted: isVisible };
+      for (const { position, score } of found) near.add(position, score);
+      const unlinked = { from: this.#graph.linked, isWanted };
       for (const _ of this.#compareAll(code, near, unlinked)) yield [];
-      for (const list of near.lists(first)) {
-        for (const { position } of list) given.add(position);
-        yield toHits(list);
-      }
+      // Beyond these, vectors of the graph that were not found may be nearer than those that wait to be linked.
+      const [list = []] = near.lists(found.length);
+      for (const { position } of list) given.add(position);
+      yield toHits(list);
     }
     const others = new Ranking();
-    const isWanted = (position: number): boolean => isVisible(position) && !given.has(position);
-    for (const _ of this.#compareAll(code, others, { isWanted })) yield [];
+    const positions = few && this.#positionsOf(few);
+    const areAllWanted = given.size === 0 && few !== undefined;
+    for (const _ of this.#compareAll(
+      code,
+      others,
+      areAllWanted ? { positions } : { positions, isWanted },
+    ))
+      yield [];
     for (const list of others.lists(first)) yield toHits(list);
   }
 
@@ -151,7 +178,9 @@ export class MemoryVectors implements ResidentIndex {
   }
 
   /** Where the vectors of some slots stand; both rise. */
-  #positionsOf(slots: readonly number[]): Int32Array {
+  #positionsOf(slots: Int32Array): Int32Array {
+    const last = slots.at(-1) ?? 0;
+    if (last < this.#codes.count && this.#slots[last] === last) return slots;
     const positions = new Int32Array(slots.length);
     let count = 0;
     let from = 0;
@@ -172,7 +201,7 @@ export class MemoryVectors implements ResidentIndex {
     code: Code,
     ranking: Ranking,
     which: {
-      readonly positions?: Int32Array;
+      readonly positions?: Int32Array | undefined;
       readonly from?: number;
       readonly isWanted?: (position: number) => boolean;
     },
@@ -180,8 +209,6 @@ export class MemoryVectors implements ResidentIndex {
     const { positions, from = 0, isWanted } = which;
     const end = positions?.length ?? this.#codes.count;
     const slice = Math.ceil(sliceNumbers / code.numbers.length);
-    const batch = new Int32Array(rowsMax);
-    const scores = new Float64Array(rowsMax);
     let paused = from;
     for (let at = from; at < end;) {
       let count = 0;

@@ -5,8 +5,8 @@ const growth = 4;
 
 /** Many scored vectors, given best first in lists: whoever wants ten does not wait for a million to be sorted. */
 export class Ranking {
-  #positions = new Int32Array(1024);
-  #scores = new Float64Array(1024);
+  #positions = new Int32Array(64);
+  #scores = new Float64Array(64);
   #count = 0;
 
   add(position: number, score: number): void {
@@ -43,10 +43,10 @@ export class Ranking {
   }
 
   #grow(): void {
-    const positions = new Int32Array(this.#positions.length * 2);
+    const positions = new Int32Array(this.#positions.length * 4);
     positions.set(this.#positions);
     this.#positions = positions;
-    const scores = new Float64Array(this.#scores.length * 2);
+    const scores = new Float64Array(this.#scores.length * 4);
     scores.set(this.#scores);
     this.#scores = scores;
   }

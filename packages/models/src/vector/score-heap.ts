@@ -14,7 +14,8 @@ export class ScoreHeap {
 
   push(item: number, score: number): void {
     if (this.size === this.#items.length) this.#grow();
-    const [scores, items] = [this.#scores, this.#items];
+    const scores = this.#scores;
+    const items = this.#items;
     let at = this.size++;
     while (at > 0) {
       const parent = (at - 1) >> 1;
@@ -29,10 +30,12 @@ export class ScoreHeap {
 
   /** Removes the item with the lowest score. */
   pop(): number {
-    const [scores, items] = [this.#scores, this.#items];
+    const scores = this.#scores;
+    const items = this.#items;
     const top = items[0]!;
     const size = --this.size;
-    const [score, item] = [scores[size]!, items[size]!];
+    const score = scores[size]!;
+    const item = items[size]!;
     let at = 0;
     for (;;) {
       let child = 2 * at + 1;

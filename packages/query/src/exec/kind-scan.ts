@@ -3,7 +3,7 @@ import type { CollectionInfo, IndexInfo, StoredRecord } from '@themisdb/storage'
 import type { Evaluate } from '../expression/contract.ts';
 import type { Row, Run } from './operator.ts';
 import { fullScan, type Source } from './scan.ts';
-import { searchRecords } from './search-scan.ts';
+import { searchHits } from './search-scan.ts';
 
 export interface KindParts {
   readonly collection: CollectionInfo;
@@ -44,7 +44,10 @@ function sourceOf(parts: KindParts, outer: Row, run: Run, limit: number | undefi
       const records = await transaction.getMany(collection, uuids);
       return records.filter((record) => record !== undefined);
     },
-    search: (request) => searchRecords(parts, request, run),
+    async *search(request) {
+      for await (const hits of searchHits(parts, request, run))
+        yield hits.map(({ record }) => record);
+    },
     all: () => fullScan(collection).open(outer, run, undefined),
   };
 }

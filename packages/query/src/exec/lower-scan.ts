@@ -1,6 +1,6 @@
 import type { Expression } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
-import type { Catalog, IndexEntry, StoredRecord } from '@themisdb/storage';
+import type { Catalog, IndexEntry, SearchHit, StoredRecord } from '@themisdb/storage';
 import type { Evaluate } from '../expression/contract.ts';
 import type { Access, IndexAccess, PointsAccess, ScanNode } from '../plan/node.ts';
 import type { Test } from './filter.ts';
@@ -12,7 +12,7 @@ import type { Operator } from './operator.ts';
 import { pointsScan } from './points-scan.ts';
 import { makePrimaryScan } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
-import { searchScan } from './search-scan.ts';
+import { hitReader, matchCount, searchScan, type SearchParts } from './search-scan.ts';
 import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
 
 /** What the lowering of all nodes shares. */
@@ -28,6 +28,8 @@ export interface LoweringTools {
 
 /** A source of items with the reader that understands them. */
 type Reading =
+  | { readonly source: Source<SearchHit>; readonly reader: Reader<SearchHit> }
+  | { readonly source: Source<null>; readonly reader: Reader<null> }
   | { readonly source: Source<StoredRecord>; readonly reader: Reader<StoredRecord> }
   | { readonly source: Source<IndexEntry>; readonly reader: Reader<IndexEntry> };
 
@@ -75,18 +77,24 @@ function sourceOf(
     return (fields) => ({ source, reader: recordReader(fields) });
   }
   if (access.type === 'search') {
-    const source = searchScan({
+    const parts: SearchParts = {
       collection: node.collection,
       index: access.index,
       query: lowering.compile(access.query),
       wanted: lowering.maybe(access.wanted),
+      where: lowering.maybe(access.where),
       rest: access.rest === true,
       within: access.within && {
         entries: entryScan(indexParts(node, access.within.access, lowering)),
         isNarrow: access.within.isNarrow,
       },
-    });
-    return (fields) => ({ source, reader: recordReader(fields) });
+    };
+    const score = access.score === undefined ? undefined : lowering.layout.declare(access.score);
+    const wantsAll = access.wanted === undefined && node.limit === undefined;
+    return (fields) =>
+      wantsAll && fields.length === 0
+        ? { source: matchCount(parts), reader: { early() {}, late() {} } }
+        : { source: searchScan(parts), reader: hitReader(recordReader(fields), score) };
   }
   if (access.type === 'points') return pointsOf(node, access, lowering);
   const parts = indexParts(node, access, lowering);

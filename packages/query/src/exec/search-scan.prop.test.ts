@@ -7,6 +7,25 @@ const documentCount = 300;
 const dimension = 4;
 const queriesPerSeed = 30;
 
+const values = [
+  null,
+  false,
+  true,
+  -1e300,
+  -1,
+  0,
+  0.5,
+  2 ** 52,
+  2 ** 52 + 1,
+  '',
+  'a',
+  'b',
+  [],
+  [0, 'a'],
+  {},
+];
+const operators = ['==', '<', '<=', '>', '>=', 'IN'];
+
 const orders = [
   { name: 'APPROX_NEAR_COSINE', metric: 'cosine', direction: 'DESC' },
   { name: 'APPROX_NEAR_INNER_PRODUCT', metric: 'innerProduct', direction: 'DESC' },
@@ -22,6 +41,7 @@ test.each([
   const documents = Array.from({ length: documentCount }, (_, i) => ({
     _key: `v${i}`,
     n: prng.below(100),
+    any: prng.pick(values),
     ...(prng.below(10) > 0 && { v: randomVector(prng) }),
   }));
   const body = async (database: TestDatabase): Promise<void> => {
@@ -38,6 +58,23 @@ test.each([
       expect(found, text).toEqual(await database.query(text, { '@c': 'plain' }));
       expect(database.plan(text, { '@c': 'indexed' }), text).toMatch(/index idx_\d+ /);
     }
+    for (const operator of operators) {
+      for (const value of seed === 1 ? values : []) {
+        const text = `FOR d IN @@c FILTER d.any ${operator} @value SORT APPROX_NEAR_L2(d.v, [0, 0, 0, 0]) LIMIT 20 RETURN d._key`;
+        expect(
+          await database.query(text, { '@c': 'indexed', value }),
+          `${operator} ${JSON.stringify(value)}`,
+        ).toEqual(await database.query(text, { '@c': 'plain', value }));
+      }
+    }
+    // The index keeps the attributes that were filtered by, also of later writes, and reads no record in vain.
+    const rare =
+      'FOR d IN indexed FILTER d.any == "rare" SORT APPROX_NEAR_L2(d.v, [0, 0, 0, 0]) LIMIT 5 RETURN d._key';
+    expect(await database.query(rare)).toEqual([]);
+    await database.query('UPDATE "v7" WITH { any: "rare", v: [9, 9, 9, 9] } IN indexed');
+    await database.env.timers.sleep(100);
+    const run = await database.start(rare);
+    expect([await run.all(), run.stats.documentLookups]).toEqual([['v7'], 1]);
   };
   await TestDatabase.with(body, {}, shards);
 });

@@ -5,6 +5,7 @@ import type { AttributePath, CollectionInfo, IndexInfo, StoredRecord } from '@th
 import type { Evaluate } from '../expression/contract.ts';
 import type { Steps } from '../expression/steps.ts';
 import type { Batches, Operator, Run } from './operator.ts';
+import { measureIndex } from './search-scan.ts';
 
 export interface WordCountParts {
   readonly nodeId: number;
@@ -73,10 +74,7 @@ interface CountedPattern {
 
 async function measure(text: CountedPattern, collection: CollectionInfo, run: Run): Promise<void> {
   const query = objectFrom({ path: text.path.steps, pattern: text.pattern });
-  const steps = run.transaction.measure(collection, text.index!, query);
-  let next = await steps.next();
-  for (; next.done !== true; next = await steps.next()) if (run.checkpoint()) await run.pause();
-  text.totals = [...next.value];
+  text.totals = [...(await measureIndex({ collection, index: text.index! }, query, run))];
 }
 
 async function readAll(

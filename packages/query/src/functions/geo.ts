@@ -5,18 +5,20 @@ import {
   distance,
   equals,
   intersects,
+  isCompound,
   isInside,
   isMostOfEarth,
   NotAShape,
   pointShape,
   polygonOf,
   positionCount,
+  shapeInSteps,
   shapeOf,
   type Ellipsoid,
   type GeoShape,
 } from '@themisdb/models';
 import type { EvaluationContext } from '../expression/contract.ts';
-import { settle } from '../expression/steps.ts';
+import { settle, type Steps } from '../expression/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define, finite, warned, wrongType } from './define.ts';
 
@@ -32,8 +34,28 @@ function withShapes(name: string, context: Context, work: () => Value): Value {
   }
 }
 
+function shapeIn(value: Value, context: Context): GeoShape {
+  return isCompound(value) ? settleShape(shapeInSteps(value, context), context) : shapeOf(value);
+}
+
+/** Steps may be finished outside of `withShapes`, so their refusal is brought back as a result. */
+function settleShape(steps: Steps<GeoShape>, context: Context): GeoShape {
+  const outcome = settle(outcomeOf(steps), context);
+  if (outcome instanceof NotAShape) throw outcome;
+  return outcome;
+}
+
+function* outcomeOf(steps: Steps<GeoShape>): Steps<GeoShape | NotAShape> {
+  try {
+    return yield* steps;
+  } catch (error) {
+    if (error instanceof NotAShape) return error;
+    throw error;
+  }
+}
+
 function shapeArgument(name: string, value: Value, context: Context): GeoShape {
-  const shape = shapeOf(value, context);
+  const shape = shapeIn(value, context);
   context.work(shape.polygons.length);
   if (isMostOfEarth(shape)) {
     const what =
@@ -75,7 +97,7 @@ function maker(type: GeoShape['type'], parameter: string, summary: string): AqlF
   return define(`${name}(${parameter}) → object`, summary, ([coordinates], context) =>
     withShapes(name, context, () => {
       const value = objectFrom({ type, coordinates: coordinates! });
-      shapeOf(value, context);
+      shapeIn(value, context);
       return value;
     }),
   );
@@ -110,7 +132,10 @@ const geoArea = define(
   ([shape, ellipsoid], context) =>
     withShapes('GEO_AREA', context, () =>
       finite(
-        area(walked(shapeArgument('GEO_AREA', shape!, context), context), ellipsoidOf(ellipsoid)),
+        settle(
+          area(shapeArgument('GEO_AREA', shape!, context), ellipsoidOf(ellipsoid), context),
+          context,
+        ),
       ),
     ),
 );
@@ -120,7 +145,7 @@ const geoPoint = define(
   ([longitude, latitude], context) =>
     withShapes('GEO_POINT', context, () => {
       const value = objectFrom({ type: 'Point', coordinates: [longitude!, latitude!] });
-      shapeOf(value, context);
+      shapeIn(value, context);
       return value;
     }),
 );
@@ -169,7 +194,7 @@ export const geoFunctions: readonly AqlFunction[] = [
           isArray(pair) && !isLongitudeFirst ? pair.toReversed() : pair;
         const point = shapeOf(ordered(isPair ? second : [second!, third]) as readonly Value[]);
         return isInside(
-          polygonOf(isArray(polygon) ? polygon.map(ordered) : null, context),
+          settleShape(polygonOf(isArray(polygon) ? polygon.map(ordered) : null, context), context),
           point.points[0]!,
           context,
         );
@@ -187,7 +212,7 @@ export const geoFunctions: readonly AqlFunction[] = [
         const first = isArray(rings) && isArray(rings[0]) ? rings[0][0] : undefined;
         const coordinates = typeof first === 'number' ? [rings!] : rings!;
         const value = objectFrom({ type: 'Polygon', coordinates });
-        shapeOf(value, context);
+        shapeIn(value, context);
         return value;
       }),
   ),

@@ -75,7 +75,7 @@ function* highlight(text: Value, words: Value, options: Value, context: Context)
   const pattern = patternOf(objectFrom({ FULLTEXT: words }), found);
   const places = yield* placesOf(text, pattern, { analyzer: found }, context);
   chargeText(text.length + places.length * (before.length + after.length), context);
-  return marked(text, places, { before, after, length: length ?? undefined });
+  return yield* marked(text, places, { before, after, length: length ?? undefined }, context);
 }
 
 /** The arguments of PHRASE() after the text. Parts and numbers of words to skip alternate, the analyzer comes last. */

@@ -26,6 +26,9 @@ const zigzag = (lift: number): Value =>
     type: 'LineString',
     coordinates: numbers.map((_, i) => [i / size, (i % 2) + lift]),
   });
+const circle = [...numbers.keys(), 0].map((i) =>
+  [Math.cos, Math.sin].map((f) => f((2 * Math.PI * i) / size)),
+);
 const date = '2024-02-29T12:00:00Z';
 
 /** First arguments, filled up with small ones. */
@@ -56,6 +59,7 @@ const argumentLists: readonly (readonly Value[])[] = [
   ['LEVENSHTEIN_DISTANCE', text, text],
   ['UNIQUE', [numbers]],
 ];
+const polygonLists = [[circle], [objectFrom({ type: 'Polygon', coordinates: [circle] })]];
 const fillers: readonly Value[] = [2, 'x', true, 1, 1, 1];
 
 const session = new Session();
@@ -122,7 +126,8 @@ const names = [...functionTable.keys()].filter((name) => !/^(FAIL|ASSERT)$/.test
 
 test.each(names)('%s lets others have their turn', async (name) => {
   const { argumentsMin, argumentsMax } = functionTable.get(name)!;
-  const calls = argumentLists.map((list) => {
+  const lists = /^GEO_|POLYGON/.test(name) ? [...argumentLists, ...polygonLists] : argumentLists;
+  const calls = lists.map((list) => {
     const count = Math.max(argumentsMin, Math.min(list.length, argumentsMax));
     return [...list.slice(0, count), ...fillers].slice(0, count);
   });

@@ -241,8 +241,9 @@ function accessText(access: Access): string {
   }
 }
 
-function searchText({ index, text, rest, within }: SearchAccess): string {
+function searchText({ index, text, score, rest, within }: SearchAccess): string {
   const words = [`index ${index.name} ${text}`];
+  if (score !== undefined) words.push(`as ${score}`);
   if (within !== undefined) {
     const limits = accessText(within.access);
     words.push(within.isNarrow ? `within ${limits}` : `within ${limits} if few pass`);

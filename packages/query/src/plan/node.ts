@@ -152,10 +152,14 @@ export interface SearchAccess {
   readonly query: Expression;
   /** How many rows are wanted in the end. */
   readonly wanted: Expression | undefined;
+  /** The variable that gets the score of each hit; 0 for other rows. */
+  readonly score?: string | undefined;
   /** All other rows of the collection follow: the order begins with the hits, but no filter asks for one. */
   readonly rest?: boolean;
   /** How many there are, as far as that is known. */
   readonly rows?: number | undefined;
+  /** Those of the filters that the index can test: `SearchRequest.where`. */
+  readonly where?: Expression | undefined;
   /** Leads to all that the filters can keep. */
   readonly within?: SearchLimits | undefined;
   /** What EXPLAIN says of it: "nearest to @q by cosine". */

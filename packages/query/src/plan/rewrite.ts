@@ -115,6 +115,7 @@ function mapAccess(access: Access, change: Change): Access {
         ...access,
         query: change(access.query),
         wanted: access.wanted && change(access.wanted),
+        where: access.where && change(access.where),
         within: access.within && {
           ...access.within,
           access: mapAccess(access.within.access, change) as IndexAccess,

@@ -109,6 +109,7 @@ function accessExpressions(access: Access): readonly Expression[] {
     case 'search':
       return [
         access.query,
+        ...(access.where === undefined ? [] : [access.where]),
         ...(access.wanted === undefined ? [] : [access.wanted]),
         ...(access.within === undefined ? [] : accessExpressions(access.within.access)),
       ];
@@ -137,7 +138,10 @@ export function nestedOf(node: PlanNode): readonly Pipeline[] {
 /** The variables a node makes. */
 export function definitionsOf(node: PlanNode): readonly string[] {
   switch (node.type) {
-    case 'scan':
+    case 'scan': {
+      const score = node.access.type === 'search' ? node.access.score : undefined;
+      return score === undefined ? [node.variable] : [node.variable, score];
+    }
     case 'enumerate':
     case 'analysis':
     case 'let':

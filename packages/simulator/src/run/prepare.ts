@@ -1,4 +1,5 @@
 import { hasCode } from '@themisdb/base';
+import { edges } from '../work/index-probes.ts';
 import { Session } from '../work/session.ts';
 import { namespace } from '../work/documents.ts';
 import type { World } from '../world/world.ts';
@@ -10,8 +11,9 @@ export async function prepare(world: World, collections: readonly string[]): Pro
     for (let isThere = false; !isThere;) {
       const answer = await session.write(async ({ store }) => {
         if (store.catalog().find(namespace, name) !== undefined) return undefined;
+        const type = name === edges.collection ? 'edge' : 'document';
         // An earlier attempt without an answer may have created it.
-        await store.createCollection(namespace, { name }).catch((error: unknown) => {
+        await store.createCollection(namespace, { name, type }).catch((error: unknown) => {
           if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
         });
         return { isProven: true };

@@ -64,6 +64,7 @@ const described = {
   packs: 'sessions that write several documents at once, by weight',
   texts: 'sessions that write and search texts, by weight',
   vectors: 'sessions that write and search vectors, by weight',
+  edges: 'sessions that write and follow edges, by weight',
   places: 'sessions that write and search places, by weight',
   series: 'sessions that write and read points of time series, by weight',
   flood: 'writes while a state travels, in entries kept for peers',
@@ -86,6 +87,7 @@ export const canBeOff: readonly SettingName[] = [
   'packs',
   'texts',
   'vectors',
+  'edges',
   'places',
   'series',
   'lists',
@@ -165,6 +167,7 @@ export function drawSettings(
     commitFaultPercent: sometimes(0.5, 1, 15),
     // These have runs of their own, in which they get all the sessions.
     vectors: 0,
+    edges: 0,
     places: 0,
     series: 0,
   };
@@ -174,8 +177,8 @@ export function drawSettings(
 
 /** Whether any workload has a weight. */
 export function hasWork(settings: Settings): boolean {
-  const { registers, lists, bank, keyed, packs, texts, vectors, places, series } = settings;
-  return registers + lists + bank + keyed + packs + texts + vectors + places + series > 0;
+  const { registers, lists, bank, keyed, packs, texts, vectors, edges, places, series } = settings;
+  return registers + lists + bank + keyed + packs + texts + vectors + edges + places + series > 0;
 }
 
 /**

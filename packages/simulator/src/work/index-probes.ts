@@ -11,7 +11,7 @@ import {
   shapeOf,
   unmetered,
 } from '@themisdb/models';
-import type { StoredRecord } from '@themisdb/storage';
+import { edgeUuid, type StoredRecord } from '@themisdb/storage';
 import { bestFirst, hitsOf, valueIn, type Hit, type IndexProbe } from './indexed.ts';
 
 const words = ['ant', 'bee', 'cat', 'dog', 'eel', 'fox'];
@@ -58,17 +58,34 @@ function numbers(count: number): (prng: Prng) => Value {
   return (prng) => Array.from({ length: count }, () => prng.float() - 0.5);
 }
 
+/** Half of the searches have a filter, which the index tests in memory. */
+const levelMin = (target: Value): number | undefined =>
+  (target as number[])[0]! > 0 ? -0.3 : undefined;
+const passes = (record: StoredRecord, target: Value): boolean =>
+  (record.read({ steps: ['level'] }) as number) > (levelMin(target) ?? -1);
+
 export const vectors: IndexProbe = {
   collection: 'vectors',
   index: { type: 'vector', params: objectFrom({ dimension: 4, metric: 'cosine' }) },
   drawValue: numbers(4),
+  documentOf: (value) => ({ value, level: (value as number[])[1]! }),
   drawQuery: numbers(4),
   scan: (records, target) =>
-    records.map((record) => ({
-      record,
-      score: cosine(valueIn(record) as number[], target as number[]),
-    })),
-  search: hitsOf,
+    records
+      .filter((record) => passes(record, target))
+      .map((record) => ({
+        record,
+        score: cosine(valueIn(record) as number[], target as number[]),
+      })),
+  async search(searched, target) {
+    const least = levelMin(target);
+    const hits = await hitsOf(
+      searched,
+      target,
+      least === undefined ? [] : [[['level'], '>', least]],
+    );
+    return hits.filter(({ record }) => passes(record, target));
+  },
 };
 
 const metres = 50_000;
@@ -100,5 +117,31 @@ export const places: IndexProbe = {
     if (!records.every((record) => record !== undefined))
       throw new Error('a geo index has an entry without a record');
     return bestFirst(near(records, centre));
+  },
+};
+
+const drawVertex = (prng: Prng): string => `edges/${prng.below(4)}`;
+const numberOf = (vertex: string): number => Number(vertex.at(-1));
+
+/** Adjacency lists. The score of an edge is the number of the vertex that it leads to. */
+export const edges: IndexProbe = {
+  collection: 'edges',
+  index: { type: 'persistent' },
+  drawValue: (prng) => [drawVertex(prng), drawVertex(prng)],
+  documentOf: (value) => ({ value, _from: (value as string[])[0]!, _to: (value as string[])[1]! }),
+  drawQuery: drawVertex,
+  scan: (records, vertex) =>
+    records.flatMap((record) => {
+      const [from, to] = valueIn(record) as string[];
+      return from === vertex ? [{ record, score: numberOf(to!) }] : [];
+    }),
+  async search({ t, collection }, vertex) {
+    const [list] = await t.edges(collection, { end: '_from', vertices: [vertex as string] });
+    if (list === undefined) return undefined;
+    const records = await t.getMany(
+      collection,
+      list.targets.map((_, i) => edgeUuid(list, i)),
+    );
+    return bestFirst(list.targets.map((to, i) => ({ record: records[i]!, score: numberOf(to) })));
   },
 };

@@ -1,6 +1,7 @@
 import { hasCode, type Prng, type Value } from '@themisdb/base';
 import type {
   CollectionInfo,
+  Comparison,
   IndexInfo,
   IndexSpec,
   StoredRecord,
@@ -31,11 +32,13 @@ export interface IndexProbe {
   readonly collection: string;
   readonly index: Omit<IndexSpec, 'fields'>;
   drawValue(prng: Prng): Value;
+  /** The document for a value, if it needs more attributes. */
+  documentOf?(value: Value): Readonly<Record<string, Value>>;
   drawQuery(prng: Prng): Value;
   /** The hits among all records, in any order. */
   scan(records: readonly StoredRecord[], query: Value, index: IndexInfo): Hit[];
-  /** The hits by the index, best first. */
-  search(searched: Searched, query: Value): Promise<Hit[]>;
+  /** The hits by the index, best first; undefined where it may decline to answer. */
+  search(searched: Searched, query: Value): Promise<Hit[] | undefined>;
 }
 
 /**
@@ -82,7 +85,8 @@ export class Indexed implements Workload {
         const collection = collectionOf(t, this.#probe.collection);
         for (const { key, value } of changes) {
           const there = await readOf(t, collection, key);
-          if (value !== undefined) await put(t, collection, key, { value }, there);
+          if (value !== undefined)
+            await put(t, collection, key, this.#probe.documentOf?.(value) ?? { value }, there);
           else if (there !== undefined) await t.remove(collection, there.uuid);
         }
         if (query !== undefined) this.#report(await this.#difference(t, query), 'before a commit');
@@ -107,7 +111,9 @@ export class Indexed implements Workload {
     const records: StoredRecord[] = [];
     for await (const batch of t.scan(collection)) records.push(...batch);
     const scanned = shown(bestFirst(this.#probe.scan(records, query, index)));
-    const searched = shown(await this.#probe.search({ t, collection, index }, query));
+    const hits = await this.#probe.search({ t, collection, index }, query);
+    if (hits === undefined) return undefined;
+    const searched = shown(hits);
     this.#world.marks.hit(`${collection.name} searched`);
     return scanned === searched ? undefined : `${scanned} when read, ${searched} when searched`;
   }
@@ -141,9 +147,14 @@ export function bestFirst(hits: readonly Hit[]): Hit[] {
 }
 
 /** All hits of a resident index. */
-export async function hitsOf({ t, collection, index }: Searched, query: Value): Promise<Hit[]> {
+export async function hitsOf(
+  { t, collection, index }: Searched,
+  query: Value,
+  where: readonly Comparison[] = [],
+): Promise<Hit[]> {
   const hits: Hit[] = [];
-  for await (const found of t.search(collection, index, { query, wanted: 5 })) hits.push(...found);
+  for await (const found of t.search(collection, index, { query, wanted: 5, where }))
+    hits.push(...found);
   return hits;
 }
 

@@ -4,7 +4,7 @@ import { giveUpReads } from './abandoned-reads.ts';
 import { Bank } from './bank.ts';
 import { Feed } from './feed.ts';
 import { Flood } from './flood.ts';
-import { places, texts, vectors } from './index-probes.ts';
+import { edges, places, texts, vectors } from './index-probes.ts';
 import { Indexed } from './indexed.ts';
 import { Keyed } from './keyed.ts';
 import { Lists } from './lists.ts';
@@ -23,6 +23,7 @@ const parts: Partial<Record<SettingName, (world: World) => Workload>> = {
   packs: (world) => new Packs(world),
   texts: (world) => new Indexed(world, texts),
   vectors: (world) => new Indexed(world, vectors),
+  edges: (world) => new Indexed(world, edges),
   places: (world) => new Indexed(world, places),
   series: (world) => new Series(world),
 };

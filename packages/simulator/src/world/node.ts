@@ -1,12 +1,12 @@
 import { hasCode, InvariantError, type Prng } from '@themisdb/base';
 import { ShardAccess } from '@themisdb/cluster';
-import { indexKinds } from '@themisdb/models';
 import { NodeReplicas, type Replica } from '@themisdb/replication';
 import { equalArcs } from '@themisdb/sharding';
 import { SpanningStore, type Shard } from '@themisdb/storage';
 import { openWal, type WalRecord } from '@themisdb/wal';
 import type { Marks } from '../run/marks.ts';
 import type { Settings } from '../run/settings.ts';
+import { indexKinds } from './index-kinds.ts';
 import { stateOf } from './engine-state.ts';
 import type { NodeEnv } from './node-env.ts';
 import { SlowEngine } from './slow-engine.ts';

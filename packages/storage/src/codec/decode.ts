@@ -138,13 +138,13 @@ const floatsMin = 32;
 function readMostlyFloats(length: number): Value[] {
   const bytes = source;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const out: Value[] = [];
+  const out = new Array<Value>(Math.min(length, bytes.length));
   for (let i = 0; i < length; i++) {
     const value = bytes[at] === 0xcb && at + 9 <= bytes.length ? view.getFloat64(at + 1) : NaN;
     if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) {
-      out.push(value);
+      out[i] = value;
       at += 9;
-    } else out.push(read());
+    } else out[i] = read();
   }
   return out;
 }

@@ -15,7 +15,8 @@ import type { StoredRecord } from './transaction.ts';
  * All calls are synchronous, and none may take longer than a few milliseconds.
  *
  * What differs from `persistent` and its like: an index that was just opened is filled in the background
- * (`IndexStatistics.resident` tells how far it is); searches wait for that, and never see a part.
+ * (`IndexStatistics.resident` tells how far it is); searches wait for that for a while, then end with INDEX_LOADING. They
+ * never see a part.
  */
 export interface ResidentIndex {
   /**
@@ -75,7 +76,16 @@ export interface SearchRequest {
   readonly wanted?: number | undefined;
   /** Only these entities are looked for, as some condition needs no others. */
   readonly among?: ReadonlySet<Uuid> | undefined;
+  /** What fails one of these may be left out. The reader still has to test the hits. */
+  readonly where?: readonly Comparison[] | undefined;
 }
+
+/** Compares an attribute, given by its steps, with a value as AQL does. */
+export type Comparison = readonly [
+  steps: readonly string[],
+  operator: '==' | '<' | '<=' | '>' | '>=' | 'IN',
+  value: Value,
+];
 
 export interface SlotHit {
   readonly slot: number;
@@ -95,8 +105,8 @@ export interface SlotSet {
   has(slot: number): boolean;
   /** All visible slots are below. */
   readonly end: number;
-  /** Given where it is known that only these slots are visible; in rising order. */
-  readonly few?: readonly number[];
+  /** Given where it is known that exactly these slots are visible; in rising order. */
+  readonly few?: Int32Array;
   /** Whether every slot below `end` is visible. */
   readonly isWhole: boolean;
   /** Sets with equal numbers and equal ends hold the same slots; undefined where that is not known. */

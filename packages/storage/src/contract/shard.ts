@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { OwnedRanges } from '../transfer/owned.ts';
 import type { SearchRequest } from './resident-index.ts';
 import type { Timestamp, Transaction } from './transaction.ts';
@@ -91,6 +92,8 @@ export interface OpenState {
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncIterableIterator<KvEntry[]>;
   /** What `Transaction.search` gives of the entities on this shard, for the index with this id. */
   search(index: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void>;
+  /** As `Transaction.edges`, for the collection with this id. */
+  edges(collection: number, request: EdgeRequest): Promise<EdgeLists>;
   /** As `Transaction.measure`. */
   measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void>;
   /** Runs a fragment of a query here, where the entities are. */

@@ -1,5 +1,6 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
 import type { SearchHit, SearchRequest } from './resident-index.ts';
 import type { PathReader } from '../codec/path-reader.ts';
@@ -185,6 +186,11 @@ export interface Transaction {
     range: IndexRange,
     request?: ScanRequest,
   ): AsyncIterableIterator<IndexEntry[]>;
+  /**
+   * The edges of many vertices from adjacency lists in memory, with one request a shard. There are none for transactions
+   * that write, for very large vertices, and while the lists are not loaded; being asked for is what loads them.
+   */
+  edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists>;
   /**
    * Searches a resident index: hits best first, the transaction's own writes among them, until there are no more. An
    * empty list lets the caller see to deadlines and to others, while the search is at work or the index is still

@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, uuidFromBytes } from '@themisdb/protocol';
+import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import { pagedScan, type PagedBatch } from '../cache/paged-scan.ts';
 import type { StoreContext } from '../context.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
@@ -113,6 +114,11 @@ export class StateReader implements OpenState {
         const { recordKey: key, envelope: value } = record as CommittedRecord;
         return { key, value, score };
       });
+  }
+
+  edges(collectionId: number, request: EdgeRequest): Promise<EdgeLists> {
+    const changes = this.#changesOf({ collectionId });
+    return this.#context.indexReader.edges(this.#state.view, collectionId, request, changes);
   }
 
   measure(id: number, query: Value): AsyncGenerator<void, readonly number[], void> {

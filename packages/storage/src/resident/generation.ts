@@ -1,25 +1,37 @@
 import { assert, compareBytes, type Env, type Value } from '@themisdb/base';
-import type { KvEngine, KvSnapshot } from '@themisdb/kv';
+import type { KvEngine, KvEntry } from '@themisdb/kv';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { IndexSearch, ResidentIndex, SearchRequest } from '../contract/resident-index.ts';
+import type {
+  IndexSearch,
+  ResidentIndex,
+  SearchRequest,
+  SlotSet,
+} from '../contract/resident-index.ts';
 import { keyText, ownedPrefixBytes, rangeOf, type KeyText } from '../keys.ts';
 import { closingError } from '../log/errors.ts';
 import { CommittedRecord } from '../record.ts';
+import type { Views } from '../transaction/views.ts';
+import { Column } from './column.ts';
 import { SlotTable } from './slot-table.ts';
 
 const noBytes = new Uint8Array(0);
 const waitingMaxDefault = 1000;
+const columnsMax = 16;
 
-export interface GenerationParts {
+/** What is fed with the versions of entities: a resident index, or adjacency lists. */
+export type SlotIndex = Pick<ResidentIndex, 'put' | 'work' | 'waiting' | 'waitingMax' | 'bytes'>;
+
+export interface GenerationParts<Index> {
   readonly env: Env;
   readonly engine: KvEngine;
   readonly collection: CollectionInfo;
   /** What all record keys of the collection start with. */
   readonly prefix: Uint8Array;
-  readonly index: ResidentIndex;
-  /** The log index of the state that the engine shows now. */
-  readonly from: number;
+  readonly views: Views;
+  open(table: SlotTable): Index;
+  /** Whether there is memory for something that only saves time. */
+  canSpare(bytes: number): boolean;
   /** Records there are, roughly; for progress. */
   readonly expected: number;
   /** Called now and then while the index is loaded: there may be no memory for it. */
@@ -30,7 +42,7 @@ export interface GenerationParts {
  * One resident index as it was made from the records at one moment, and kept up with every command applied since. It
  * answers for snapshots from that moment on, once it is loaded.
  */
-export class Generation {
+export class Generation<Index extends SlotIndex = ResidentIndex> {
   readonly from: number;
   readonly expected: number;
   /** Resolves when all records are in; rejects with what went wrong. */
@@ -38,26 +50,38 @@ export class Generation {
   isLoaded = false;
   isStopped = false;
   readonly table: SlotTable = new SlotTable();
-  readonly index: ResidentIndex;
-  readonly #parts: GenerationParts;
+  readonly index: Index;
+  /** The attributes that searches have filtered by. They may be dropped at any time. */
+  readonly columns: Map<string, Column> = new Map();
+  /** Resolves when nothing reads the engine for it any more. */
+  idle: Promise<unknown>;
+  readonly #parts: GenerationParts<Index>;
   /** While loading: what was written since, with the log index of the first write. */
   readonly #written = new Map<KeyText, number>();
   readonly #cleared: { readonly gte: Uint8Array; readonly lt: Uint8Array; readonly at: number }[] =
     [];
 
-  constructor(parts: GenerationParts) {
+  constructor(parts: GenerationParts<Index>) {
     this.#parts = parts;
-    this.from = parts.from;
+    this.from = parts.views.current.index;
     this.expected = parts.expected;
-    this.index = parts.index;
-    // Taken now: the engine may be written to before the first read.
-    this.loaded = this.#load(parts.engine.snapshot());
-    this.loaded.catch(() => undefined);
+    this.index = parts.open(this.table);
+    this.loaded = this.#load();
+    this.idle = this.loaded.catch(() => undefined);
+  }
+
+  get bytes(): number {
+    let bytes = this.table.bytes + this.index.bytes;
+    for (const column of this.columns.values()) bytes += column.bytes;
+    return bytes;
   }
 
   put(key: Uint8Array, value: Uint8Array, at: number): void {
     this.remove(key, at);
-    this.index.put(this.table.add(key, ownedPrefixBytes, at), this.#record(key, value));
+    const slot = this.table.add(key, ownedPrefixBytes, at);
+    const record = this.#record(key, value);
+    this.index.put(slot, record);
+    for (const column of this.columns.values()) column.put(slot, record);
   }
 
   remove(key: Uint8Array, at: number): void {
@@ -79,24 +103,31 @@ export class Generation {
   }
 
   /** What the snapshot of a log index sees of it; with `keys`, only of the entities with these record keys. */
-  search(request: SearchRequest, at: number, keys?: readonly Uint8Array[]): IndexSearch {
+  search(
+    this: Generation,
+    request: SearchRequest,
+    at: number,
+    keys?: readonly Uint8Array[],
+  ): IndexSearch {
     const visible = this.table.visibleAt(at);
-    if (keys === undefined) return this.index.search(request, visible);
-    const slots = keys.map((key) => this.table.findAt(key, ownedPrefixBytes, at));
-    const few = slots.filter((slot) => slot !== undefined).sort((a, b) => a - b);
-    const all = new Set(few);
-    return this.index.search(request, {
-      end: visible.end,
-      at: undefined,
-      isWhole: false,
-      few,
-      has: (slot) => all.has(slot),
-      compare: (a, b) => visible.compare(a, b),
-    });
+    let few: Int32Array | undefined = keys && Int32Array.from(this.slotsOf(keys, at)).sort();
+    for (const comparison of request.where ?? []) {
+      const column = this.#columnOf(comparison[0]);
+      if (column?.isLoaded === true) few = column.select(comparison, few, visible.end);
+    }
+    return this.index.search(request, few === undefined ? visible : narrowed(visible, few));
+  }
+
+  /** The slots that the snapshot of a log index has for some record keys. */
+  slotsOf(keys: readonly Uint8Array[], at: number): number[] {
+    return keys
+      .map((key) => this.table.findAt(key, ownedPrefixBytes, at))
+      .filter((slot) => slot !== undefined);
   }
 
   /** As `search`, for `ResidentIndex.measure`. `written` are entities that the transaction sees otherwise. */
   measure(
+    this: Generation,
     query: Value,
     at: number,
     written: ReadonlySet<Uuid>,
@@ -123,19 +154,50 @@ export class Generation {
     this.isStopped = true;
   }
 
-  async #load(snapshot: KvSnapshot): Promise<void> {
-    const { engine, env, prefix } = this.#parts;
-    const { waitingMax = waitingMaxDefault } = this.index;
+  /** The first search that filters by an attribute begins to load it. */
+  #columnOf(steps: readonly string[]): Column | undefined {
+    const name = JSON.stringify(steps);
+    const known = this.columns.get(name);
+    if (known !== undefined || this.columns.size >= columnsMax || this.isStopped) return known;
+    if (!this.#parts.canSpare(8 * this.table.count)) return undefined;
+    const column = new Column(steps, this.table.count);
+    this.columns.set(name, column);
+    // A column that could not be loaded is never used.
+    this.idle = Promise.allSettled([this.idle, this.#loadColumn(column)]);
+    return column;
+  }
+
+  async #loadColumn(column: Column): Promise<void> {
+    const at = this.#parts.views.current.index;
+    for await (const batch of this.#records())
+      for (const { key, value } of batch)
+        column.put(this.table.findAt(key, ownedPrefixBytes, at)!, this.#record(key, value));
+    column.isLoaded = true;
+  }
+
+  /** All records of the current view. Others have their turn after each batch. */
+  async *#records(): AsyncGenerator<readonly KvEntry[], void> {
+    const { engine, env, prefix, views } = this.#parts;
+    const view = views.current;
+    view.hold();
     try {
-      for await (const batch of engine.scan(rangeOf(prefix), { snapshot })) {
+      for await (const batch of engine.scan(rangeOf(prefix), { snapshot: view.snapshot() })) {
         if (this.isStopped) throw closingError();
-        for (const { key, value } of batch) this.#add(key, value);
-        this.#parts.onGrown();
-        do await env.timers.yield();
-        while ((this.index.waiting ?? 0) > waitingMax && this.index.work?.() === true);
+        yield batch;
+        await env.timers.yield();
       }
     } finally {
-      snapshot.release();
+      view.release();
+    }
+  }
+
+  async #load(): Promise<void> {
+    const { waitingMax = waitingMaxDefault } = this.index;
+    for await (const batch of this.#records()) {
+      for (const { key, value } of batch) this.#add(key, value);
+      this.#parts.onGrown();
+      while ((this.index.waiting ?? 0) > waitingMax && this.index.work?.() === true)
+        await this.#parts.env.timers.yield();
     }
     this.isLoaded = true;
     this.#written.clear();
@@ -164,4 +226,25 @@ export class Generation {
   #record(key: Uint8Array, value: Uint8Array): CommittedRecord {
     return new CommittedRecord(this.#parts.collection, key, value);
   }
+}
+
+/** Those of some slots, in rising order, that are visible. The list is overwritten. */
+function narrowed(visible: SlotSet, slots: Int32Array): SlotSet {
+  let count = visible.isWhole ? slots.length : 0;
+  for (let i = count; i < slots.length; i++) if (visible.has(slots[i]!)) slots[count++] = slots[i]!;
+  const few = slots.subarray(0, count);
+  const has = (slot: number): boolean => {
+    let at = 0;
+    for (let left = count; left > 1; left -= left >> 1)
+      if (few[at + (left >> 1)]! <= slot) at += left >> 1;
+    return few[at] === slot;
+  };
+  return {
+    end: visible.end,
+    at: undefined,
+    isWhole: false,
+    few,
+    has,
+    compare: (a, b) => visible.compare(a, b),
+  };
 }

@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { SearchHit, SearchRequest } from '../contract/resident-index.ts';
 import type { StoredRecord } from '../contract/transaction.ts';
@@ -16,6 +17,12 @@ export interface IndexReader {
     request: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void>;
+  edges(
+    view: View,
+    collectionId: number,
+    request: EdgeRequest,
+    changes: readonly EntityChange[],
+  ): Promise<EdgeLists>;
   measure(
     view: View,
     index: IndexInfo,

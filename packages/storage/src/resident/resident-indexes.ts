@@ -13,7 +13,8 @@ import type { IndexKinds } from '../index/kinds.ts';
 import { ownerOf, space, spaceOf, type KeySpace } from '../keys.ts';
 import type { Counters } from '../log/counters.ts';
 import type { Views } from '../transaction/views.ts';
-import { Generation } from './generation.ts';
+import { Adjacency } from './adjacency.ts';
+import { Generation, type SlotIndex } from './generation.ts';
 
 export interface ResidentParts {
   readonly env: Env;
@@ -29,13 +30,19 @@ export interface ResidentParts {
 interface Resident {
   readonly index: IndexInfo;
   readonly collection: CollectionInfo;
-  generations: readonly Generation[];
+  /** Adjacency lists stand under the index on `_from`. Queries can do without them. */
+  readonly isAdjacency?: boolean;
+  generations: readonly Generation<SlotIndex>[];
   /** Set when it was given up for lack of memory: what it would take, roughly. */
   bytesNeeded?: number;
 }
 
 /** Fewer dead slots are not worth a new generation. */
 const deadMin = 1000;
+/** Adjacency lists are loaded once traversals have asked for one vertex for each so many edges. */
+const edgesPerVertexAsked = 1000;
+const bytesPerEdge = 120;
+const progressEveryMs = 5000;
 
 /**
  * The resident indexes of a store, as the catalog has them. The pipeline tells what it applies: first `note`, once
@@ -44,9 +51,12 @@ const deadMin = 1000;
 export class ResidentIndexes implements MemoryHolder {
   readonly #parts: ResidentParts;
   readonly #byId = new Map<number, Resident>();
+  /** By collection, the vertices asked for while it had no adjacency lists. */
+  readonly #verticesAsked = new Map<number, number>();
   #catalog: CatalogView | undefined;
   #work: Promise<void> | undefined;
   #isClosed = false;
+  #wasTight = false;
 
   constructor(parts: ResidentParts) {
     this.#parts = parts;
@@ -107,15 +117,33 @@ export class ResidentIndexes implements MemoryHolder {
     const generations = resident?.generations ?? [];
     const fitting = generations.filter(({ from }) => from <= at);
     const found = fitting.findLast(({ isLoaded }) => isLoaded) ?? fitting.at(-1);
-    if (found !== undefined) return found;
+    if (found !== undefined) return found as Generation;
     throw themisError('WRITE_CONFLICT', {
       message: `index "${index.name}" was made anew since this transaction began; begin another one`,
     });
   }
 
+  /** The adjacency lists for a snapshot, if they are loaded. `vertices`: how many the caller wants to read. */
+  adjacency(collectionId: number, at: number, vertices: number): Generation<Adjacency> | undefined {
+    const collection = this.#catalog?.byId(collectionId);
+    const index = collection?.indexes.find(({ fields }) => fields[0] === '_from');
+    if (collection?.type !== 'edge' || index === undefined || this.#isClosed) return undefined;
+    const generations = this.#byId.get(index.id)?.generations as
+      readonly Generation<Adjacency>[] | undefined;
+    if (generations !== undefined)
+      return generations.findLast(({ from, isLoaded }) => isLoaded && from <= at);
+    const asked = (this.#verticesAsked.get(collectionId) ?? 0) + vertices;
+    this.#verticesAsked.set(collectionId, asked);
+    const edges = this.#parts.counters.get(collectionId);
+    if (asked * edgesPerVertexAsked >= edges && this.#canSpare(edges * bytesPerEdge))
+      this.#add({ index, collection, isAdjacency: true, generations: [] });
+    return undefined;
+  }
+
   /** Resolves when the index answers at this replica. INDEX_OVER_MEMORY. */
   async loaded(index: IndexInfo): Promise<void> {
     const resident = this.#byId.get(index.id);
+    if (resident?.isAdjacency === true) return;
     await resident?.generations.at(-1)?.loaded.catch((error: unknown) => {
       if (resident.bytesNeeded === undefined) throw error;
     });
@@ -124,7 +152,8 @@ export class ResidentIndexes implements MemoryHolder {
 
   estimate(index: IndexInfo, query: Value): number | undefined {
     const generations = this.#byId.get(index.id)?.generations ?? [];
-    return generations.find(({ isLoaded }) => isLoaded)?.index.estimate?.(query);
+    const loaded = generations.find(({ isLoaded }) => isLoaded) as Generation | undefined;
+    return loaded?.index.estimate?.(query);
   }
 
   statistics(index: IndexInfo): ResidentStatistics | undefined {
@@ -151,7 +180,7 @@ export class ResidentIndexes implements MemoryHolder {
     this.#parts.memory.leave(this);
     const all = [...this.#byId.values()].flatMap(({ generations }) => generations);
     for (const each of all) each.stop();
-    await Promise.allSettled([this.#work, ...all.map(({ loaded }) => loaded)]);
+    await Promise.allSettled([this.#work, ...all.map(({ idle }) => idle)]);
   }
 
   #followCatalog(catalog: CatalogView): void {
@@ -160,12 +189,9 @@ export class ResidentIndexes implements MemoryHolder {
     const gone = new Set(this.#byId.keys());
     for (const collection of catalog.all()) {
       for (const index of collection.indexes) {
-        if (!indexKinds.isResident(index)) continue;
         gone.delete(index.id);
-        if (this.#byId.has(index.id)) continue;
-        const resident: Resident = { index, collection, generations: [] };
-        resident.generations = [this.#begin(resident)];
-        this.#byId.set(index.id, resident);
+        if (indexKinds.isResident(index) && !this.#byId.has(index.id))
+          this.#add({ index, collection, generations: [] });
       }
     }
     for (const id of gone) {
@@ -179,6 +205,16 @@ export class ResidentIndexes implements MemoryHolder {
       delete resident.bytesNeeded;
       resident.generations = [this.#begin(resident)];
     }
+  }
+
+  #add(resident: Resident): void {
+    resident.generations = [this.#begin(resident)];
+    this.#byId.set(resident.index.id, resident);
+  }
+
+  /** What only saves time is made as long as half of the memory stays free. */
+  #canSpare(bytes: number): boolean {
+    return this.bytes + bytes <= this.#parts.memory.bytesFor(this) / 2;
   }
 
   /** Replaces an index of which more than half is dead, and drops the old one when nobody reads it any more. */
@@ -195,24 +231,49 @@ export class ResidentIndexes implements MemoryHolder {
       resident.generations = [...generations, this.#begin(resident)];
   }
 
-  /** Gives indexes up, the largest first, until the others fit. */
+  /** Gives up columns, then adjacency lists, then indexes, the largest first, until the rest fits. */
   #saveMemory(): void {
     const { memory, env } = this.#parts;
-    while (this.bytes > memory.bytesFor(this)) {
-      const [largest] = [...this.#byId.values()].sort((a, b) => bytesOf(b) - bytesOf(a));
-      const { generations, index, collection } = largest!;
-      const { table, expected } = generations.at(-1)!;
-      const share = Math.min(1, Math.max(1, table.living) / Math.max(1, expected));
-      largest!.bytesNeeded = Math.round(bytesOf(largest!) / share);
-      largest!.generations = [];
-      for (const each of generations) each.stop();
-      const fields = { collection: collection.name, index: index.name };
-      env.log.write('warn', 'an index is given up: it takes too much memory', {
-        ...fields,
-        needed: largest!.bytesNeeded,
-        allowed: memory.bytesMax,
-      });
-    }
+    const all = [...this.#byId.values()];
+    for (const resident of all)
+      if (resident.generations.some(({ index }) => index instanceof Adjacency && index.isFull))
+        this.#giveUp(resident);
+    const share = (): number => this.bytes / memory.bytesFor(this);
+    const isTight = share() > 0.8;
+    if (isTight && !this.#wasTight)
+      env.log.write(
+        'warn',
+        'indexes take more than 80 % of the memory that indexMemoryBytes allows',
+        { allowed: memory.bytesMax },
+      );
+    this.#wasTight = isTight;
+    if (share() <= 1) return;
+    for (const { columns } of all.flatMap(({ generations }) => generations)) columns.clear();
+    all.sort(
+      (a, b) =>
+        Number(b.isAdjacency ?? false) - Number(a.isAdjacency ?? false) || bytesOf(b) - bytesOf(a),
+    );
+    for (const resident of all)
+      if (share() > 1 && resident.generations.length > 0) this.#giveUp(resident);
+  }
+
+  #giveUp(resident: Resident): void {
+    const { memory, env } = this.#parts;
+    const { generations, index, collection, isAdjacency = false } = resident;
+    const { table, expected } = generations.at(-1)!;
+    const share = Math.min(1, Math.max(1, table.living) / Math.max(1, expected));
+    resident.bytesNeeded = Math.round(bytesOf(resident) / share);
+    resident.generations = [];
+    for (const each of generations) each.stop();
+    const message = isAdjacency
+      ? 'adjacency lists take too much memory: traversals read the index on disk'
+      : 'an index is given up: it takes too much memory';
+    env.log.write('warn', message, {
+      collection: collection.name,
+      index: index.name,
+      needed: resident.bytesNeeded,
+      allowed: memory.bytesMax,
+    });
   }
 
   #overMemory({ index, bytesNeeded = 0 }: Resident): Error {
@@ -224,24 +285,36 @@ export class ResidentIndexes implements MemoryHolder {
     });
   }
 
-  #begin({ index, collection }: Pick<Resident, 'index' | 'collection'>): Generation {
+  #begin({ index, collection, isAdjacency = false }: Resident): Generation<SlotIndex> {
     const { env, engine, keys, views, counters, indexKinds } = this.#parts;
-    const generation = new Generation({
+    const fields = { collection: collection.name, index: index.name };
+    let toldMs = env.clock.monotonicMs();
+    const generation: Generation<SlotIndex> = new Generation<SlotIndex>({
       env,
       engine,
       collection,
       prefix: keys.owned(space.record, collection.id),
-      index: indexKinds.of(index).open!(index),
-      from: views.current.index,
+      views,
+      open: (table) => (isAdjacency ? new Adjacency(table) : indexKinds.of(index).open!(index)),
+      canSpare: (bytes) => this.#canSpare(bytes),
       expected: counters.get(collection.id),
-      onGrown: () => this.#saveMemory(),
+      onGrown: () => {
+        this.#saveMemory();
+        if (env.clock.monotonicMs() < toldMs + progressEveryMs) return;
+        toldMs = env.clock.monotonicMs();
+        const { table, expected } = generation;
+        env.log.write('info', 'an index is being loaded into memory', {
+          ...fields,
+          entities: table.living,
+          expected,
+        });
+      },
     });
     generation.loaded.then(
       () => this.#startWork(),
       (error: unknown) => {
         if (generation.isStopped || hasCode(error, 'STORE_FAILED')) return;
-        const fields = { collection: collection.name, index: index.name, error: String(error) };
-        env.log.write('error', 'an index could not be loaded', fields);
+        env.log.write('error', 'an index could not be loaded', { ...fields, error: String(error) });
       },
     );
     return generation;
@@ -268,5 +341,5 @@ export class ResidentIndexes implements MemoryHolder {
 }
 
 function bytesOf({ generations }: Resident): number {
-  return generations.reduce((sum, { table, index }) => sum + table.bytes + index.bytes, 0);
+  return generations.reduce((sum, { bytes }) => sum + bytes, 0);
 }

@@ -1,9 +1,10 @@
 import { assert, type Value } from '@themisdb/base';
-import type { Uuid } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
+import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { StoreContext } from '../context.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { EntityChange, IndexReader } from './index-reader.ts';
-import type { IndexSearch, SearchHit, SearchRequest } from '../contract/resident-index.ts';
+import type { IndexSearch, SearchHit, SearchRequest, SlotHit } from '../contract/resident-index.ts';
 import type { StoredRecord } from '../contract/transaction.ts';
 import { CommittedRecord } from '../record.ts';
 import type { View } from '../transaction/views.ts';
@@ -12,6 +13,7 @@ import { hitOrder } from './hit-order.ts';
 
 /** How often a search that waits for its index lets the reader look at its own deadline. */
 const waitMs = 20;
+const waitMsMax = 10_000;
 
 type Context = Pick<StoreContext, 'engine' | 'env' | 'keys' | 'residents' | 'tokenOf'>;
 
@@ -44,8 +46,7 @@ export class ResidentReader implements IndexReader {
     let held = changed
       .flatMap(({ after }) => (after === undefined ? [] : hitOf(search, after)))
       .sort(bestFirst);
-    for (const slots of search.hits()) {
-      const worst = slots.at(-1);
+    for (const { slots, worst } of portionsOf(search, wanted)) {
       const committed = slots.flatMap(({ slot, score }) => {
         const uuid = generation.uuidOf(slot);
         return isChanged.has(uuid) ? [] : [{ uuid, score }];
@@ -82,12 +83,37 @@ export class ResidentReader implements IndexReader {
     return totals;
   }
 
+  async edges(
+    view: View,
+    collectionId: number,
+    request: EdgeRequest,
+    changes: readonly EntityChange[],
+  ): Promise<EdgeLists> {
+    const generation = this.#context.residents.adjacency(
+      collectionId,
+      view.index,
+      request.vertices.length,
+    );
+    if (generation === undefined) return [];
+    const visible = generation.table.visibleAt(view.index);
+    if (changes.length === 0) return generation.index.read(request, (slot) => visible.has(slot));
+    const keys = changes.map(({ uuid }) => this.#recordKey({ collectionId }, uuid));
+    const replaced = new Set(generation.slotsOf(keys, view.index));
+    const path = { steps: [request.end] };
+    const incomplete = new Set(changes.map(({ after }) => after?.read(path)));
+    return generation.index
+      .read(request, (slot) => visible.has(slot) && !replaced.has(slot))
+      .map((list, i) => (incomplete.has(request.vertices[i]) ? undefined : list));
+  }
+
   /** The index as the view needs it; yields while it is still being loaded. */
   async *#loaded(index: IndexInfo, view: View): AsyncGenerator<void, Generation, void> {
     const { residents, env } = this.#context;
+    const endMs = env.clock.monotonicMs() + waitMsMax;
     for (;;) {
       const generation = residents.find(index, view.index);
       if (generation.isLoaded) return generation;
+      if (env.clock.monotonicMs() >= endMs) throw stillLoading(index, generation);
       yield;
       await Promise.race([generation.loaded, env.timers.sleep(waitMs)]);
     }
@@ -110,9 +136,37 @@ export class ResidentReader implements IndexReader {
     });
   }
 
-  #recordKey({ collectionId }: IndexInfo, uuid: Uuid): Uint8Array {
+  #recordKey({ collectionId }: Pick<IndexInfo, 'collectionId'>, uuid: Uuid): Uint8Array {
     const { keys, tokenOf } = this.#context;
     return keys.record(collectionId, tokenOf(uuid), uuid);
+  }
+}
+
+function stillLoading({ name }: IndexInfo, { table, expected }: Generation): Error {
+  return themisError('INDEX_LOADING', {
+    message: `index "${name}" is being loaded into memory and has ${table.living} of about ${expected} entities; try again shortly`,
+    details: { index: name, entities: table.living, expected },
+  });
+}
+
+interface Portion {
+  readonly slots: readonly SlotHit[];
+  /** No later hit has a better estimate. */
+  readonly worst: SlotHit | undefined;
+}
+
+/** The hits whose records are read together. Of estimates, these are at first only those that may be among the wanted. */
+function* portionsOf(search: IndexSearch, wanted: number | undefined): Generator<Portion, void> {
+  const { error } = search;
+  for (const slots of search.hits()) {
+    const last = wanted === undefined ? undefined : slots[wanted - 1];
+    // The estimate of the last one is off as well, but rarely by much.
+    const cut =
+      last === undefined || error === undefined
+        ? -1
+        : slots.findIndex(({ score }) => score < last.score - 1.25 * error);
+    if (cut > 0) yield { slots: slots.slice(0, cut), worst: slots[cut] };
+    yield { slots: cut > 0 ? slots.slice(cut) : slots, worst: slots.at(-1) };
   }
 }
 

@@ -187,3 +187,66 @@ test('an index that takes too much memory is given up, and comes back when there
     await wal.close();
   });
 });
+
+test('adjacency lists give way to an index that needs their memory', async () => {
+  const env = makeSimEnv(5);
+  await env.run(async () => {
+    const { store, wal } = await openTestStore(env, undefined, {
+      indexKinds,
+      indexMemoryBytes: 120_000,
+    });
+    const links = await store.createCollection('default', { name: 'links', type: 'edge' });
+    const c = await store.createCollection('default', { name: 'c' });
+    await write(store, async (t) => {
+      for (let i = 0; i < 400; i++) await t.insert(links, doc({ _from: 'c/a', _to: 'c/b' }));
+      for (let i = 0; i < 1500; i++) await t.insert(c, doc({ n: i }));
+    });
+    const t = store.begin({ readOnly: true });
+    const degree = async (): Promise<unknown> =>
+      (await t.edges(links, { end: '_from', vertices: ['c/a'] }))[0]?.targets.length;
+    expect(await degree()).toBeUndefined();
+    await env.timers.sleep(100);
+    expect(await degree()).toBe(400);
+    const index = await store.createIndex(c, spec);
+    expect(store.indexStatistics(index).resident?.state).toBe('ready');
+    expect(await degree()).toBeUndefined();
+    t.rollback();
+    await store.close();
+    await wal.close();
+  });
+});
+
+test('a search of an index that is slow to load says how far it is, and others go on', async () => {
+  const env = makeSimEnv(6);
+  await env.run(async () => {
+    const first = await openTestStore(env, undefined, { indexKinds });
+    const c = await first.store.createCollection('default', { name: 'c' });
+    await write(first.store, async (t) => {
+      for (let i = 0; i < 300; i++) await t.insert(c, doc({ n: i }));
+    });
+    await first.store.createIndex(c, spec);
+    await first.store.close();
+    await first.wal.close();
+
+    const { engine } = first;
+    const scan = engine.scan.bind(engine);
+    engine.scan = async function* (range, options) {
+      for await (const batch of scan(range, options)) {
+        yield batch;
+        if (batch.length === 256) await env.timers.sleep(15_000);
+      }
+    };
+    const { store, wal } = await openTestStore(env, engine, { indexKinds });
+    engine.scan = scan;
+    const t = store.begin({ readOnly: true });
+    await expect(mustAgree(t, c, 5)).rejects.toMatchObject({
+      code: 'INDEX_LOADING',
+      details: { entities: 256, expected: 300 },
+    });
+    await write(store, (other) => other.insert(c, doc({ n: 5 })));
+    await mustAgree(t, c, 5);
+    t.rollback();
+    await store.close();
+    await wal.close();
+  });
+});

@@ -21,6 +21,7 @@ export class SlotTable {
   /** The newest slot of each entity plus one, at the place its token points to, or the next free one after it. */
   #places = new Int32Array(128);
   #entities = 0;
+  #bornLast = 0;
 
   get living(): number {
     return this.count - this.dead;
@@ -83,13 +84,22 @@ export class SlotTable {
     }
   }
 
+  ownerOf(slot: number): Uint8Array {
+    return this.#owners.subarray(slot * ownerBytes, (slot + 1) * ownerBytes);
+  }
+
+  /** See `SlotSet.compare`. */
+  compare(a: number, b: number): number {
+    return compareOwners(this.#owners, a, b);
+  }
+
   uuidOf(slot: number): Uuid {
     return uuidFromBytes(this.#owners, slot * ownerBytes + 8);
   }
 
   /** What the snapshot of a log index sees. */
   visibleAt(index: number): SlotSet {
-    const isWhole = this.dead === 0 && (this.count === 0 || this.#born[this.count - 1]! <= index);
+    const isWhole = this.dead === 0 && this.#bornLast <= index;
     return new VisibleSlots(
       { born: this.#born, died: this.#died, owners: this.#owners },
       { end: this.count, at: index, isWhole },
@@ -100,6 +110,7 @@ export class SlotTable {
     const slot = this.count++;
     this.#owners.set(key.subarray(at, at + ownerBytes), slot * ownerBytes);
     this.#born[slot] = born;
+    this.#bornLast = Math.max(this.#bornLast, born);
     this.#died[slot] = died;
     return slot;
   }
@@ -183,20 +194,27 @@ class VisibleSlots implements SlotSet {
   }
 
   has(slot: number): boolean {
+    if (this.isWhole) return slot < this.end;
     return slot < this.end && this.#born[slot]! <= this.at && this.#died[slot]! > this.at;
   }
 
   compare(a: number, b: number): number {
-    const owners = this.#owners;
-    for (let i = a * ownerBytes, j = b * ownerBytes, left = ownerBytes; left > 0; left--) {
-      const difference = owners[i++]! - owners[j++]!;
-      if (difference !== 0) return difference;
-    }
-    return 0;
+    return compareOwners(this.#owners, a, b);
   }
 }
 
-function grown<T extends Uint8Array | Int32Array | Float64Array>(old: T, next: T): T {
+function compareOwners(owners: Uint8Array, a: number, b: number): number {
+  for (let i = a * ownerBytes, j = b * ownerBytes, left = ownerBytes; left > 0; left--) {
+    const difference = owners[i++]! - owners[j++]!;
+    if (difference !== 0) return difference;
+  }
+  return 0;
+}
+
+export function grown<T extends Uint8Array | Uint32Array | Int32Array | Float64Array>(
+  old: T,
+  next: T,
+): T {
   next.set(old as never);
   return next;
 }

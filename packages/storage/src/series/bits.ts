@@ -1,3 +1,5 @@
+import type { ByteReader } from '@themisdb/base';
+
 /**
  * Integers from 0 to 2^53 - 1, each in `width` bits, the lowest bit first. They stand in planes of up to
  * 24 bits, so that all shifts are those of 32-bit integers.
@@ -31,8 +33,8 @@ export function pack(
   let out = at;
   for (let shift = 0; shift < width; shift += planeBits) {
     const bits = Math.min(planeBits, width - shift);
-    const mask = 2 ** bits - 1;
-    const scale = 2 ** -shift;
+    const mask = (1 << bits) - 1;
+    const scale = shift === 0 ? 1 : 2 ** -shift;
     let held = 0;
     let heldBits = 0;
     for (let i = from; i < to; i++) {
@@ -47,30 +49,27 @@ export function pack(
   return out;
 }
 
-/** Reads what `pack` wrote into `target[from..to)`. Returns where it ended. */
+/** Reads what `pack` wrote into `target[from..to)`. */
 export function unpack(
-  source: Uint8Array,
-  at: number,
+  source: ByteReader,
   target: Float64Array,
   from: number,
   to: number,
   width: number,
-): number {
-  let next = at;
+): void {
   if (width === 0) target.fill(0, from, to);
   for (let shift = 0; shift < width; shift += planeBits) {
     const bits = Math.min(planeBits, width - shift);
-    const mask = 2 ** bits - 1;
-    const scale = 2 ** shift;
+    const mask = (1 << bits) - 1;
+    const scale = shift === 0 ? 1 : 2 ** shift;
     let held = 0;
     let heldBits = 0;
     for (let i = from; i < to; i++) {
-      for (; heldBits < bits; heldBits += 8) held |= source[next++]! << heldBits;
+      for (; heldBits < bits; heldBits += 8) held |= source.u8() << heldBits;
       const part = held & mask;
       target[i] = shift === 0 ? part : target[i]! + part * scale;
       held >>>= bits;
       heldBits -= bits;
     }
   }
-  return next;
 }

@@ -51,9 +51,9 @@ export function decodeBlock(bytes: Uint8Array): Points {
     if (found < kind.points || found > kind.summarized) throw unknownKind(found);
     const count = reader.varint();
     if (found === kind.summarized) reader.sized();
-    const times = readIntegers(reader, count);
+    const times = readIntegers(reader, new Float64Array(count));
     if (found === kind.removed) return { times, values: new Float64Array(count).fill(NaN) };
-    return { times, values: readValues(reader, count) };
+    return { times, values: readValues(reader, new Float64Array(count)) };
   } catch (error) {
     throw hasCode(error, 'FORMAT_UNKNOWN') ? error : damaged();
   }

@@ -40,6 +40,8 @@ export function writeIntegers(out: ByteWriter, integers: Float64Array): void {
 }
 
 const orders: readonly Order[] = [2, 1, 0];
+/** For the residuals of each order. */
+const scratch = orders.map(() => new Float64Array(0));
 
 interface Residuals {
   readonly order: Order;
@@ -51,7 +53,8 @@ interface Residuals {
 
 function residuals(integers: Float64Array, unit: number, order: Order): Residuals {
   const { length } = integers;
-  const rest = new Float64Array(length - order);
+  if (scratch[order]!.length < length) scratch[order] = new Float64Array(length);
+  const rest = scratch[order]!.subarray(0, length - order);
   let base = integers[0]!;
   if (order === 0) {
     for (const each of integers) if (each < base) base = each;
@@ -74,13 +77,15 @@ function commonFactor(integers: Float64Array): number {
   let factor = 0;
   for (let i = 1; i < integers.length && factor !== 1; i++) {
     let other = Math.abs(integers[i]! - integers[i - 1]!);
+    if (other === factor) continue;
     while (other !== 0) [factor, other] = [other, factor % other];
   }
   return factor;
 }
 
 function zigzag(value: number): number {
-  return value < 0 ? -2 * value - 1 : 2 * value;
+  // Without a branch, which noise would make unpredictable.
+  return 2 * Math.abs(value) - +(value < 0);
 }
 
 function unzigzag(value: number): number {
@@ -117,13 +122,13 @@ function writeGroups(out: ByteWriter, rest: Float64Array): void {
   }
 }
 
-/** Throws `ShortBytes` when the bytes end too early. */
-export function readIntegers(reader: ByteReader, count: number): Float64Array {
+/** Fills `out`. Throws `ShortBytes` when the bytes end too early. */
+export function readIntegers(reader: ByteReader, out: Float64Array): Float64Array {
   const order = reader.u8() as Order;
   assert(order <= 2, 'a column has an order of 0, 1 or 2');
   const base = unzigzag(reader.varint());
   const unit = reader.varint();
-  const out = new Float64Array(count);
+  const count = out.length;
   if (unit === 0) return out.fill(base);
   if (order === 0) {
     readGroups(reader, out, 0);
@@ -149,6 +154,6 @@ function readGroups(reader: ByteReader, out: Float64Array, start: number): void 
   for (let from = start; from < out.length; from += groupSize) {
     const to = Math.min(out.length, from + groupSize);
     const width = reader.u8();
-    unpack(reader.raw(packedBytes(to - from, width)), 0, out, from, to, width);
+    unpack(reader, out, from, to, width);
   }
 }

@@ -45,29 +45,38 @@ export function encodeSummary(points: Points): Uint8Array | undefined {
   return bytes;
 }
 
+/** Used again and again: allocating the columns of a summary takes longer than decoding them. */
+const columnsByCount: (readonly Float64Array[] | undefined)[] = [];
+
 /** Throws `ShortBytes` when it is damaged. */
 export function decodeSummary(bytes: Uint8Array): readonly PointTotals[] {
   if (bytes.length < 5 || getU32(bytes, 0) !== crc32c(bytes, 4)) throw new ShortBytes();
   const reader = new ByteReader(bytes.subarray(4));
   const count = reader.varint();
-  const counts = readIntegers(reader, count);
-  const times = readIntegers(reader, 2 * count);
-  const values = readValues(reader, 4 * count);
-  const sums = readValues(reader, count);
-  const lost = readValues(reader, count);
-  const increases = readValues(reader, count);
-  return Array.from({ length: count }, (_, i) => ({
-    count: counts[i]!,
-    sum: sums[i]!,
-    lost: lost[i]!,
-    min: values[4 * i]!,
-    max: values[4 * i + 1]!,
-    firstTime: times[2 * i]!,
-    first: values[4 * i + 2]!,
-    lastTime: times[2 * i + 1]!,
-    last: values[4 * i + 3]!,
-    increase: increases[i]!,
-  }));
+  const columns = (columnsByCount[count] ??= [1, 2, 4, 1, 1, 1].map(
+    (each) => new Float64Array(each * count),
+  ));
+  const counts = readIntegers(reader, columns[0]!);
+  const times = readIntegers(reader, columns[1]!);
+  const values = readValues(reader, columns[2]!);
+  const sums = readValues(reader, columns[3]!);
+  const lost = readValues(reader, columns[4]!);
+  const increases = readValues(reader, columns[5]!);
+  const parts: PointTotals[] = [];
+  for (let i = 0; i < count; i++)
+    parts.push({
+      count: counts[i]!,
+      sum: sums[i]!,
+      lost: lost[i]!,
+      min: values[4 * i]!,
+      max: values[4 * i + 1]!,
+      firstTime: times[2 * i]!,
+      first: values[4 * i + 2]!,
+      lastTime: times[2 * i + 1]!,
+      last: values[4 * i + 3]!,
+      increase: increases[i]!,
+    });
+  return parts;
 }
 
 function addUp(points: Points, length: number): readonly PointTotals[] {

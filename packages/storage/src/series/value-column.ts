@@ -23,17 +23,18 @@ export function writeValues(out: ByteWriter, values: Float64Array): void {
     return;
   }
   out.u8(decimals);
-  writeIntegers(
-    out,
-    values.map((value) => Math.round(value * powers[decimals]!)),
-  );
+  const integers = new Float64Array(values.length);
+  const power = powers[decimals]!;
+  for (let i = 0; i < values.length; i++) integers[i] = Math.round(values[i]! * power);
+  writeIntegers(out, integers);
 }
 
 /** Decimal places with which all values are exact as integers; undefined when there is no such number. */
 function decimalsOf(values: Float64Array): number | undefined {
   let decimals = 0;
   let most = 0;
-  for (const value of values) {
+  for (let i = 0; i < values.length; i++) {
+    const value = values[i]!;
     while (Math.round(value * powers[decimals]!) / powers[decimals]! !== value) {
       decimals++;
       if (decimals > decimalsMax) return undefined;
@@ -45,19 +46,20 @@ function decimalsOf(values: Float64Array): number | undefined {
   return decimals;
 }
 
-export function readValues(reader: ByteReader, count: number): Float64Array {
+export function readValues(reader: ByteReader, out: Float64Array): Float64Array {
   const form = reader.u8();
-  if (form === floats) return readFloats(reader, count);
+  if (form === floats) return readFloats(reader, out);
   if (form > decimalsMax) throw new ShortBytes();
-  const out = readIntegers(reader, count);
+  readIntegers(reader, out);
   const power = powers[form]!;
-  if (form > 0) for (let i = 0; i < count; i++) out[i] = out[i]! / power;
+  if (form > 0) for (let i = 0; i < out.length; i++) out[i] = out[i]! / power;
   return out;
 }
 
+const cell = new Uint8Array(8);
+const view = new DataView(cell.buffer);
+
 function writeFloats(out: ByteWriter, values: Float64Array): void {
-  const cell = new Uint8Array(8);
-  const view = new DataView(cell.buffer);
   const before = new Uint8Array(8);
   const changed = new Uint8Array(8);
   for (const value of values) {
@@ -73,11 +75,9 @@ function writeFloats(out: ByteWriter, values: Float64Array): void {
   }
 }
 
-function readFloats(reader: ByteReader, count: number): Float64Array {
-  const cell = new Uint8Array(8);
-  const view = new DataView(cell.buffer);
-  const out = new Float64Array(count);
-  for (let i = 0; i < count; i++) {
+function readFloats(reader: ByteReader, out: Float64Array): Float64Array {
+  view.setFloat64(0, 0);
+  for (let i = 0; i < out.length; i++) {
     const control = reader.u8();
     const end = 8 - (control >> 4);
     const start = end - (control & 15);

@@ -23,6 +23,7 @@ export function absentState(outage: Error): OpenState {
       return fail();
     },
     get: () => Promise.reject(outage),
+    edges: () => Promise.reject(outage),
     scan: stream,
     search: stream,
     measure: stream,

@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type {
   ResidentIndex,
@@ -11,6 +12,7 @@ import type { OpenState } from '../contract/shard.ts';
 import type { IndexKinds } from '../index/kinds.ts';
 import type { KeySpace } from '../keys.ts';
 import { CommittedRecord } from '../record.ts';
+import { mergeEdges } from '../resident/adjacency.ts';
 import { hitOrder } from '../resident/hit-order.ts';
 import type { EntityChange, IndexReader } from '../resident/index-reader.ts';
 import type { View } from '../transaction/views.ts';
@@ -85,6 +87,17 @@ export class SpanningReader implements IndexReader {
       if (after !== undefined) add(one.measureOf!(query, after), 1);
     }
     return totals;
+  }
+
+  async edges(view: View, collectionId: number, request: EdgeRequest): Promise<EdgeLists> {
+    const snapshot = view.snapshot() as SpanningSnapshot;
+    const answers = await Promise.all(
+      snapshot.shards.map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
+    );
+    return request.vertices.map((_, i) => {
+      const parts = answers.map((lists) => lists[i]);
+      return parts.every((part) => part !== undefined) ? mergeEdges(parts) : undefined;
+    });
   }
 
   /** What to ask each shard that can have hits. */

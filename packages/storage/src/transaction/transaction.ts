@@ -1,5 +1,6 @@
 import { assert, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type {
   EncodedRows,
@@ -112,6 +113,12 @@ export class StoreTransaction implements Transaction {
   ): AsyncIterableIterator<IndexEntry[]> {
     this.#state.mustBeOpen();
     return reader.scanEntries(this.#state, index, range, request);
+  }
+
+  async edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
+    this.#state.mustBeOpen();
+    if (!this.readOnly || !this.indexesReadable) return [];
+    return this.#state.context.indexReader.edges(this.#state.view, collection.id, request, []);
   }
 
   search(

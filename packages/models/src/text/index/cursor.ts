@@ -55,7 +55,7 @@ export class EverySlot implements Cursor {
   }
 }
 
-/** Slots at which all of some cursors stand. There is at least one. */
+/** Slots at which all of some cursors stand. There is at least one; the rarest should come first. */
 export class InAll implements Cursor {
   slot: number = 0;
   readonly #cursors: readonly Cursor[];
@@ -70,18 +70,14 @@ export class InAll implements Cursor {
   }
 
   #agree(from: number): void {
+    const cursors = this.#cursors;
     let target = from;
-    for (let agreed = 0, i = 0; agreed < this.#cursors.length; i = (i + 1) % this.#cursors.length) {
-      const cursor = this.#cursors[i]!;
+    for (let i = 0; i < cursors.length && target !== noSlot;) {
+      const cursor = cursors[i]!;
       cursor.seek(target);
-      if (cursor.slot === noSlot) {
-        this.slot = noSlot;
-        return;
-      }
-      if (cursor.slot > target) {
-        target = cursor.slot;
-        agreed = 1;
-      } else agreed++;
+      const { slot } = cursor;
+      i = slot > target && i > 0 ? 0 : i + 1;
+      target = slot;
     }
     this.slot = target;
   }

@@ -2,9 +2,11 @@ import type { Value } from '@themisdb/base';
 import type { Meter, Steps } from '../../meter.ts';
 import { eachWord } from '../analysed-value.ts';
 import type { Analyzer } from '../analyzer.ts';
+import { nextWord } from '../words.ts';
 import { Dictionary } from './dictionary.ts';
 import { countMax, Postings } from './postings.ts';
 import { SlotWords } from './slot-words.ts';
+import { WordCache } from './word-cache.ts';
 
 /** One attribute of all slots, with its words. */
 export class IndexedText {
@@ -12,6 +14,11 @@ export class IndexedText {
   readonly dictionary: Dictionary = new Dictionary();
   readonly postings: Postings = new Postings();
   readonly words: SlotWords = new SlotWords();
+  /** The term of each word; 0 for those that are left out. */
+  readonly #terms = new WordCache((written) => {
+    const term = this.analyzer.tokens.termOf!(written);
+    return term === '' ? 0 : this.dictionary.add(term);
+  });
 
   constructor(analyzer: Analyzer) {
     this.analyzer = analyzer;
@@ -20,11 +27,25 @@ export class IndexedText {
   /** Takes in the next slot. A long text takes several turns. */
   *add(slot: number, value: Value, meter: Meter): Steps<void> {
     this.words.begin(slot);
+    if (typeof value === 'string' && this.analyzer.tokens.termOf !== undefined)
+      return yield* this.#addWords(slot, value, meter);
     for (const word of eachWord(value, this.analyzer)) {
       const term = this.dictionary.add(word.term);
       this.postings.add(term, slot);
       this.words.add(term, word.position);
       if (meter.work(50)) yield;
+    }
+  }
+
+  /** The usual case, in a fraction of the time. */
+  *#addWords(slot: number, text: string, meter: Meter): Steps<void> {
+    let position = 0;
+    for (let word = nextWord(text, 0); word !== undefined; word = nextWord(text, word.end)) {
+      if (meter.work(50)) yield;
+      const term = this.#terms.numberOf(text, word.start, word.end);
+      if (term === 0) continue;
+      this.postings.add(term, slot);
+      this.words.add(term, position++);
     }
   }
 
@@ -39,6 +60,6 @@ export class IndexedText {
   }
 
   get bytes(): number {
-    return this.dictionary.bytes + this.postings.bytes + this.words.bytes;
+    return this.dictionary.bytes + this.postings.bytes + this.words.bytes + this.#terms.bytes;
   }
 }

@@ -7,6 +7,22 @@ const chunkSizes = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096];
 /** More occurrences in one document are told by its words. */
 export const countMax = 255;
 
+/** What is known of a term stands side by side, so that adding a posting reads one cache line. */
+const field = {
+  /** The first chunk. */
+  first: 0,
+  /** The cell after the last chunk, and the size of that chunk as a position in `chunkSizes`. */
+  link: 1,
+  level: 2,
+  /** Where the next posting goes. */
+  next: 3,
+  length: 4,
+  lastSlot: 5,
+  /** The most occurrences in one slot, up to `countMax`. */
+  most: 6,
+} as const;
+const termCells = 8;
+
 interface Page {
   readonly slots: Uint32Array;
   readonly counts: Uint8Array;
@@ -19,111 +35,92 @@ interface Page {
 export class Postings {
   readonly #pages: Page[] = [];
   #end = 0;
-  /** By term: the first chunk, the last one and its size as a position in `chunkSizes`, and where the next posting goes. */
-  #first = new Uint32Array(1024);
-  #last = new Uint32Array(1024);
-  #level = new Uint8Array(1024);
-  #next = new Uint32Array(1024);
-  #lengths = new Uint32Array(1024);
-  /** The most occurrences in one slot, up to `countMax`. */
-  #most = new Uint8Array(1024);
+  #terms = new Uint32Array(512 * termCells);
 
   /** One more occurrence of a term in the newest slot. */
   add(term: number, slot: number): void {
-    if (term >= this.#first.length) this.#grow(term);
-    const length = this.#lengths[term]!;
-    if (length > 0) {
-      const last = this.#next[term]! - 1;
-      const { slots, counts } = this.#pages[last >>> 16]!;
-      const cell = last & 0xffff;
-      if (slots[cell] === slot) {
-        const count = Math.min(counts[cell]! + 1, countMax);
-        counts[cell] = count;
-        if (count > this.#most[term]!) this.#most[term] = count;
-        return;
-      }
-      assert(slots[cell]! < slot, 'slots rise');
-    } else this.#most[term] = 1;
-    const at = this.#place(term, length);
-    const { slots, counts } = this.#pages[at >>> 16]!;
-    slots[at & 0xffff] = slot;
-    counts[at & 0xffff] = 1;
-    this.#next[term] = at + 1;
-    this.#lengths[term] = length + 1;
+    const own = term * termCells;
+    if (own >= this.#terms.length) this.#grow(own);
+    const terms = this.#terms;
+    if (terms[own + field.length]! > 0 && terms[own + field.lastSlot]! >= slot) {
+      assert(terms[own + field.lastSlot] === slot, 'slots rise');
+      const last = terms[own + field.next]! - 1;
+      const { counts } = this.#pages[last >>> 16]!;
+      const count = Math.min(counts[last & 0xffff]! + 1, countMax);
+      counts[last & 0xffff] = count;
+      if (count > terms[own + field.most]!) terms[own + field.most] = count;
+      return;
+    }
+    if (terms[own + field.next] === terms[own + field.link]) this.#addChunk(own);
+    const at = terms[own + field.next]!++;
+    this.#pages[at >>> 16]!.slots[at & 0xffff] = slot;
+    terms[own + field.length]!++;
+    terms[own + field.lastSlot] = slot;
   }
 
   /** How many slots have a term. */
   lengthOf(term: number): number {
-    return this.#lengths[term] ?? 0;
+    return this.#terms[term * termCells + field.length] ?? 0;
   }
 
   mostOf(term: number): number {
-    return this.#most[term] ?? 0;
+    return this.#terms[term * termCells + field.most] ?? 0;
   }
 
   open(term: number): PostingsReader {
-    return new PostingsReader(this.#pages, this.#first[term]!, this.#lengths[term]!);
+    return new PostingsReader(
+      this.#pages,
+      this.#terms[term * termCells + field.first]!,
+      this.lengthOf(term),
+    );
   }
 
   get bytes(): number {
-    return this.#pages.length * pageCells * 5 + this.#first.length * 17;
+    return this.#pages.length * pageCells * 5 + this.#terms.byteLength;
   }
 
-  /** Where the next posting of a term goes, in a new chunk when the last one is full. */
-  #place(term: number, length: number): number {
-    if (length === 0) {
-      const chunk = this.#allocate(chunkSizes[0]!);
-      this.#first[term] = chunk;
-      this.#last[term] = chunk;
-      return chunk;
-    }
-    const next = this.#next[term]!;
-    const link = this.#last[term]! + chunkSizes[this.#level[term]!]!;
-    if (next < link) return next;
-    if (this.#level[term]! < chunkSizes.length - 1) this.#level[term]!++;
-    const chunk = this.#allocate(chunkSizes[this.#level[term]!]!);
-    this.#pages[link >>> 16]!.slots[link & 0xffff] = chunk;
-    this.#last[term] = chunk;
-    return chunk;
+  #addChunk(own: number): void {
+    const terms = this.#terms;
+    const isFirst = terms[own + field.length] === 0;
+    const level = isFirst ? 0 : Math.min(terms[own + field.level]! + 1, chunkSizes.length - 1);
+    const chunk = this.#allocate(chunkSizes[level]!);
+    const link = terms[own + field.link]!;
+    if (isFirst) {
+      terms[own + field.first] = chunk;
+      terms[own + field.most] = 1;
+    } else this.#pages[link >>> 16]!.slots[link & 0xffff] = chunk;
+    terms[own + field.level] = level;
+    terms[own + field.next] = chunk;
+    terms[own + field.link] = chunk + chunkSizes[level]!;
   }
 
   /** Cells for a chunk and its link, which stand on one page. */
   #allocate(size: number): number {
     if ((this.#end & 0xffff) + size + 1 > pageCells || this.#pages.length === 0) {
       this.#end = this.#pages.length * pageCells;
-      this.#pages.push({ slots: new Uint32Array(pageCells), counts: new Uint8Array(pageCells) });
+      this.#pages.push(newPage());
     }
     const at = this.#end;
     // The last page may be full to its end.
     this.#end += size + 1;
-    if ((this.#end & 0xffff) === 0)
-      this.#pages.push({ slots: new Uint32Array(pageCells), counts: new Uint8Array(pageCells) });
+    if ((this.#end & 0xffff) === 0) this.#pages.push(newPage());
     return at;
   }
 
-  #grow(term: number): void {
-    const length = Math.max(term + 1, this.#first.length * 2);
-    const grown = (old: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> => {
-      const next = new Uint32Array(length);
-      next.set(old);
-      return next;
-    };
-    this.#first = grown(this.#first);
-    this.#last = grown(this.#last);
-    this.#next = grown(this.#next);
-    this.#lengths = grown(this.#lengths);
-    const small = (old: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> => {
-      const next = new Uint8Array(length);
-      next.set(old);
-      return next;
-    };
-    this.#level = small(this.#level);
-    this.#most = small(this.#most);
+  #grow(own: number): void {
+    const terms = new Uint32Array(2 * own);
+    terms.set(this.#terms);
+    this.#terms = terms;
   }
 }
 
+/** Most counts are 1, and need not be written. */
+function newPage(): Page {
+  return { slots: new Uint32Array(pageCells), counts: new Uint8Array(pageCells).fill(1) };
+}
+
 /** Slots past all others: a reader at its end stands there. */
-export const noSlot = 0xffff_ffff;
+export const noSlot = 0x7fff_ffff;
 
 /** Reads the postings of a term. Those appended after it was opened are left out. */
 export class PostingsReader {
@@ -156,23 +153,6 @@ export class PostingsReader {
   /** Occurrences in the current slot, up to `countMax`. */
   get count(): number {
     return this.#counts[this.#at]!;
-  }
-
-  /** Calls `visit` for each slot below `end`, and goes on to the first one that is not. */
-  visitUntil(end: number, visit: (slot: number, count: number) => void): void {
-    while (this.slot < end) {
-      const [slots, counts, chunkEnd] = [this.#slots, this.#counts, this.#chunkEnd];
-      for (let at = this.#at; at < chunkEnd; at++) {
-        const slot = slots[at]!;
-        if (slot >= end) {
-          this.#at = at;
-          this.slot = slot;
-          return;
-        }
-        visit(slot, counts[at]!);
-      }
-      this.#openNext();
-    }
   }
 
   next(): void {

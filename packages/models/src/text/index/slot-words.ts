@@ -78,15 +78,15 @@ export class SlotWords {
   }
 
   #write(value: number): void {
-    for (let left = value; ; left = Math.floor(left / 128)) {
-      const at = this.#end++;
-      if (at % pageBytes === 0) this.#pages.push(new Uint8Array(pageBytes));
+    for (let left = value; ; left >>>= 7) {
+      const at = this.#end++ & (pageBytes - 1);
+      if (at === 0) this.#pages.push(new Uint8Array(pageBytes));
       const page = this.#pages[this.#pages.length - 1]!;
       if (left < 0x80) {
-        page[at % pageBytes] = left;
+        page[at] = left;
         return;
       }
-      page[at % pageBytes] = (left & 0x7f) | 0x80;
+      page[at] = (left & 0x7f) | 0x80;
     }
   }
 }

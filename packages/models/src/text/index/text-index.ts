@@ -10,7 +10,7 @@ import {
   type SlotSet,
   type StoredRecord,
 } from '@themisdb/storage';
-import type { Meter, Steps } from '../../meter.ts';
+import { finished, type Meter, type Steps } from '../../meter.ts';
 import { analyzerOf, defaultTextAnalyzer } from '../analyzers.ts';
 import { countsOf, scoreText } from '../score-text.ts';
 import { IndexedText } from './indexed-text.ts';
@@ -118,14 +118,19 @@ class TextIndex implements ResidentIndex {
     };
   }
 
+  /** For a `TextQuery` the number of its matches; for an `AttributePattern` the counts that scores need. */
   *measure(query: Value, visible: SlotSet): Steps<readonly number[]> {
     for (const _ of this.#takeIn(visible.end)) yield;
-    const pattern = query as unknown as AttributePattern;
-    return yield* this.#patterns.countsIn(pattern, visible, new Slices());
+    const asked = query as unknown as AttributePattern | TextQuery;
+    if ('condition' in asked)
+      return [yield* new TextSearch(this.#patterns, asked, visible, new Slices()).count()];
+    return yield* this.#patterns.countsIn(asked, visible, new Slices());
   }
 
   measureOf(query: Value, record: StoredRecord): readonly number[] {
-    const { path, pattern } = query as unknown as AttributePattern;
+    const asked = query as unknown as AttributePattern | TextQuery;
+    if ('condition' in asked) return [finished(this.#scoreOf(record, asked)) === undefined ? 0 : 1];
+    const { path, pattern } = asked;
     const analyzer = this.#index.params['analyzer']!;
     return finished(countsOf(record.read({ steps: path }), pattern, analyzer, new Slices()));
   }
@@ -198,12 +203,4 @@ class TextIndex implements ResidentIndex {
 function unitsOf(value: Value): number {
   if (typeof value === 'string') return value.length;
   return isArray(value) ? value.reduce((sum: number, each) => sum + unitsOf(each), 0) : 0;
-}
-
-/** The result of steps, without pauses. */
-function finished<T>(steps: Steps<T>): T {
-  for (;;) {
-    const next = steps.next();
-    if (next.done === true) return next.value;
-  }
 }

@@ -55,6 +55,15 @@ export class TextSearch {
     else yield* this.#bestFirst(Math.max(wanted ?? hitsDefault, 1));
   }
 
+  *count(): Generator<void, number> {
+    let count = 0;
+    for (const { length } of this.hits(undefined)) {
+      count += length;
+      if (length < hitsDefault || this.#meter.work(length)) yield;
+    }
+    return count;
+  }
+
   *#unsorted(): Generator<readonly SlotHit[], void> {
     const found = this.#open(this.#query.condition);
     let hits: SlotHit[] = [];
@@ -146,9 +155,12 @@ export class TextSearch {
     const { leaves, needed } = pattern;
     // Numbers are not in the index: any document could have one, and whoever asks looks at it.
     if (leaves.some(({ type }) => type === 'scalar')) return new EverySlot(this.#visible.end);
-    const cursors = sources.map((source) => source.open());
-    const excluded = cursors.filter((_, i) => leaves[i]!.isExcluded === true);
-    const wanted = cursors.filter((_, i) => leaves[i]!.isExcluded !== true);
+    const open = (isExcluded: boolean): Cursor[] =>
+      sources
+        .filter((_, i) => (leaves[i]!.isExcluded ?? false) === isExcluded)
+        .sort((a, b) => a.length - b.length)
+        .map((source) => source.open());
+    const [wanted, excluded] = [open(false), open(true)];
     const found = needed <= 0 ? new EverySlot(this.#visible.end) : atLeast(needed, wanted);
     return excluded.length === 0 ? found : new Without(found, excluded);
   }

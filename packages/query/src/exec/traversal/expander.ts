@@ -88,14 +88,15 @@ export class Expander {
     pages: readonly EdgePage[],
   ): Promise<readonly Children[]> {
     const candidates = await this.#candidates(parents, pages);
-    const allowed = await this.#tests.passable(await this.#unique(joined(candidates)));
-    // Those that are allowed keep their order.
-    let at = 0;
-    const kept = candidates.map((steps) =>
-      steps.filter((step) => step === allowed[at] && ++at > 0),
-    );
-    if (this.#parts.uniqueVertices === 'global' && !this.#parts.isWeighted) this.#meet(kept);
-    await this.#prune(joined(kept));
+    const { uniqueVertices, isWeighted, mayStep, prune } = this.#parts;
+    const isGlobal = uniqueVertices === 'global' && !isWeighted;
+    // Without conditions, meeting the vertices drops all that has to go.
+    const kept =
+      isGlobal && this.#tests.isEmpty && mayStep === undefined
+        ? candidates
+        : await this.#allowed(candidates);
+    if (isGlobal) this.#meet(kept);
+    if (prune !== undefined) await this.#prune(joined(kept));
     return kept.map((steps, i): Children => {
       const { next } = pages[i]!;
       const bytes = steps.reduce((sum, step) => sum + bytesOf(step), 0);
@@ -106,6 +107,13 @@ export class Expander {
         next: next && (async () => (await this.#children([parents[i]!], [await next()]))[0]!),
       };
     });
+  }
+
+  async #allowed(candidates: readonly Step[][]): Promise<Step[][]> {
+    const allowed = await this.#tests.passable(await this.#unique(joined(candidates)));
+    // Those that are allowed keep their order.
+    let at = 0;
+    return candidates.map((steps) => steps.filter((step) => step === allowed[at] && ++at > 0));
   }
 
   async #candidates(parents: readonly Step[], pages: readonly EdgePage[]): Promise<Step[][]> {
@@ -163,8 +171,8 @@ export class Expander {
 
   /** True the first time a walk comes to the vertex. */
   meets(vertex: string): boolean {
-    if (this.#met.has(vertex)) return false;
-    this.#met.add(vertex);
+    const { size } = this.#met;
+    if (this.#met.add(vertex).size === size) return false;
     this.#metBytes += metBytes;
     this.#run.memory.charge(metBytes);
     return true;

@@ -1,6 +1,13 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type { CollectionInfo, IndexEntry, StoredRecord } from '@themisdb/storage';
+import {
+  edgeUuid,
+  type CollectionInfo,
+  type EdgeList,
+  type EdgeLists,
+  type IndexEntry,
+  type StoredRecord,
+} from '@themisdb/storage';
 import { edgeSides, type EdgeSide } from '../../plan/graph/edge-access.ts';
 import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
 import type { Run } from '../operator.ts';
@@ -9,7 +16,7 @@ import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbou
 /** What opening a range costs, in units of work. */
 const rangeUnits = 500;
 
-/** Reads edges from the indexes that begin with `_from` and `_to`. */
+/** Reads edges from adjacency lists in memory, or else from the indexes that begin with `_from` and `_to`. */
 export class IndexNeighbours implements Neighbours {
   readonly #sides: readonly ReadSide[];
   readonly #run: Run;
@@ -28,9 +35,13 @@ export class IndexNeighbours implements Neighbours {
     this.#run = run;
   }
 
-  read(vertices: readonly string[]): Promise<readonly EdgePage[]> {
+  async read(vertices: readonly string[]): Promise<readonly EdgePage[]> {
+    if (vertices.length === 0) return [];
+    const bySide = await Promise.all(this.#sides.map((side) => this.#listsOf(side, vertices)));
     return Promise.all(
-      vertices.map((vertex) => {
+      vertices.map(async (vertex, i) => {
+        const lists = bySide.map((each) => each[i]);
+        if (lists.every((list) => list !== undefined)) return this.#listedPage(vertex, lists, 0);
         const stream = this.#edgesOf(vertex);
         this.#open.add(stream);
         return this.#page(stream);
@@ -42,6 +53,32 @@ export class IndexNeighbours implements Neighbours {
     const left = [...this.#open];
     this.#open.clear();
     await Promise.all(left.map((stream) => stream.return()));
+  }
+
+  /** Adjacency lists know nothing but the two ends. */
+  async #listsOf(side: EdgeSide, vertices: readonly string[]): Promise<EdgeLists> {
+    if (side.index.paths.length > 1 || side.weightInEntry !== undefined) return [];
+    return this.#run.transaction.edges(side.collection, { end: side.near, vertices });
+  }
+
+  /** A page of the edges in the lists of all sides, from a position on. */
+  #listedPage(vertex: string, lists: readonly EdgeList[], from: number): EdgePage {
+    const edges: Edge[] = [];
+    const to = from + pageEdges;
+    let before = 0;
+    lists.forEach((list, side) => {
+      const { collection, skipLoops } = this.#sides[side]!;
+      const { targets } = list;
+      const end = Math.min(targets.length, to - before);
+      for (let i = Math.max(0, from - before); i < end; i++)
+        if (!skipLoops || targets[i] !== vertex) edges.push(new ListedEdge(collection, list, i));
+      before += targets.length;
+    });
+    this.#run.counters.scannedIndex += Math.min(before, to) - from;
+    return {
+      edges,
+      next: before > to ? async () => this.#listedPage(vertex, lists, to) : undefined,
+    };
   }
 
   async #page(stream: AsyncGenerator<Edge[], void>): Promise<EdgePage> {
@@ -118,6 +155,27 @@ class IndexedEdge implements Edge {
 
   get uuid(): Uuid {
     return this.#entry.uuid;
+  }
+}
+
+class ListedEdge implements Edge {
+  readonly collection: CollectionInfo;
+  readonly target: string;
+  readonly weight: undefined;
+  record: StoredRecord | undefined;
+  readonly #list: EdgeList;
+  readonly #position: number;
+  #uuid: Uuid | undefined;
+
+  constructor(collection: CollectionInfo, list: EdgeList, position: number) {
+    this.collection = collection;
+    this.target = list.targets[position]!;
+    this.#list = list;
+    this.#position = position;
+  }
+
+  get uuid(): Uuid {
+    return (this.#uuid ??= edgeUuid(this.#list, this.#position));
   }
 }
 

@@ -24,7 +24,7 @@ export interface EdgePage {
 
 /**
  * Finds the neighbours of vertices. A whole frontier of vertices is asked for at once, so that whoever answers (the
- * indexes of this store, later one call to each shard) reads for all of them together.
+ * store, with one call to each shard) reads for all of them together.
  *
  * - `read` gives the first page of each vertex, in the order of `vertices`; a vertex without edges, or
  *   one that does not exist, has an empty page.

@@ -10,7 +10,16 @@ export function repeatsVertex(step: Step): boolean {
 
 /** Whether the way to a step took its edge before. */
 export function repeatsEdge(step: Step): boolean {
-  return repeats(step, edgeOf, (at) => at.edge !== undefined && sameEdge(at.edge, step.edge!));
+  // Comparing the ends first saves decoding most uuids.
+  const { vertex, edge } = step;
+  return repeats(
+    step,
+    edgeOf,
+    (at) =>
+      (at.vertex === vertex || at.parent?.vertex === vertex) &&
+      at.edge !== undefined &&
+      sameEdge(at.edge, edge!),
+  );
 }
 
 /** All questions about the steps of one walk use the same `nameOf`. */

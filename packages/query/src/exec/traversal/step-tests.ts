@@ -28,6 +28,10 @@ export class StepTests {
     this.#run = run;
   }
 
+  get isEmpty(): boolean {
+    return this.#tests.length === 0;
+  }
+
   /** The steps that paths may lead through, as far as their last edge and vertex decide. */
   async passable(steps: readonly Step[]): Promise<readonly Step[]> {
     return this.#keep(steps, (test, step) => {

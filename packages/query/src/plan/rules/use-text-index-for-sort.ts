@@ -3,7 +3,7 @@ import { assert } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/storage';
 import { accessChoices, cheapest } from '../choose-access.ts';
 import { sameExpression } from '../show.ts';
-import type { CountNode, Pipeline, PlanNode, ScanNode, SearchAccess } from '../node.ts';
+import type { CountNode, LetNode, Pipeline, PlanNode, ScanNode, SearchAccess } from '../node.ts';
 import { findOrderedScan, writtenOut } from '../ordered-scan.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { estimateSearch } from '../search/estimate-search.ts';
@@ -20,7 +20,7 @@ import { rowsWanted } from './sort-limit.ts';
 
 /**
  * `SORT FULLTEXT(d.text, words) DESC LIMIT n`, or by BM25() of what a text index finds, takes the best rows from the index.
- * Those that reach the LIMIT are scored once more: index and scan compute the same.
+ * A variable for FULLTEXT() gets its value from the index, too: index and scan compute the same.
  */
 export const useTextIndexForSort: Rule = {
   name: 'use-text-index-for-sort',
@@ -40,10 +40,20 @@ export const useTextIndexForSort: Rule = {
     const rest = between.filter((node) => node !== counts);
     if (rest.flatMap(definitionsOf).some((name) => variablesOf(access.query).has(name)))
       return pipeline;
-    const best: ScanNode = { ...scan, access: { ...access, wanted: rowsWanted(limit) } };
+    const named = rest.find(
+      (node): node is LetNode =>
+        node.type === 'let' && node.value === score && score.name === 'fulltext',
+    );
+    const best: ScanNode = {
+      ...scan,
+      access: { ...access, wanted: rowsWanted(limit), score: named?.variable },
+    };
     // The search needs the counts, so they come first.
     return ordered
-      .replace(best, rest)
+      .replace(
+        best,
+        rest.filter((node) => node !== named),
+      )
       .flatMap((node) => (node === best ? [counts!, best] : [node]));
   },
 };

@@ -1,11 +1,13 @@
 import type { Expression, Property } from '@themisdb/aql';
 import { vectorIndex } from '@themisdb/models';
 import { asAccess, sameSteps } from '../attribute-access.ts';
+import { conditionsOf, type Condition } from '../condition.ts';
 import { estimateAccess } from '../cost.ts';
 import { nearnessOf, type Nearness } from '../nearness.ts';
 import type { PlanNode, ScanNode, SearchAccess, SearchLimits } from '../node.ts';
 import { findOrderedScan, writtenOut } from '../ordered-scan.ts';
 import type { Rule, RuleContext } from '../rule.ts';
+import { list, literal } from '../search/search-term.ts';
 import { sameExpression, show } from '../show.ts';
 import { definitionsOf, variablesOf } from '../variables.ts';
 import { rowsWanted } from './sort-limit.ts';
@@ -37,15 +39,50 @@ export const useVectorIndex: Rule = {
       id: context.id(),
       condition,
     }));
-    const nearest: ScanNode = { ...scan, covered: [], access: { ...access, wanted, within } };
+    const where = comparisonsOf(scan, [...again, ...rest], made);
+    const nearest: ScanNode = {
+      ...scan,
+      covered: [],
+      access: { ...access, wanted, within, where },
+    };
     return ordered.replace(nearest, [...again, ...rest]);
   },
 };
+
+/** The filters that compare an attribute with a value that is known before the search, as `Comparison`s. */
+function comparisonsOf(
+  scan: ScanNode,
+  after: readonly PlanNode[],
+  unknown: readonly string[],
+): Expression | undefined {
+  // The index would compare ciphertext.
+  if (scan.collection.encryption !== undefined) return undefined;
+  const comparisons = after
+    .flatMap((node) => (node.type === 'filter' ? conditionsOf(node.condition, scan.variable) : []))
+    .filter(
+      ({ kind, value }) =>
+        kind !== 'contains' && !unknown.some((name) => variablesOf(value).has(name)),
+    )
+    .map((condition) => {
+      const { steps, value } = condition;
+      const { span } = value;
+      return list(span, [literal(steps, span), literal(operatorOf(condition), span), value]);
+    });
+  return comparisons[0] && list(comparisons[0].span, comparisons);
+}
+
+function operatorOf({ kind, inclusive }: Condition): string {
+  if (kind === 'equal') return '==';
+  if (kind === 'in') return 'IN';
+  return (kind === 'lower' ? '>' : '<') + (inclusive ? '=' : '');
+}
 
 /** So few rows are read and compared faster than searched for. */
 const rowsMin = 50;
 /** If filters keep less than this share, the nearest of all would mostly be in vain. */
 const narrowShare = 0.03;
+/** Reading more entries takes longer than testing the filters in the memory of the vector index. */
+const narrowRowsMax = 300;
 
 /** What an index chosen for the filters can do for the search; `better` when it does all by itself. */
 function limitsOf(scan: ScanNode, context: RuleContext): SearchLimits | 'better' | undefined {
@@ -54,7 +91,7 @@ function limitsOf(scan: ScanNode, context: RuleContext): SearchLimits | 'better'
   const { rows } = estimateAccess(access, scan, context.statistics);
   const count = context.statistics.approximateCount(collection);
   if (rows < rowsMin && count > rowsMin) return 'better';
-  return { access, isNarrow: rows < count * narrowShare };
+  return { access, isNarrow: rows < Math.min(count * narrowShare, narrowRowsMax) };
 }
 
 /** Whether a node is the filter of `withoutUnmeasured`: all that the index gives has a vector. */

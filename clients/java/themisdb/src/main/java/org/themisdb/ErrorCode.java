@@ -152,6 +152,12 @@ public enum ErrorCode {
    */
   INVALID_VECTOR(ErrorKind.INVALID, false),
 
+  /**
+   * An index is still being loaded into memory after a start, and the search has waited ten
+   * seconds for it. The details say how far it is.
+   */
+  INDEX_LOADING(ErrorKind.UNAVAILABLE, true),
+
   /** An index that lives in memory has no room for all entities, so it answers no searches. */
   INDEX_OVER_MEMORY(ErrorKind.EXHAUSTED, false),
 

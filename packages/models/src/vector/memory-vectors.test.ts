@@ -1,5 +1,10 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
-import { parseAttributePath, type IndexInfo, type StoredRecord } from '@themisdb/storage';
+import {
+  parseAttributePath,
+  type IndexInfo,
+  type SlotHit,
+  type StoredRecord,
+} from '@themisdb/storage';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { MemoryVectors } from './memory-vectors.ts';
 import { metrics } from './metric.ts';
@@ -83,20 +88,29 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
     expect(recallOf(1)).toBe(1);
   });
 
-  test.each([2, 50])('are found among one in %i, which lie far from the target', (every) => {
-    const target = randomVector();
-    const order = exactOrder(target);
-    const far = order.slice(-Math.floor(order.length / every));
-    const members = new Set(far);
-    const among = {
-      ...visible,
-      has: (slot: number) => members.has(slot),
-      few: Int32Array.from(far).sort(),
-    };
-    const [hits = []] = index.search({ query: target, wanted: 10 }, among as never).hits();
-    expect(hits.filter(({ slot }) => !members.has(slot))).toEqual([]);
-    expect(hits.filter(({ slot }) => far.indexOf(slot) < 10).length).toBeGreaterThanOrEqual(9);
-  });
+  test.each([90, 50, 2])(
+    'are found among the %i percent that lie farthest from the target',
+    (percent) => {
+      const target = randomVector();
+      const order = exactOrder(target);
+      const far = order.slice(-Math.floor((order.length * percent) / 100));
+      const members = new Set(far);
+      const among = {
+        ...visible,
+        has: (slot: number) => members.has(slot),
+        few: Int32Array.from(far).sort(),
+      };
+      const searching = index.search({ query: target, wanted: 10 }, among as never);
+      const hits: SlotHit[] = [];
+      // Scores are estimates: a reader goes on until no later hit can be among the ten.
+      for (const list of searching.hits()) {
+        hits.push(...list);
+        if (hits.length >= 10 && hits.at(-1)!.score < hits[9]!.score - searching.error!) break;
+      }
+      expect(hits.filter(({ slot }) => !members.has(slot))).toEqual([]);
+      expect(hits.filter(({ slot }) => far.indexOf(slot) < 10).length).toBeGreaterThanOrEqual(9);
+    },
+  );
 
   test('are found right after they were put, and everything by who reads on', () => {
     // Three times as long as the others, it is the nearest to itself by the inner product as well.

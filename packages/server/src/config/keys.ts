@@ -69,7 +69,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 0,
     min: 0,
     max: 1024 * GiB,
-    summary: 'Memory for text and vector indexes; 0 takes a quarter of the machine.',
+    summary:
+      'Memory for text and vector indexes, and the adjacency lists of graphs; 0 takes a quarter of the machine.',
   },
   roles: {
     type: 'texts',

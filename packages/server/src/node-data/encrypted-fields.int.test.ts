@@ -74,6 +74,16 @@ test('beginnings and ranges are found without reading the rest', async () => {
   expect(unique.code).toBe('INVALID_INDEX');
 });
 
+test('the hits of a search are decrypted', async () => {
+  await post('/collections', { name: 'notes', encryption: { fields: { author: [] } } });
+  await post('/collections/notes/indexes', { type: 'text', fields: ['text'] });
+  await post('/entity/notes', { author: 'ada', text: 'engines' });
+  const { json } = await server.aql(
+    'FOR n IN notes FILTER FULLTEXT(n.text, "engine") RETURN n.author',
+  );
+  expect([json.results, json.stats.scannedFull]).toEqual([['ada'], 0]);
+});
+
 test('a rotation goes on after a restart, and the old root key is not needed any more', async () => {
   const versions = async (): Promise<Set<number | undefined>> => {
     const { text } = await server.send('GET', '/api/admin/backup');

@@ -6,6 +6,7 @@ import type { Endpoint, Wires } from './wires.ts';
 
 /** What a node asks the shards that others lead, over the simulated network. */
 export function shardCallsOver(wires: Wires, end: Endpoint, { timers }: NodeEnv): ShardCalls {
+  const context = contextOf(end.id);
   return {
     callShard: (node, shard, body, { deadlineMs } = {}) => {
       const asked = wires.call(end, node, (service) =>
@@ -34,8 +35,12 @@ export function overriding(shard: Shard, methods: Partial<Shard>): Shard {
   });
 }
 
-const context: Parameters<ShardService['call']>[2] = {
-  peer: undefined as never,
-  signal: new AbortController().signal,
-  remainingMs: () => undefined,
-};
+type CallContext = Parameters<ShardService['call']>[2];
+
+function contextOf(nodeId: number): CallContext {
+  return {
+    peer: { nodeId } as CallContext['peer'],
+    signal: new AbortController().signal,
+    remainingMs: () => undefined,
+  };
+}

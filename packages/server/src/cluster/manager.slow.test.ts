@@ -171,6 +171,29 @@ test.each([false, true])('a hot shard is split by suggestion, or by itself: %s',
   else expect(seen.job).toBeUndefined();
 });
 
+test('two cold shards are merged by themselves', async () => {
+  const flags = { 'cluster-hot-requests-per-second': 5, 'cluster-auto-reshard': true };
+  operator = await Operator.start({ 'cluster-shards': 6, ...flags });
+  const { node } = operator;
+  const cold = ['shard-005', 'shard-006'];
+  const keys = new Map<string, string>();
+  for (let n = 1; keys.size < 4; n++) {
+    const { shard_id } = (await node.send('GET', `/v1/shard-for-key?key=items/${n}`)).json;
+    if (!cold.includes(shard_id)) keys.set(shard_id, `items/${n}`);
+  }
+  let isOver = false;
+  const reading = (async () => {
+    while (!isOver)
+      await Promise.all([...keys.values()].map((key) => node.send('GET', `/entity/${key}`)));
+  })();
+  const job = await operator.until('jobs/1', ({ state }) => state === 'done');
+  isOver = true;
+  await reading;
+  expect(job).toMatchObject({ type: 'merge', is_automatic: true });
+  expect(new Set([job.ranges[0].from, job.ranges[0].to])).toEqual(new Set(cold));
+  await operator.expectAllItems();
+});
+
 test('what would do harm is refused, and changes nothing', async () => {
   operator = await Operator.start({ 'cluster-shards': 2 });
   const { cluster } = operator;

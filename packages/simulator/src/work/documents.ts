@@ -1,7 +1,8 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, uuidOfKey, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
-import type { Data } from '../world/service.ts';
+import type { NodeEnv } from '../world/node-env.ts';
+import type { Data, Work } from '../world/service.ts';
 
 export const namespace = 'default';
 
@@ -71,8 +72,28 @@ export interface Committed<T> {
   readonly isProven: boolean;
 }
 
+export interface Beginning {
+  readonly store: Pick<Data['store'], 'begin'>;
+}
+
+/** Work on one entity. As in the server, it reads the shard of that entity alone where it can. */
+export function aboutEntity<T>(
+  name: string,
+  key: string,
+  body: (from: Beginning, env: NodeEnv) => Promise<T>,
+): Work<T> {
+  const work: Work<T> = async ({ store }, env) => {
+    const collection = store.catalog().find(namespace, name);
+    const from = (collection && store.near?.([idOf(collection, key)])) ?? store;
+    const moment = from.refresh();
+    if (moment !== undefined) await moment;
+    return body({ store: from }, env);
+  };
+  return Object.assign(work, { isAboutEntity: true });
+}
+
 export async function reading<T>(
-  { store }: Data,
+  { store }: Beginning,
   body: (t: Transaction) => Promise<T>,
 ): Promise<T> {
   const t = store.begin({ readOnly: true });

@@ -9,8 +9,7 @@ import {
   type Scalar,
 } from '../check/index.ts';
 import type { World } from '../world/world.ts';
-import { collectionOf, put, readOf, reading } from './documents.ts';
-import type { Data, Work } from '../world/service.ts';
+import { aboutEntity, collectionOf, put, readOf, reading, type Beginning } from './documents.ts';
 import type { Answer, Session } from './session.ts';
 import type { Workload } from './workload.ts';
 
@@ -114,8 +113,9 @@ export class Registers implements Workload {
     const call = session.nowMs;
     const value = input.type === 'read' ? null : input.value;
     this.#values.add(value);
-    const work: Work<Attempted> = (replica, env) =>
-      attempt(replica, key, input, (commit) => session.inTime(commit, env));
+    const work = aboutEntity(name, key, (replica, env) =>
+      attempt(replica, key, input, (commit) => session.inTime(commit, env)),
+    );
     const answer =
       nodeId === undefined
         ? await session.write(work)
@@ -132,9 +132,10 @@ export class Registers implements Workload {
 
   async #read(session: Session, key: string, nodeId = session.anyNode()): Promise<void> {
     const call = session.nowMs;
-    const answer = await session.read(nodeId, [{ type: 'strong' }], (replica) =>
-      look(replica, key),
-    );
+    const read = (from: Beginning): ReturnType<typeof look> => look(from, key);
+    // Some reads are those of queries, which ask all shards.
+    const work = this.size % 4 === 0 ? read : aboutEntity(name, key, read);
+    const answer = await session.read(nodeId, [{ type: 'strong' }], work);
     this.#record(session, { key, input: { type: 'read' }, call }, answer, ({ value }) => {
       return { type: 'read', value };
     });
@@ -226,7 +227,7 @@ interface Attempted {
 }
 
 async function attempt(
-  replica: Data,
+  replica: Beginning,
   key: string,
   input: RegisterInput,
   inTime: (commit: Promise<bigint>) => Promise<bigint>,
@@ -252,7 +253,7 @@ async function attempt(
 }
 
 function look(
-  replica: Data,
+  replica: Beginning,
   key: string,
 ): Promise<{ readonly value: Scalar; readonly version: bigint }> {
   return reading(replica, async (t) => {

@@ -126,7 +126,7 @@ export class NodeService {
   /** With several shards every node serves requests itself, and reads at a moment after they came. */
   async #span<T>({ work, timeoutMs }: NodeRequest<T>): Promise<T> {
     const run = async (): Promise<T> => {
-      await this.store.refresh();
+      if (!('isAboutEntity' in work)) await this.store.refresh();
       return work(this, this.#env, this);
     };
     const late = this.#env.timers.sleep(timeoutMs).then(() => {

@@ -58,3 +58,4 @@ export {
   type VerifyFault,
   type VerifyReport,
 } from './verify.ts';
+export { entryForm } from './log/entries.ts';

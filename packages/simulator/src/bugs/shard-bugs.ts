@@ -127,8 +127,8 @@ export const shardBugs: readonly PlantedBug[] = [
   ]),
   spans(newLeaders, 'a decision of unknown outcome counts as refused', [
     rules,
-    "return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL');",
-    "return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL', 'UNKNOWN_OUTCOME');",
+    "return hasCode(error, 'WRITE_CONFLICT',",
+    "return hasCode(error, 'UNKNOWN_OUTCOME', 'WRITE_CONFLICT',",
   ]),
   spans(moves, 'a range is given away by who has given it away already', [
     proposals,

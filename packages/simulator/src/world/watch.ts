@@ -1,6 +1,6 @@
 import { MessageType, type Message } from '@themisdb/raft';
 import type { RaftBatch, Replica } from '@themisdb/replication';
-import type { LogEntry } from '@themisdb/storage';
+import { entryForm, type LogEntry } from '@themisdb/storage';
 import type { Marks } from '../run/marks.ts';
 import { hashOf, Ledger, type LoggedEntry } from './ledger.ts';
 import type { Violations } from './violation.ts';
@@ -16,6 +16,8 @@ interface Seen {
   readonly ledger: Ledger;
   /** The last applied index since the node started. */
   applied: number;
+  /** The same, without the parts of a command whose end has not come yet. */
+  appliedWhole: number;
   term: number;
   commit: number;
   isLeading: boolean;
@@ -64,6 +66,7 @@ export class Watch {
       seen = {
         ledger: new Ledger(this.#shard),
         applied: 0,
+        appliedWhole: 0,
         term: 0,
         commit: 0,
         isLeading: false,
@@ -120,6 +123,8 @@ export class Watch {
   /** The group has a new replica on that node. It has not voted, and knows only what is in its log. */
   replicaChanged(id: number): void {
     const seen = this.node(id);
+    // As after a restart, it reads an unfinished command again from its first part.
+    seen.applied = seen.appliedWhole;
     seen.votes.clear();
     seen.commit = 0;
     seen.isLeading = false;
@@ -128,7 +133,7 @@ export class Watch {
   /** The node opened a state, or installed a snapshot, up to `index`. */
   stateTaken(id: number, index: number): void {
     const seen = this.node(id);
-    seen.applied = index;
+    seen.applied = seen.appliedWhole = index;
     // A state that survived a restart counts as its entries.
     seen.ledger.lastDurable = Math.max(seen.ledger.lastDurable, index);
   }
@@ -184,6 +189,8 @@ export class Watch {
         () => `node ${id} applies ${index} after ${seen.applied}`,
       );
       seen.applied = index;
+      if (data?.[0] !== entryForm.firstPart && data?.[0] !== entryForm.middlePart)
+        seen.appliedWhole = index;
       // The data of membership changes is not available here.
       this.#commits(id, index, term, membership === undefined ? hashOf(data) : anyHash);
     }

@@ -21,7 +21,8 @@ export class SlotTable {
   /** The newest slot of each entity plus one, at the place its token points to, or the next free one after it. */
   #places = new Int32Array(128);
   #entities = 0;
-  #bornLast = 0;
+  /** The log index of the last birth or death: all later snapshots see the same. */
+  #changedLast = 0;
 
   get living(): number {
     return this.count - this.dead;
@@ -72,6 +73,7 @@ export class SlotTable {
 
   kill(slot: number, died: number): void {
     assert(this.#died[slot] === Infinity, 'a slot dies once');
+    this.#changedLast = Math.max(this.#changedLast, died);
     this.#died[slot] = died;
     this.dead++;
   }
@@ -99,10 +101,10 @@ export class SlotTable {
 
   /** What the snapshot of a log index sees. */
   visibleAt(index: number): SlotSet {
-    const isWhole = this.dead === 0 && this.#bornLast <= index;
+    const isWhole = this.dead === 0 && this.#changedLast <= index;
     return new VisibleSlots(
       { born: this.#born, died: this.#died, owners: this.#owners },
-      { end: this.count, at: index, isWhole },
+      { end: this.count, at: Math.min(index, this.#changedLast), isWhole },
     );
   }
 
@@ -110,7 +112,7 @@ export class SlotTable {
     const slot = this.count++;
     this.#owners.set(key.subarray(at, at + ownerBytes), slot * ownerBytes);
     this.#born[slot] = born;
-    this.#bornLast = Math.max(this.#bornLast, born);
+    this.#changedLast = Math.max(this.#changedLast, died === Infinity ? born : died);
     this.#died[slot] = died;
     return slot;
   }

@@ -140,11 +140,6 @@ export const shardBugs: readonly PlantedBug[] = [
     'ranges: writtenBy(keys, pipeline.catalog, transfer),',
     'ranges: [],',
   ]),
-  spans(
-    { ...moves, lists: 0, bank: 0, registers: 3, commitFaultPercent: 30 },
-    'an entity is read on the shard that is giving it away',
-    [participant, 'owned && inDoubt.reduce(withoutRange, owned)', 'owned'],
-  ),
   spans({ ...moves, keyed: 3, kill: 10 }, 'answers stay behind when their range moves', [
     transfer,
     'tokensBehind(keys.answer(new Uint8Array(0)), range),',

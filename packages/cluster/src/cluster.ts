@@ -58,6 +58,7 @@ export class Cluster {
       clock: env.clock,
       leadership: this.leadership,
       ids: this.ids,
+      isSharded: () => this.#manager !== undefined,
       leaderWaitMs,
     });
   }

@@ -35,9 +35,10 @@ function requestOf(facts: Partial<ClusterRequest<Told>>): ClusterRequest<Told> {
 function routerOf(
   leader: number,
   confirm: () => Promise<void> = () => Promise.resolve(),
+  isSharded = false,
 ): RequestRouter {
   const leadership = {
-    replica: { nodeId: 1, isAlone: false },
+    replica: { nodeId: 1, isAlone: false, awaitReadable: () => Promise.resolve() },
     leader,
     isLeading: leader === 1,
     awaitLeader: () => Promise.resolve(leader),
@@ -51,6 +52,7 @@ function routerOf(
     ids: new OwnedIds(1, 'AAAA'),
     clock: { nowMs: () => 0, monotonicMs: () => 0 },
     leaderWaitMs: 10_000,
+    isSharded: () => isSharded,
   });
 }
 
@@ -158,4 +160,19 @@ describe('a node that was deposed without noticing', () => {
     expect(await run(gone({ committed: { line: 1 } }))).toBe('COLLECTION_NOT_FOUND');
     expect(await run(Promise.reject(themisError('DISK_FULL', { message: 'm' })))).toBe('DISK_FULL');
   });
+});
+
+test('with shards, a repeated commit is not called lost because its node cannot be reached', async () => {
+  const unreached = themisError('CONNECTION_FAILED', { message: 'm', details: { sent: false } });
+  const request = requestOf({ isKeyed: true, forward: () => Promise.reject(unreached) });
+  const commit: Owned<Told> = {
+    of: 'transaction',
+    id: 'n2-BBBBx',
+    commits: true,
+    findAnswer: (otherwise) => Promise.reject(otherwise),
+  };
+  expect(await outcomeOf(routerOf(3).atOwner(request, commit))).toBe('TRANSACTION_LOST');
+  expect(await outcomeOf(routerOf(3, undefined, true).atOwner(request, commit))).toBe(
+    'UNKNOWN_OUTCOME',
+  );
 });

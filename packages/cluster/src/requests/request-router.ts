@@ -18,6 +18,8 @@ export interface RequestRouterOptions {
   readonly clock: Env['clock'];
   readonly leadership: Leadership;
   readonly ids: OwnedIds;
+  /** Whether nodes commit by way of the leaders of shards, and not only while they lead. Default: no. */
+  readonly isSharded?: (() => boolean) | undefined;
   /** The longest time a request waits for a leader, or for this node to catch up. */
   readonly leaderWaitMs: number;
 }
@@ -242,7 +244,7 @@ export class RequestRouter {
     owned: Owned<Answer>,
     error: Error,
   ): Promise<Answer> {
-    const { leadership, leaderWaitMs, ids } = this.#options;
+    const { leadership, leaderWaitMs, ids, isSharded } = this.#options;
     const unknown = hasCode(error, 'UNKNOWN_OUTCOME') ? error : unknownOutcome(error);
     // A commit that outlives its request still holds the key, and looking the answer up would wait for
     // it.
@@ -255,8 +257,11 @@ export class RequestRouter {
     }
     const owner = ids.find(owned.id);
     // The owner may still be committing if it leads. If it no longer leads, any commit it made is
-    // visible here by now.
-    const mayCommitStill = owner.type === 'node' && owner.node === leadership.leader;
+    // visible here by now. With shards its commit may be on the way to a leader even after it has died.
+    const mayCommitStill =
+      isSharded?.() === true
+        ? hasCode(error, 'TRANSACTION_LOST')
+        : owner.type === 'node' && owner.node === leadership.leader;
     return owned.findAnswer(mayCommitStill ? unknown : error);
   }
 

@@ -41,10 +41,11 @@ test('a value is read only where it was written, and only whole', () => {
   }
 });
 
-test('a new key encrypts, and the old one still decrypts; tokens stay', () => {
+test('a new key encrypts, and the old one still decrypts; each has its own tokens', () => {
   const [old, both] = [cipherOf(keys[0]!), cipherOf(...keys)];
   expect(both.decrypt(place, old.encrypt(place, text))).toEqual(text);
   expect(old.decrypt(place, both.encrypt(place, text))).toBeUndefined();
+  expect(both.token(place, text, 2)).not.toBe(old.token(place, text));
   expect(both.token(place, text)).toBe(old.token(place, text));
   expect(both.token({ ...place, field: 'name' }, text)).not.toBe(old.token(place, text));
 });

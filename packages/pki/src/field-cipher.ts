@@ -15,7 +15,7 @@ export const keysMax = 255;
 
 /**
  * Encrypts the values of single attributes. The newest of the given keys encrypts;
- * older ones still decrypt. The first makes the tokens by which values are found.
+ * older ones still decrypt. Each makes tokens of its own, by which values are found.
  */
 export class FieldCipher {
   readonly #keys: readonly Uint8Array[];
@@ -56,8 +56,8 @@ export class FieldCipher {
   }
 
   /** The same for equal values of one field, and says nothing else about them: 128 bits as base64url. */
-  token({ collection, field }: Omit<FieldPlace, 'entity'>, value: Uint8Array): string {
-    const key = this.#key(1, 'token', collection);
+  token({ collection, field }: Omit<FieldPlace, 'entity'>, value: Uint8Array, version = 1): string {
+    const key = this.#key(version, 'token', collection);
     const mac = createHmac('sha256', key).update(`${field}\0`).update(value).digest();
     return mac.subarray(0, 16).toString('base64url');
   }

@@ -31,6 +31,7 @@ export {
   type RunOptions,
 } from './transaction/run.ts';
 export { waitUntil } from './transaction/right-of-way.ts';
+export { mergeSorted } from './spanning/merge-sorted.ts';
 export { openLocalShards, type LocalShards } from './spanning/local-shards.ts';
 export {
   participantOf,

@@ -317,9 +317,20 @@ async function bringUpToDate(
   // Keys were perhaps rotated since the first part. Those of a later collection of the same name would not fit.
   const { encryption } = spec;
   const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
-  const wanted = { ...alterable(spec), ...(isSameRing ? { encryption } : {}) };
+  const wanted = {
+    ...alterable(spec),
+    ...(isSameRing ? { encryption: withAllTokenKeys(encryption) } : {}),
+  };
   const isEqual = stringifyJson(wanted as never) === stringifyJson(alterable(collection) as never);
   return isEqual ? collection : store.alterCollection(collection, wanted);
+}
+
+/** The restored moment may lie before the end of a rotation, so the entities are looked through once more. */
+function withAllTokenKeys(encryption: AlterableSpec['encryption']): AlterableSpec['encryption'] {
+  const keyring = encryption?.keyring;
+  if (keyring?.tokenKeys === undefined || keyring.state === 'destroyed') return encryption;
+  const tokenKeys = Array.from({ length: keyring.tokenKeys.at(-1)! }, (_, n) => n + 1);
+  return { ...encryption!, keyring: { ...keyring, tokenKeys, state: 'rewriting' } };
 }
 
 function alterable({ schema, columns, foreignKeys, retention }: AlterableSpec): AlterableSpec {

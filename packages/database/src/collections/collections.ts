@@ -12,6 +12,8 @@ import {
   type Store,
 } from '@themisdb/storage';
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
+import { tokenKeysOf } from '../encryption/keyrings.ts';
+import { rewriteStale } from '../encryption/rewrite-stale.ts';
 import type { Session } from '../session.ts';
 import { mustCollection } from './must-collection.ts';
 import { mustIndex } from './must-index.ts';
@@ -121,10 +123,10 @@ export class Collections {
   ): Promise<{ readonly index: IndexInfo; readonly isNew: boolean }> {
     const { database } = this.#beginChange();
     const collection = this.get(name);
-    const index = await database.store.createIndex(
-      collection,
-      encryptedIndex(collection, this.#withDefinition(spec)),
-    );
+    const stored = encryptedIndex(collection, this.#withDefinition(spec));
+    // Equal values have equal tokens only once all entities have the same key.
+    if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);
+    const index = await database.store.createIndex(collection, stored);
     return { index, isNew: collection.indexes.every((other) => other.id !== index.id) };
   }
 

@@ -24,6 +24,8 @@ import type { Owner } from '../access/principal.ts';
 import { DecryptedRecord } from './decrypted-record.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 import { tokenRanges } from './encrypted-index.ts';
+import { tokenKeysOf } from './keyrings.ts';
+import { scanUnderKeys } from './mixed-tokens.ts';
 
 /**
  * A gated transaction that also decrypts what it reads. Values to be found in an index of an encrypted attribute
@@ -71,10 +73,16 @@ export class DecryptingTransaction extends GatedTransaction {
     range: IndexRange,
     request?: ScanRequest,
   ): AsyncIterableIterator<IndexEntry[]> {
-    if (index.paths.some((path) => tokensAt(collection, path))) this.#mustDecrypt(collection);
-    for (const stretch of tokenRanges(this.#cipher, collection, index, range)) {
-      yield* super.scanIndex(collection, index, stretch, request);
-    }
+    if (!index.paths.some((path) => tokensAt(collection, path)))
+      return yield* super.scanIndex(collection, index, range, request);
+    this.#mustDecrypt(collection);
+    // The caller's description may be from before or after a rotation that this snapshot sees.
+    const seen = this.catalog.byId(collection.id) ?? collection;
+    yield* scanUnderKeys(
+      tokenKeysOf(seen).map((key) => tokenRanges(this.#cipher, seen, index, { range, key })),
+      (stretch) => super.scanIndex(collection, index, stretch, request),
+      { ...request, equalCount: range.equal.length },
+    );
   }
 
   override async *search(

@@ -25,8 +25,12 @@ import {
   type RulesFactory,
 } from '@themisdb/storage';
 import { mustBeEncrypted } from './client-encrypted.ts';
-import { Keyrings } from './keyrings.ts';
+import { Keyrings, tokenKeysOf } from './keyrings.ts';
+import { mustBeFreeUnderOldKeys } from './mixed-tokens.ts';
 import { prefixToken, rangeToken, type Mac } from './search-tokens.ts';
+
+/** `key` is the version of the key that makes the tokens. */
+type KeyedTokens = IndexedTokens & { readonly key: number };
 
 /** Encrypts and decrypts those attributes of documents for which their collection asks. */
 export class DocumentCipher {
@@ -45,8 +49,13 @@ export class DocumentCipher {
       if (!hasServerKeys(collection)) {
         return { ...given, encrypt: (document) => mustBeEncrypted(collection, document) };
       }
+      const afterWrite: CollectionRules['afterWrite'] = async (transaction, write) => {
+        if (write.after) await mustBeFreeUnderOldKeys(this, transaction, collection, write.after);
+        await given?.afterWrite?.(transaction, write);
+      };
       return {
         ...given,
+        ...(tokenKeysOf(collection).length > 1 ? { afterWrite } : {}),
         encrypt: (document, uuid) => this.encrypt(collection, uuid, document),
         decrypt: (document, uuid) => this.decrypt(collection, uuid, document),
       };
@@ -54,6 +63,7 @@ export class DocumentCipher {
   }
 
   encrypt(collection: CollectionInfo, uuid: Uuid, document: ValueObject): ValueObject {
+    const key = tokenKeysOf(collection).at(-1)!;
     return mapAttributes(document, (name, value) => {
       const searches = encryptionOf(collection, name);
       if (searches === undefined || value === null) return value;
@@ -63,7 +73,7 @@ export class DocumentCipher {
         .cipherOf(collection)
         .encrypt(placeOf(collection, uuid, name), text);
       for (const search of searches) {
-        out[tokenNames[search]] = this.token(collection, { attribute: name, search }, value);
+        out[tokenNames[search]] = this.token(collection, { attribute: name, search, key }, value);
       }
       return out;
     });
@@ -102,20 +112,20 @@ export class DocumentCipher {
   }
 
   /** What an index has for a value. */
-  token(collection: CollectionInfo, tokens: IndexedTokens, value: Value): Value {
+  token(collection: CollectionInfo, tokens: KeyedTokens, value: Value): Value {
     if (value === null) return null;
     if (tokens.search === 'prefix') return prefixToken(this.mac(collection, tokens), value);
     if (tokens.search === 'range') return rangeToken(this.mac(collection, tokens), value);
     const place = { collection: nameOf(collection), field: tokens.attribute };
-    return this.keyrings.cipherOf(collection).token(place, encodeTuple([value]));
+    return this.keyrings.cipherOf(collection).token(place, encodeTuple([value]), tokens.key);
   }
 
   /** Makes the pieces of tokens for beginnings and ranges. */
-  mac(collection: CollectionInfo, { attribute, search }: IndexedTokens): Mac {
+  mac(collection: CollectionInfo, { attribute, search, key }: KeyedTokens): Mac {
     const cipher = this.keyrings.cipherOf(collection);
     // No collection has such a name, so these tokens have a key of their own.
     const place = { collection: `${nameOf(collection)} ${search}`, field: attribute };
-    return (text) => cipher.token(place, utf8Encode(text));
+    return (text) => cipher.token(place, utf8Encode(text), key);
   }
 }
 

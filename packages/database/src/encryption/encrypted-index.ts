@@ -41,20 +41,20 @@ export function declaredFields(collection: CollectionInfo, index: IndexInfo): re
   return index.fields.map((field, n) => tokensAt(collection, index.paths[n])?.attribute ?? field);
 }
 
-/** The stretches of an index of tokens that hold all values of a range, and perhaps more. */
+/** The stretches of an index of tokens that hold all values of a range, and perhaps more, under one key. */
 export function tokenRanges(
   cipher: DocumentCipher,
   collection: CollectionInfo,
   { paths }: IndexInfo,
-  range: IndexRange,
+  { range, key }: { readonly range: IndexRange; readonly key: number },
 ): readonly IndexRange[] {
   const equal = range.equal.map((value, n) => {
     const tokens = tokensAt(collection, paths[n]);
-    return tokens === undefined ? value : cipher.token(collection, tokens, value);
+    return tokens === undefined ? value : cipher.token(collection, { ...tokens, key }, value);
   });
   const bounded = tokensAt(collection, paths[equal.length]);
   if (bounded === undefined || !(range.lower ?? range.upper)) return [{ ...range, equal }];
-  const mac = cipher.mac(collection, bounded);
+  const mac = cipher.mac(collection, { ...bounded, key });
   const lower = range.lower?.value ?? null;
   const beginnings =
     bounded.search === 'range'

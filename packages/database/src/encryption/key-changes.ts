@@ -1,14 +1,11 @@
-import { hasCode, makeObject, type Value } from '@themisdb/base';
-import { themisError, type Uuid } from '@themisdb/protocol';
-import {
-  hasServerKeys,
-  runTransaction,
-  type CollectionInfo,
-  type Keyring,
-} from '@themisdb/storage';
+import { hasCode, type Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { hasServerKeys, type CollectionInfo, type Keyring } from '@themisdb/storage';
 import type { OpenDatabase } from '../open-database.ts';
+import { tokenKeysOf } from './keyrings.ts';
+import { isUniqueByTokens } from './mixed-tokens.ts';
+import { rewriteStale } from './rewrite-stale.ts';
 
-const batchRows = 100;
 const pollMs = 500;
 const retryMs = 10_000;
 
@@ -38,7 +35,7 @@ export class KeyChanges {
   async rotate(namespace: string): Promise<void> {
     const { keyrings } = this.#database.cipher;
     for (const { id } of this.#mustFind(namespace)) {
-      await this.#change(id, (collection) => keyrings.rotated(collection));
+      await this.#change(id, (collection) => keyrings.rotated(mustNotBeBuilding(collection)));
     }
   }
 
@@ -104,42 +101,25 @@ export class KeyChanges {
 
   /** One pass over the collection. The rotation is over after a pass that finds nothing to do. */
   async #rewrite(collection: CollectionInfo, keyring: Keyring): Promise<void> {
-    const { store, cipher, env } = this.#database;
-    await store.refresh();
-    const snapshot = store.begin({ readOnly: true });
-    let isDone = true;
-    try {
-      for await (const records of snapshot.scan(collection, { batchRows })) {
-        const stale = records.filter((record) => cipher.isStale(collection, record.document()));
-        do {
-          if (this.#isClosed) return;
-          isDone &&= stale.length === 0;
-          await this.#writeAnew(
-            collection,
-            stale.splice(0, batchRows).map(({ uuid }) => uuid),
-          );
-          await env.timers.yield();
-        } while (stale.length > 0);
-      }
-    } finally {
-      snapshot.rollback();
-    }
-    if (!isDone) return;
+    if (!(await rewriteStale(this.#database, collection, () => this.#isClosed))) return;
+    const ready = {
+      ...keyring,
+      state: 'ready',
+      tokenKeys: tokenKeysOf(collection).slice(-1),
+    } as const;
     await this.#change(collection.id, ({ encryption }) =>
-      encryption?.keyring?.wrapped === keyring.wrapped ? { ...keyring, state: 'ready' } : undefined,
+      encryption?.keyring?.wrapped === keyring.wrapped ? ready : undefined,
     );
   }
+}
 
-  async #writeAnew(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<void> {
-    if (uuids.length === 0) return;
-    await runTransaction(this.#database.store, {}, async (transaction) => {
-      for (const current of await transaction.getMany(collection, uuids)) {
-        if (current === undefined) continue;
-        await transaction.update(collection, current.uuid, makeObject(), {
-          current,
-          isUnchanged: true,
-        });
-      }
-    });
-  }
+/** The builder of a unique index would take the tokens of one value under two keys for two values. */
+function mustNotBeBuilding(collection: CollectionInfo): CollectionInfo {
+  const index = collection.indexes.find(
+    (one) => one.state !== 'ready' && isUniqueByTokens(collection, one),
+  );
+  if (index === undefined) return collection;
+  throw themisError('WRITE_CONFLICT', {
+    message: `the unique index ${index.name} of ${collection.name} is being built; rotate when it is ready`,
+  });
 }

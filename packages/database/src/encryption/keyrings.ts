@@ -45,7 +45,14 @@ export class Keyrings {
     const keys = this.#keysOf(collection);
     const id = collection.encryption?.keyring?.id ?? '';
     const wrapped = this.#wrap(collection, keys);
-    return { id, wrapped, version: keys.length + 1, state: 'rewriting' };
+    const version = keys.length + 1;
+    return {
+      id,
+      wrapped,
+      version,
+      tokenKeys: [...tokenKeysOf(collection), version],
+      state: 'rewriting',
+    };
   }
 
   /** Encrypts a text that is no part of a document; `name` says what it is. */
@@ -97,6 +104,11 @@ export class Keyrings {
       message: `this server lacks the key for encrypted attributes in the namespace ${namespace}; all nodes need the same keys, named by the setting encryptionKeys`,
     });
   }
+}
+
+/** More than one only during a rotation. */
+export function tokenKeysOf({ encryption }: CollectionInfo): readonly number[] {
+  return encryption?.keyring?.tokenKeys ?? [1];
 }
 
 function labelOf({ namespace, name }: Named): string {

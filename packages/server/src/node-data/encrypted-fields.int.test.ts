@@ -114,14 +114,20 @@ test('a rotation goes on after a restart, and the old root key is not needed any
   const since = /"to":"([^"]+)"/.exec(full)![1];
   const later = (await server.send('GET', `/api/admin/backup?after=${since}`)).text;
   const data = join(folder, 'rotated');
-  await restoreInto(
-    data,
-    [full, later].map((part) => Readable.from([Buffer.from(part)])),
-  );
+  const parts = (): Readable[] => [full, later].map((part) => Readable.from([Buffer.from(part)]));
+  await restoreInto(data, parts());
   const copy = await start({ data, 'encryption-keys': keys });
   const emails = await copy.aql('FOR u IN users RETURN u.email');
   await copy.stop();
   expect(emails.json.results.sort()).toEqual(secrets.toSorted());
+
+  // At this moment the entities had the tokens of the first key, which the later part no longer uses.
+  const upTo: string = JSON.parse(full.split('\n', 1)[0]!).$backup.version;
+  await restoreInto(`${data}-early`, parts(), { upTo });
+  const early = await start({ data: `${data}-early`, 'encryption-keys': keys });
+  const found = await early.aql(count, { email: secrets[8] });
+  await early.stop();
+  expect(found.json.results).toEqual([1]);
 });
 
 test("destroying a tenant's keys erases him, and with his root key gone his backups too", async () => {

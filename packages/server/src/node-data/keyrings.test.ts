@@ -37,3 +37,80 @@ test('a collection from before keyrings gets one, and rotations at once lose no 
     open.store.alterCollection(old, { encryption: old.encryption }),
   ).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
 });
+
+test.each([1, 2])(
+  'index tokens change with the key, and indexes find, sort and guard meanwhile; %i shards',
+  async (shards) => {
+    const roots = rootsOf(1);
+    const open = embedded(
+      await openData('unused', { engine: 'memory', log: silentLog, rootKeys: () => roots, shards }),
+    );
+    let rewrites = false;
+    const changes = new KeyChanges(open, () => rewrites);
+    onTestFinished(() => open.close());
+    onTestFinished(() => changes.close());
+    const database = makeDatabase(open, 'default');
+    const fields = {
+      mail: ['equality'],
+      team: ['equality'],
+      pin: ['equality'],
+      name: ['prefix'],
+      age: ['range'],
+    } as const;
+    const people = await database.createCollection({ name: 'people', encryption: { fields } });
+    const index = (names: string[], unique = false): Promise<unknown> =>
+      people.createIndex({ type: 'persistent', fields: names, unique });
+    await index(['mail'], true);
+    for (const names of [['team', 'n'], ['name'], ['age']]) await index(names);
+    const tokens = async (): Promise<string[]> => {
+      await open.store.refresh();
+      const stored = open.store.begin({ readOnly: true });
+      const found: string[] = [];
+      for await (const rows of stored.scan(changes.collections()[0]!))
+        found.push(
+          ...rows.map((row) => (row.document()['mail'] as Record<string, string>)['$eq']!),
+        );
+      stored.rollback();
+      return found;
+    };
+    for (const round of [0, 1, 2]) {
+      if (round > 0) await changes.rotate('default');
+      const numbers = Array.from({ length: 20 }, (_, n) => 3 * n + round);
+      await people.insertMany(
+        numbers.map((n) => ({
+          n,
+          mail: `m${n}`,
+          team: n < 54 ? Math.floor(n / 6) : null,
+          pin: n || 1,
+          name: `n${n}`,
+          age: n,
+        })),
+      );
+    }
+    const expectAll = async (): Promise<void> => {
+      for (const [rest, wanted] of Object.entries({
+        'p.mail IN ["m3", "m4", "m5"] SORT p.n': [3, 4, 5],
+        'p.team == 1 AND p.n > 6 SORT p.n DESC LIMIT 4': [11, 10, 9, 8],
+        'p.team == 1 SORT p.n LIMIT 4': [6, 7, 8, 9],
+        'p.team == null SORT p.n': [54, 55, 56, 57, 58, 59],
+        'p.name LIKE "n1%" SORT p.n LIMIT 4': [1, 10, 11, 12],
+        'p.age >= 20 AND p.age < 23 SORT p.n': [20, 21, 22],
+      })) {
+        const run = await database.query(`FOR p IN people FILTER ${rest} RETURN p.n`).run();
+        expect([rest, await run.all(), run.stats.scannedFull]).toEqual([rest, wanted, 0]);
+      }
+      for (const mail of ['m0', 'm1', 'm2'])
+        await expect(people.insert({ mail })).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
+    };
+    await expectAll();
+    await expect(index(['pin'], true)).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
+
+    const before = await tokens();
+    await changes.rotate('default');
+    rewrites = true;
+    while (changes.collections()[0]!.encryption!.keyring!.state !== 'ready')
+      await open.env.timers.sleep(50);
+    await expectAll();
+    expect(new Set([...before, ...(await tokens())]).size).toBe(120);
+  },
+);

@@ -34,6 +34,8 @@ export interface Keyring {
   /** All keys that the collection has had, encrypted with a root key. */
   readonly wrapped: string;
   readonly version: number;
+  /** The versions of the keys whose tokens may be in indexes; the last makes new tokens. Default: the first key alone. */
+  readonly tokenKeys?: readonly number[];
   /** `rewriting`: some entities may still be encrypted with an older key. */
   readonly state: 'ready' | 'rewriting' | 'destroyed';
 }

@@ -1,0 +1,102 @@
+// During a rotation an index holds tokens of several keys: each entity has those of the key it was last written with.
+import { compareValues, type Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import {
+  mergeSorted,
+  tokensAt,
+  valueOfPath,
+  type CollectionInfo,
+  type IndexEntry,
+  type IndexInfo,
+  type IndexRange,
+  type ScanRequest,
+  type StoredRecord,
+  type Transaction,
+} from '@themisdb/storage';
+import type { DocumentCipher } from './document-cipher.ts';
+import { tokenRanges } from './encrypted-index.ts';
+import { tokenKeysOf } from './keyrings.ts';
+
+/**
+ * Reads one range as each key writes it. The entries come in the order of the fields after the `equalCount` given
+ * ones, on which a sorted query relies.
+ */
+export async function* scanUnderKeys(
+  stretchesByKey: readonly (readonly IndexRange[])[],
+  scan: (stretch: IndexRange) => AsyncIterable<IndexEntry[]>,
+  { equalCount, reverse, limit = Infinity }: ScanRequest & { readonly equalCount: number },
+): AsyncGenerator<IndexEntry[], void> {
+  async function* inTurn(stretches: readonly IndexRange[]): AsyncGenerator<IndexEntry[], void> {
+    for (const stretch of stretches) yield* scan(stretch);
+  }
+  // Where no token bounds the range, as for null, all keys give the same stretches.
+  const distinct = stretchesByKey.filter(
+    (one, n) => n === 0 || compareValues(boundsOf(one), boundsOf(stretchesByKey[0]!)) !== 0,
+  );
+  if (distinct.length === 1) return yield* inTurn(distinct[0]!);
+  const compare = (a: IndexEntry, b: IndexEntry): number =>
+    (reverse === true ? -1 : 1) *
+    compareValues(a.values.slice(equalCount), b.values.slice(equalCount));
+  let left = limit;
+  for await (const entries of mergeSorted(distinct.map(inTurn), compare)) {
+    if (entries.length > 0) yield entries.slice(0, left);
+    left -= entries.length;
+    if (left <= 0) return;
+  }
+}
+
+function boundsOf(stretches: readonly IndexRange[]): Value {
+  return stretches.map(({ equal, lower }) => [...equal, lower?.value ?? null]);
+}
+
+/**
+ * UNIQUE_VIOLATION if another entity has a unique value of this one under an older key; the store guards the newest.
+ * Nobody writes older tokens any more, so a look at the snapshot is enough.
+ */
+export async function mustBeFreeUnderOldKeys(
+  cipher: DocumentCipher,
+  transaction: Transaction,
+  collection: CollectionInfo,
+  record: StoredRecord,
+): Promise<void> {
+  for (const index of collection.indexes) {
+    if (!isUniqueByTokens(collection, index) || index.state !== 'ready') continue;
+    const plain = cipher.decrypt(collection, record.uuid, record.document());
+    const stretches = tuplesOf(collection, index, plain).flatMap((equal) =>
+      tokenKeysOf(collection)
+        .slice(0, -1)
+        .flatMap((key) => tokenRanges(cipher, collection, index, { range: { equal }, key })),
+    );
+    for (const stretch of stretches)
+      for await (const [holder] of transaction.scanIndex(collection, index, stretch))
+        if (holder !== undefined && holder.uuid !== record.uuid)
+          throw valueTaken(index, plain['_key'] as string);
+  }
+}
+
+export function isUniqueByTokens(
+  collection: CollectionInfo,
+  { unique, paths }: IndexInfo,
+): boolean {
+  return unique && paths.some((path) => tokensAt(collection, path));
+}
+
+/** The plain values of each entry that a document has in an index. */
+function tuplesOf(collection: CollectionInfo, { paths }: IndexInfo, plain: Value): Value[][] {
+  return paths.reduce<Value[][]>(
+    (tuples, path) => {
+      const tokens = tokensAt(collection, path);
+      const value = valueOfPath(plain, tokens ? { steps: [tokens.attribute] } : path);
+      const values = path.expandAfter === undefined ? [value] : (value as readonly Value[]);
+      return tuples.flatMap((tuple) => values.map((one) => [...tuple, one]));
+    },
+    [[]],
+  );
+}
+
+function valueTaken({ name, fields }: IndexInfo, key: string): Error {
+  return themisError('UNIQUE_VIOLATION', {
+    message: `the entity with the key ${JSON.stringify(key)} cannot have these values: another one has them already, and index "${name}" is unique`,
+    details: { index: name, fields, key },
+  });
+}

@@ -1,10 +1,14 @@
 import { X509Certificate } from 'node:crypto';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ThemisClient } from '@themisdb/client';
+import { percentile } from '../percentiles.ts';
 import { StartedCluster, succeeds, until } from './started-cluster.ts';
+import { tamperWithAudit } from './tampering.ts';
 
+const removals = 10;
 const noRetry = { attemptsMax: 1 };
 const authorities = ['root.crt', 'nodes.crt', 'operators.crt', 'users.crt'];
 
@@ -15,9 +19,14 @@ export async function runDrills(): Promise<void> {
     const begunMs = performance.now();
     await cluster.start();
     console.log(`from "secure" to a user's first write: ${since(begunMs)}`);
-    await whileWriting(cluster.client(), () => takeRightAway(cluster));
+    await whileWriting(cluster.client(), async () => {
+      const times: number[] = [];
+      while (times.length < removals) times.push(await takeRightAway(cluster));
+      return `a removed key is refused by all nodes, and its streams end, after ${since(0, percentile(times, 50))}, at worst ${since(0, Math.max(...times))} in ${removals} turns`;
+    });
     await whileWriting(cluster.client({ retry: noRetry }), () => renew(cluster));
     await replaceAuthorities(cluster);
+    await tamperWithAudit(cluster);
     await whileWriting(cluster.client(), () => revokeLeader(cluster));
   } finally {
     await cluster.stop();
@@ -47,7 +56,7 @@ async function whileWriting(client: ThemisClient, drill: () => Promise<string>):
   if (state.failed > 0) process.exitCode = 1;
 }
 
-async function takeRightAway(cluster: StartedCluster): Promise<string> {
+async function takeRightAway(cluster: StartedCluster): Promise<number> {
   const admin = cluster.admin();
   const { id, key } = await admin.request<{ id: string; key: string }>(
     'POST',
@@ -58,10 +67,28 @@ async function takeRightAway(cluster: StartedCluster): Promise<string> {
     cluster.client({ url, auth: { token: key }, consistency: 'eventual' }).collection('c'),
   );
   await Promise.all(readers.map((reader) => reader.get('first')));
+  const streams = await Promise.all(
+    cluster.urls.map((url) => followChanges(url, key, cluster.read('shop/admin/root.crt'))),
+  );
   const begunMs = performance.now();
   const ends = readers.map((reader) => until(async () => !(await succeeds(reader.get('first')))));
   await admin.request('DELETE', `/api/admin/api-keys/${id}`);
-  return `a removed key is refused by all nodes after ${since(begunMs, Math.max(...(await Promise.all(ends))))}`;
+  return (
+    Math.max(...(await Promise.all([...ends, ...streams.map(({ ended }) => ended)]))) - begunMs
+  );
+}
+
+/** Resolves when the stream has begun; `ended` tells the moment of its end. */
+function followChanges(url: string, key: string, ca: string): Promise<{ ended: Promise<number> }> {
+  const headers = { authorization: `Bearer ${key}`, accept: 'text/event-stream' };
+  return new Promise((resolve, reject) => {
+    get(`${url}/changefeed/stream`, { ca, headers }, (answer) => {
+      if (!answer.headers['content-type']?.startsWith(headers.accept))
+        reject(new Error(`no stream: ${answer.statusCode}`));
+      answer.on('error', () => undefined).resume();
+      resolve({ ended: new Promise((end) => answer.once('close', () => end(performance.now()))) });
+    }).on('error', reject);
+  });
 }
 
 async function renew(cluster: StartedCluster): Promise<string> {

@@ -24,7 +24,14 @@ export function describeError(error: unknown, text?: string): string {
   if (position !== undefined && source !== undefined) {
     lines.push(...pointAt(source, position.column - 1));
   }
-  if (error.code === 'CONNECTION_FAILED')
+  if (
+    error.code === 'CONNECTION_FAILED' &&
+    /https:.*(UND_ERR_SOCKET|ECONNRESET)/.test(error.message)
+  )
+    lines.push(
+      '(a secured server also hangs up on a certificate that is revoked, expired or of another cluster: see THEMIS_CERTS)',
+    );
+  else if (error.code === 'CONNECTION_FAILED')
     lines.push('(start one with: npx themisdb start; or name another address with --url)');
   else if (error.code === 'UNAUTHENTICATED')
     lines.push('(log in with: npx themisdb login; programs set THEMIS_TOKEN to an API key)');

@@ -402,7 +402,7 @@ function makeServices(
   const { limits } = config;
   const database = new OpenDatabase(data, {
     limits,
-    makeId: () => cluster.ids.make(randomBytes(12).toString('base64url')),
+    makeId: () => cluster.ids.make(randomBytes(18).toString('base64url')),
     onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
     isAllowed: (principal, need) => isAllowed(principal, need),
   });
@@ -458,7 +458,7 @@ function makeServices(
     cluster,
     sharded,
     access,
-    users: new Users(access, env.clock),
+    users: new Users(access, env.clock, config),
     keyChanges: new KeyChanges(database, () => data.replica.status().role === 'leader'),
     orders,
     isAllowed,

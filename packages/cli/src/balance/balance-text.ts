@@ -26,6 +26,7 @@ export interface Balance {
   readonly leaving: readonly number[];
   readonly unreachable?: readonly number[];
   readonly problem?: string;
+  readonly warning?: string;
   readonly suggestions: readonly {
     readonly type: string;
     readonly from: string;
@@ -44,7 +45,7 @@ const states: Readonly<Record<Balance['state'], string>> = {
 };
 
 export function balanceText(
-  { state, ranges, replicas, progress, problem, suggestions, unreachable = [] }: Balance,
+  { state, ranges, replicas, progress, problem, warning, suggestions, unreachable = [] }: Balance,
   { dryRun = false }: { readonly dryRun?: boolean } = {},
 ): string {
   if (dryRun)
@@ -53,6 +54,7 @@ export function balanceText(
   const parts = [`${isDegraded ? 'Nothing is moving.' : states[state]}\n`];
   if (problem !== undefined)
     parts.push(`${state === 'balanced' ? 'But it cannot be changed' : 'Reason'}: ${problem}\n`);
+  if (warning !== undefined) parts.push(`Warning: ${warning}\n`);
   for (const id of unreachable)
     parts.push(
       `Node ${id} does not answer: start it, or run themisdb node replace ${id} --by NUMBER\n`,

@@ -1,13 +1,14 @@
 import { userInfo } from 'node:os';
 import type { Command } from 'commander';
-import { ThemisClient } from '@themisdb/client';
-import { ask } from '../ask.ts';
+import { ThemisClient, type ClientOptions } from '@themisdb/client';
+import { askEach } from '../ask.ts';
 import { connect, tlsOf, urlOf } from '../connection.ts';
 import { SavedLogins } from '../saved-logins.ts';
 import type { Setup } from './index.ts';
 
 interface Flags {
   readonly url?: string;
+  readonly newPassword?: boolean;
 }
 
 /** The one connection flag of commands that concern the whole server. */
@@ -17,6 +18,7 @@ export function withUrl(command: Command): Command {
 
 export const setupLogin: Setup = (command, terminal) => {
   withUrl(command)
+    .option('--new-password', 'also choose another password, which ends your other logins')
     .addHelpText(
       'after',
       `
@@ -26,19 +28,47 @@ The password is asked for, or read from standard input. The login lasts 12 hours
     .action(async (given: string | undefined, flags: Flags) => {
       const url = urlOf(flags, terminal);
       const user = given ?? userInfo().username;
-      const password = await ask(terminal, `Password of ${user}: `, { isSecret: true });
-      const client = new ThemisClient({ url: url.split(','), tls: tlsOf(terminal) });
+      const questions = [`Password of ${user}: `, ...(flags.newPassword ? ['New password: '] : [])];
+      const [password, chosen] = (await askEach(terminal, questions, { isSecret: true })) as [
+        string,
+        string?,
+      ];
+      // A server takes a certificate before a password, so none is shown.
+      const { cert, key: _key, ...trust } = tlsOf(terminal) ?? {};
+      const tls = trust.ca === undefined ? undefined : trust;
+      const client = new ThemisClient({ url: url.split(','), tls });
       try {
-        const json = { user, password };
+        if (chosen !== undefined)
+          await changePassword(
+            { url: url.split(','), tls, auth: { user, password } },
+            { old: password, new: chosen },
+          );
+        const json = { user, password: chosen ?? password };
         const { token } = await client.request<{ token: string }>('POST', '/auth/login', { json });
         const logins = new SavedLogins(terminal.variables);
         for (const one of url.split(',')) logins.save(one, token);
         terminal.stderr.write(`logged in to ${url} as ${user}\n`);
+        if (cert !== undefined)
+          terminal.stderr.write(
+            'Commands still act as the holder of the certificate in THEMIS_CERTS: name a folder with only root.crt and url there.\n',
+          );
       } finally {
         await client.close();
       }
     });
 };
+
+async function changePassword(
+  options: ClientOptions,
+  json: { old: string; new: string },
+): Promise<void> {
+  const client = new ThemisClient(options);
+  try {
+    await client.request('PUT', '/auth/password', { json });
+  } finally {
+    await client.close();
+  }
+}
 
 export const setupLogout: Setup = (command, terminal) => {
   withUrl(command).action(async (flags: Flags) => {

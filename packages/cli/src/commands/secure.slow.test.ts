@@ -1,6 +1,6 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -31,7 +31,7 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
   test('makes three nodes a cluster in which people log in', async () => {
     const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     const made = await themis('secure', '--cluster', 'shop', ...addresses);
-    expect(made).toMatch(/Passphrase of shop\/ca, shown once: {3}(\w{4}-){4}\w{4}\n/);
+    expect(made).toMatch(/Passphrase of shop\/ca, shown once: {3}(\w{4}-){5}\w{4}\n/);
     for (const node of ['node1', 'node2', 'node3']) {
       const cwd = join(folder, 'shop', node);
       const args = [command, 'start', '--config', 'themis.yaml'];
@@ -61,6 +61,15 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
     await client.collection('films').put('alien', { year: 1979 });
     expect(await client.collection('films').get('alien')).toMatchObject({ year: 1979 });
     await client.close();
+
+    for (const name of ['root.crt', 'url'])
+      cpSync(join(folder, 'shop/admin', name), join(folder, 'anna', name));
+    const env = { ...process.env, HOME: join(folder, 'anna'), THEMIS_CERTS: join(folder, 'anna') };
+    const login = run(process.execPath, [command, 'login', 'anna', '--new-password'], { env });
+    login.child.stdin!.end(`${password}\nblue lamp river\n`);
+    await login;
+    const query = ['shell', '-n', 'shop', '--json', '-e', 'RETURN CURRENT_USER()'];
+    expect((await run(process.execPath, [command, ...query], { env })).stdout).toBe('"anna"\n');
     expect(await themis('console')).toMatch(
       /^ {2}https:\/\/127\.0\.0\.1:\d+\/ui#code=thc_\w+_[\w-]{43} {3}good for one login within 60 s\n$/,
     );

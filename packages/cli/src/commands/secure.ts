@@ -1,36 +1,40 @@
 import { relative } from 'node:path';
-import { isIdentityName } from '@themisdb/pki';
+import { isIdentityName, type Profile } from '@themisdb/pki';
 import { capabilities } from '@themisdb/protocol';
 import { makePassword } from '@themisdb/server';
 import { ask } from '../ask.ts';
 import { placeOf, type NodePlace } from '../secure/addresses.ts';
 import { ClusterFolder } from '../secure/cluster-folder.ts';
+import { profileOf, type LimitFlags } from '../secure/node-profile.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 
-interface Flags {
+interface Flags extends LimitFlags {
   readonly cluster: string;
   readonly in?: string;
   readonly add?: string;
   readonly user?: string;
   readonly operator?: string;
-  readonly capabilities?: readonly string[];
   readonly renew: boolean;
 }
-
-/** Enough that nobody can try all passphrases: 115 bits. */
-const passphraseGroups = 5;
 
 export const setupSecure: Setup = (command, terminal) => {
   command
     .option('--cluster <name>', 'name of the cluster, and of the folder that is made', 'themis')
     .option('--in <folder>', 'a folder made before, to add to it')
     .option('--add <address>', 'with --in: one more node')
+    .option('--role <role>', 'with --add: node, router or manager')
+    .option(
+      '--shards <names>',
+      'with --add: the only shards it may store, such as shard-002,shard-003',
+    )
+    .option('--tokens <first:last>', 'with --add: the only tokens it may store, such as 0000:7fff')
+    .option('--datacenter <name>', 'with --add: where it stands')
     .option('--user <name>', 'with --in: a certificate for a user')
     .option('--operator <name>', 'with --in: a certificate for one more operator')
     .option(
       '--capabilities <names>',
-      `with --operator, separated by commas: ${Object.keys(capabilities).join(', ')} (default: admin)`,
+      `with --operator, separated by commas: ${Object.keys(capabilities).join(', ')} (default: admin); with --role router: read, write, admin (default: read,write)`,
       (list) => list.split(',').map((name) => name.trim()),
     )
     .option('--renew', 'with --in: new certificates for everybody, valid for a year', false)
@@ -44,6 +48,7 @@ Examples:
   $ npx themisdb secure --cluster shop 10.0.0.1 10.0.0.2 10.0.0.3
   $ npx themisdb secure --cluster try 127.0.0.1:8081 127.0.0.1:8082 127.0.0.1:8083
   $ npx themisdb secure --in shop --add 10.0.0.4
+  $ npx themisdb secure --in shop --add 10.0.0.9 --role router --capabilities read
   $ npx themisdb secure --in shop --operator olga --capabilities rebalance,add_shard
   $ npx themisdb secure --in shop --renew`,
     )
@@ -51,27 +56,37 @@ Examples:
       const names = [flags.cluster, flags.user ?? 'a', flags.operator ?? 'a'];
       const odd = names.find((name) => !isIdentityName(name));
       if (odd !== undefined) command.error(`error: ${JSON.stringify(odd)} cannot be a name`);
-      const unknown = flags.capabilities?.find((name) => !Object.hasOwn(capabilities, name));
+      const { role, shards, tokens, datacenter } = flags;
+      if (
+        (role ?? shards ?? tokens ?? datacenter) !== undefined &&
+        !(flags.in && flags.add && !flags.operator)
+      )
+        command.error(
+          'error: --role, --shards, --tokens and --datacenter need --in and --add, without --operator',
+        );
+      const profile = profileOf(flags);
+      const ofOperator = role === 'router' ? undefined : flags.capabilities;
+      const unknown = ofOperator?.find((name) => !Object.hasOwn(capabilities, name));
       if (unknown !== undefined) {
         command.error(
           `error: no such capability: ${unknown}; allowed: ${Object.keys(capabilities).join(', ')}`,
         );
       }
-      if (flags.capabilities && !(flags.in && flags.operator)) {
-        command.error('error: --capabilities needs --in and --operator');
+      if (ofOperator && !(flags.in && flags.operator)) {
+        command.error('error: --capabilities needs --in, and --operator or --role router');
       }
       if (flags.in === undefined) return create(addresses, flags.cluster, terminal);
       if (flags.add === undefined && !flags.user && !flags.operator && !flags.renew) {
         command.error('error: with --in give --add, --user, --operator or --renew');
       }
       const passphrase = await ask(terminal, `Passphrase of ${flags.in}/ca: `, { isSecret: true });
-      extend(ClusterFolder.open(flags.in, passphrase.trim()), flags, terminal);
+      extend(ClusterFolder.open(flags.in, passphrase.trim()), flags, profile, terminal);
     });
 };
 
 function create(addresses: readonly string[], cluster: string, { stdout }: Terminal): void {
   const nodes = (addresses.length === 0 ? ['127.0.0.1'] : addresses).map(placeOf);
-  const passphrase = makePassword(passphraseGroups);
+  const passphrase = makePassword();
   ClusterFolder.create(cluster, cluster, { nodes, passphrase });
   const folders = nodes.map((_, n) => `${cluster}/node${n + 1}`);
   const each =
@@ -103,7 +118,7 @@ function startLines(cluster: string, nodes: readonly NodePlace[]): string {
   return `  Start:              ${lines.join('\n                      ')}`;
 }
 
-function extend(folder: ClusterFolder, flags: Flags, { stdout }: Terminal): void {
+function extend(folder: ClusterFolder, flags: Flags, profile: Profile, { stdout }: Terminal): void {
   const { path } = folder;
   if (flags.renew) {
     folder.renew();
@@ -112,9 +127,11 @@ function extend(folder: ClusterFolder, flags: Flags, { stdout }: Terminal): void
     );
   }
   if (flags.add !== undefined) {
-    const node = folder.addNode(placeOf(flags.add));
+    const node = folder.addNode(placeOf(flags.add), profile);
     stdout.write(
-      `${path}/node${node}: start it on ${flags.add}, then run: themisdb node add ${node} --endpoint ${flags.add}\n(With a single shard, add it to cluster.peers of the others instead of giving --endpoint.)\n`,
+      profile.role === 'router'
+        ? `${path}/node${node}: start it on ${flags.add}; a router need not be added\n`
+        : `${path}/node${node}: start it on ${flags.add}, then run: themisdb node add ${node} --endpoint ${flags.add}\n(With a single shard, add it to cluster.peers of the others instead of giving --endpoint.)\n`,
     );
   }
   for (const kind of ['user', 'operator'] as const) {

@@ -76,7 +76,11 @@ function validFor(url: string, terminal: Terminal): Promise<string> {
     socket.on('error', (error) => tell(error.message));
     socket.on('secureConnect', () => {
       const leftMs = Date.parse(socket.getPeerCertificate().valid_to) - Date.now();
-      tell(`${Math.round(leftMs / dayMs)} days`);
+      tell(
+        leftMs < 2 * dayMs
+          ? `${Math.round((24 * leftMs) / dayMs)} h`
+          : `${Math.round(leftMs / dayMs)} days`,
+      );
     });
   });
 }

@@ -15,12 +15,16 @@ test('from an open server to users, logins and API keys', async () => {
 
   const first = await cli.run(['user', 'add', 'root', '--role', 'admin']);
   const password = /^root can log in\. Password, shown once: (\S+)\n$/.exec(first.out)?.[1];
-  expect(password, first.out + first.err).toMatch(/^(\w{4}-){3}\w{4}$/);
+  expect(password, first.out + first.err).toMatch(/^(\w{4}-){5}\w{4}$/);
 
   const refused = await cli.run(query);
   expect([refused.code, refused.err]).toEqual([1, expect.stringMatching(/themisdb login/)]);
   expect((await cli.run(['login', 'root'], 'wrong\n')).err).toMatch(/UNAUTHENTICATED/);
   expect((await cli.run(['login', 'root'], `${password}\n`)).code).toBe(0);
+  expect(
+    (await cli.run(['login', 'root', '--new-password'], `${password}\nblue lamp river\n`)).code,
+  ).toBe(0);
+  expect((await cli.run(['login', 'root'], `${password}\n`)).err).toMatch(/UNAUTHENTICATED/);
   expect(statSync(join(cli.folder, 'logins')).mode & 0o077).toBe(0);
   expect((await cli.run(query)).out).toBe('1\n');
 

@@ -26,6 +26,7 @@ interface User {
   readonly grants: readonly Grant[];
   readonly created: string;
   readonly password?: string;
+  readonly password_expires?: string;
 }
 
 interface Work {
@@ -70,12 +71,16 @@ export function describeGrants(grants: readonly Grant[]): string {
 }
 
 const actions: Readonly<Record<string, (work: Work) => Promise<string>>> = {
-  async add({ client, name, flags }) {
+  async add({ client, terminal, name, flags }) {
     const grants = grantsOf({ ...flags, role: flags.role ?? 'viewer' });
     const made = await client.request<User>('POST', path, {
       json: { name, grants, oidc: flags.oidc },
     });
     if (made.password === undefined) return `${name} can log in with tokens of the issuer`;
+    if (made.password_expires !== undefined)
+      terminal.stderr.write(
+        `This password ends on ${made.password_expires.slice(0, 10)}; ${name} chooses one with: themisdb login ${name} --new-password\n`,
+      );
     return `${name} can log in. Password, shown once: ${made.password}`;
   },
   async grant({ client, name, flags }) {

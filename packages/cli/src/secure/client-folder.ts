@@ -10,7 +10,7 @@ export interface ClientFolder {
   readonly url: string | undefined;
 }
 
-/** CONFIG_INVALID if the folder holds no certificate of a person. */
+/** Somebody with a password or an API key needs only `root.crt`. CONFIG_INVALID if a file is missing. */
 export function clientFolder(folder: string): ClientFolder {
   const read = (name: string): string => {
     const path = join(folder, name);
@@ -19,8 +19,12 @@ export function clientFolder(folder: string): ClientFolder {
       message: `THEMIS_CERTS: there is no ${path}; themisdb secure makes such a folder, as shop/admin`,
     });
   };
+  const hasOwn = ['client.crt', 'client.key'].some((name) => existsSync(join(folder, name)));
   return {
-    tls: { ca: read('root.crt'), cert: read('client.crt'), key: read('client.key') },
+    tls: {
+      ca: read('root.crt'),
+      ...(hasOwn && { cert: read('client.crt'), key: read('client.key') }),
+    },
     url: existsSync(join(folder, 'url')) ? read('url').trim() : undefined,
   };
 }

@@ -10,15 +10,18 @@ import {
   type Authorities,
   type Files,
   type Identity,
+  type Profile,
 } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import { urlOfPlace, withPort, type NodePlace } from './addresses.ts';
 import { writeFiles } from './write-files.ts';
 
+type NotedNode = NodePlace & { readonly profile?: Profile };
+
 /** What is written down about a cluster, to make more certificates for it later. */
 interface ClusterNotes {
   readonly cluster: string;
-  readonly nodes: readonly NodePlace[];
+  readonly nodes: readonly NotedNode[];
   readonly operators: readonly string[];
   readonly users: readonly string[];
   /** The capabilities of operators, by name, so that a renewal gives the same. */
@@ -80,15 +83,15 @@ export class ClusterFolder {
     return new ClusterFolder(path, authorities, notes);
   }
 
-  get nodes(): readonly NodePlace[] {
+  get nodes(): readonly NotedNode[] {
     return this.#notes.nodes;
   }
 
   /** Makes the folder of one more node; returns its number. */
-  addNode(place: NodePlace): number {
-    this.#note({ nodes: [...this.nodes, place] });
+  addNode(place: NodePlace, profile: Profile): number {
+    this.#note({ nodes: [...this.nodes, { ...place, profile }] });
     const node = this.nodes.length;
-    this.#writeNode(node, { joins: true });
+    this.#writeNode(node, { joins: profile.role !== 'router' });
     return node;
   }
 
@@ -125,7 +128,7 @@ export class ClusterFolder {
     const folder = join(this.path, name);
     const capabilities = kind === 'operator' ? this.#notes.capabilities?.[name] : undefined;
     const identity = { kind, cluster: this.#notes.cluster, name, capabilities };
-    const url = `${this.nodes.map(urlOfPlace).join(',')}\n`;
+    const url = `${this.nodes.filter(isMember).map(urlOfPlace).join(',')}\n`;
     writeFiles(folder, { ...clientFiles(this.#authorities, identity, Date.now()), url });
     return folder;
   }
@@ -137,7 +140,7 @@ export class ClusterFolder {
 
   #nodeFiles(node: number): Files {
     const { cluster } = this.#notes;
-    const { host } = this.nodes[node - 1]!;
+    const { host, profile } = this.nodes[node - 1]!;
     const local = isLoopback(host) ? [hostname().toLowerCase()] : [];
     const hosts = [
       ...new Set([
@@ -149,15 +152,16 @@ export class ClusterFolder {
         ...local,
       ]),
     ];
-    return nodeFiles(this.#authorities, { cluster, node, hosts, nowMs: Date.now() });
+    return nodeFiles(this.#authorities, { cluster, node, hosts, profile, nowMs: Date.now() });
   }
 
   #configOf(node: number, joins: boolean): string {
-    const { host, port, peerPort } = this.nodes[node - 1]!;
+    const { host, port, peerPort, profile } = this.nodes[node - 1]!;
     const all = isLoopback(host) ? host : '0.0.0.0';
-    const peers = this.nodes.map(
-      (place, n) =>
-        `    - { id: ${n + 1}, address: "${withPort(place.host, place.peerPort)}", url: "${urlOfPlace(place)}" }\n`,
+    const peers = this.nodes.map((place, n) =>
+      !isMember(place)
+        ? ''
+        : `    - { id: ${n + 1}, address: "${withPort(place.host, place.peerPort)}", url: "${urlOfPlace(place)}" }\n`,
     );
     const cluster = `cluster:
   id: ${this.#notes.cluster}
@@ -169,7 +173,7 @@ ${peers.join('')}`;
 host: "${all}"
 port: ${port}
 certs: .
-data: ./data
+${profile?.role === 'router' ? 'roles: [router]' : 'data: ./data'}
 ${this.nodes.length > 1 ? cluster : ''}`;
   }
 
@@ -177,6 +181,10 @@ ${this.nodes.length > 1 ? cluster : ''}`;
     this.#notes = { ...this.#notes, ...change };
     writeFiles(this.path, { [notesFile]: `${JSON.stringify(this.#notes, undefined, 2)}\n` });
   }
+}
+
+function isMember({ profile }: NotedNode): boolean {
+  return profile?.role !== 'router';
 }
 
 function isLoopback(host: string): boolean {

@@ -27,6 +27,8 @@ export interface PlacerStatus {
   /** Members that do not answer. */
   readonly unreachable: readonly number[];
   readonly problem: string | undefined;
+  /** What only an operator can mend. */
+  readonly warning?: string | undefined;
 }
 
 const moveMsMax = 3_600_000;
@@ -101,7 +103,8 @@ export class Placer {
         moves,
         leaving,
         unreachable,
-        problem: moves.length === 0 && !isBlocked ? beyondLimits(placement) : problem,
+        problem: moves.length === 0 && !isBlocked ? undefined : problem,
+        warning: moves.length === 0 ? beyondLimits(placement) : undefined,
       };
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;

@@ -91,11 +91,10 @@ export class AccessBook {
     return [...this.#users.values()].map(({ record }) => record);
   }
 
-  /** API keys, without logins. */
-  keys(): readonly TokenRecord[] {
+  tokens(wanted: TokenRecord['kind']): readonly TokenRecord[] {
     return [...this.#tokens.values()]
       .map(({ record }) => record)
-      .filter(({ kind }) => kind === 'key');
+      .filter(({ kind }) => kind === wanted);
   }
 
   revocations(): readonly RevocationRecord[] {

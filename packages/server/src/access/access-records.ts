@@ -7,6 +7,8 @@ export interface UserRecord {
   readonly name: string;
   /** As `hashPassword` makes it. Absent for a user of the OIDC issuer, whose tokens count for no other. */
   readonly password?: string;
+  /** When a generated password ends. One that was chosen does not. */
+  readonly passwordEndsMs?: number | undefined;
   readonly grants: readonly Grant[];
   readonly createdMs: number;
 }

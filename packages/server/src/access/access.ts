@@ -155,9 +155,17 @@ export class Access {
       const stored = this.#book.user(name)?.password;
       return (await isPassword(password, stored, this.#options.passwordCost)) ? name : undefined;
     });
-    this.#options.onLogin({ user: name, address, isRight: found !== undefined });
+    const hasExpired = this.#hasExpired(name);
+    this.#options.onLogin({ user: name, address, isRight: found !== undefined && !hasExpired });
     if (found === undefined) throw unauthenticated('the user name or the password is wrong');
-    return { type: 'user', name };
+    if (!hasExpired) return { type: 'user', name };
+    throw unauthenticated(
+      `this first password has expired; an administrator sets another with: themisdb user password ${name}`,
+    );
+  }
+
+  #hasExpired(name: string): boolean {
+    return (this.#book.user(name)?.passwordEndsMs ?? Infinity) <= this.#options.env.clock.nowMs();
   }
 
   hashPassword(password: string): Promise<string> {
@@ -224,7 +232,11 @@ export class Access {
 
   #ofBasic(value: string, address: string): Principal | Promise<Principal> {
     const known = this.#basic.get(value);
-    if (known !== undefined && this.#book.user(known.user)?.password === known.password) {
+    if (
+      known !== undefined &&
+      this.#book.user(known.user)?.password === known.password &&
+      !this.#hasExpired(known.user)
+    ) {
       return { type: 'user', name: known.user };
     }
     const checking = this.#checking.get(value);

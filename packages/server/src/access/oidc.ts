@@ -41,6 +41,8 @@ export class OidcTokens {
     if (nameClaim === 'email' && payload['email_verified'] !== true) {
       throw refused('the issuer has not verified its email address');
     }
+    const missing = this.#config.require.find((one) => !says(payload, one));
+    if (missing !== undefined) throw refused(`it does not say ${missing}`);
     if (this.#known.size >= rememberedMax) this.#known.clear();
     const untilMs = Math.min(payload.exp! * 1000, this.#env.clock.nowMs() + rememberMs);
     this.#known.set(token, { name, untilMs });
@@ -88,6 +90,19 @@ export class OidcTokens {
       throw error;
     }
   }
+}
+
+/** Whether the claim of `claim=value` is that value or lists it. Only scopes are listed within a text. */
+function says(payload: JWTVerifyResult['payload'], wanted: string): boolean {
+  const [name] = wanted.split('=', 1) as [string];
+  const claim = payload[name];
+  const values =
+    typeof claim === 'string' && ['scope', 'scp'].includes(name)
+      ? claim.split(' ')
+      : [claim].flat();
+  return values.some(
+    (one) => `${name}=${typeof one === 'string' ? one : JSON.stringify(one)}` === wanted,
+  );
 }
 
 function refused(why: string): Error {

@@ -71,11 +71,11 @@ export async function isPassword(
 /** Without the characters that are easily taken for others. */
 const letters = 'abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789';
 
-/** Makes a password of random characters in groups of four, each worth 23 bits. */
-export function makePassword(groups = 4): string {
+/** Makes a password of 139 random bits, in six groups of four characters. */
+export function makePassword(): string {
   const group = (): string =>
     Array.from({ length: 4 }, () => letters[randomInt(letters.length)]).join('');
-  return Array.from({ length: groups }, group).join('-');
+  return Array.from({ length: 6 }, group).join('-');
 }
 
 let running = 0;

@@ -2,9 +2,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCode } from '@themisdb/base';
+import { keyText } from '@themisdb/pki';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { expectSameAnswers, type ScriptTarget } from '../testing/encrypted-copies.ts';
+import { addHiddenCollection, expectHidden } from '../testing/hidden-collection.ts';
 import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/role-matrix.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep, TestCluster } from '../testing/test-cluster.ts';
@@ -86,6 +88,40 @@ afterAll(async () => {
 test.each(builtInRoles)('%s gets through the routes of the role, in its namespace', (role) =>
   expectRoutesOfRole(withoutCertificate(), role),
 );
+
+test('a hidden collection is not there, on any node', async () => {
+  await addHiddenCollection(asAdmin());
+  for (const node of cluster.nodes.map(withoutCertificate)) await expectHidden(node);
+});
+
+test("no node takes a certificate that is foreign, expired, a node's or an authority's", async () => {
+  const pairIn = (path: string): object => ({
+    cert: readFileSync(`${path}/node.crt`),
+    key: readFileSync(`${path}/node.key`),
+  });
+  const { certificate, key } = certificates.authorities.operator;
+  const wrong = [
+    new TestCertificates(folder).client('operator', 'admin'),
+    certificates.client('operator', 'admin', { nowMs: Date.now() - 366 * 86_400_000 }),
+    pairIn(certificates.node(8)),
+    pairIn(certificates.node(9, { cluster: 'other' })),
+    { cert: certificate.toString(), key: keyText(key) },
+  ];
+  for (const { url } of cluster.nodes) {
+    const getsIn = (pair: object): Promise<boolean> =>
+      testClient(url, { ...pair, ca: admin.ca })
+        .send('GET', '/metrics')
+        .then(
+          ({ status }) => status === 200,
+          () => false,
+        );
+    expect(await Promise.all([admin, {}, ...wrong].map(getsIn))).toEqual([
+      true,
+      false,
+      ...wrong.map(() => false),
+    ]);
+  }
+});
 
 test('a token names its user on every node and shard, and no wrong one gets in', async () => {
   await targetIn('default').load(

@@ -66,9 +66,8 @@ test('a node stores only the shards and tokens that its certificate names, and l
     datacenter: 'north',
     shards: [{ shard_id: 'shard-001' }, { shard_id: 'shard-002' }],
   });
-  await until(first, rebalance, (json) =>
-    /node 3 does not allow it the data of shard-001/.test(JSON.stringify(json)),
-  );
+  const { warning } = await until(first, rebalance, ({ state }) => state === 'balanced');
+  expect(warning).toMatch(/node 3 does not allow it the data of shard-001/);
   const beyond = await order(rebalance, { from: 'shard-003', to: 'shard-002' });
   expect(beyond.text).toMatch(/node 3 holds shard-002, and its certificate does not allow/);
 

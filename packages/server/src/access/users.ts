@@ -1,6 +1,7 @@
 import type { Clock } from '@themisdb/base';
 import { denial, type Grant, type Owner, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import type { ServerConfig } from '../config/server-config.ts';
 import { unauthenticated, type Access } from './access.ts';
 import type { AccessChange } from './access-store.ts';
 import type { RoleRecord, TokenRecord, UserRecord } from './access-records.ts';
@@ -46,8 +47,15 @@ const codeLifeMs = 60_000;
 export class Users {
   readonly #access: Access;
   readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #firstPasswordMs: number;
 
-  constructor(access: Access, clock: Pick<Clock, 'nowMs'>) {
+  constructor(
+    access: Access,
+    clock: Pick<Clock, 'nowMs'>,
+    { certs, limits }: Pick<ServerConfig, 'certs' | 'limits'>,
+  ) {
+    // Without certificates, nobody could help the last administrator back in.
+    this.#firstPasswordMs = certs === '' ? 0 : limits.firstPasswordMs;
     this.#access = access;
     this.#clock = clock;
   }
@@ -66,10 +74,12 @@ export class Users {
     }
     if (chosen !== undefined) await mustBeUncommon(chosen, name);
     const password = chosen ?? makePassword();
+    const lifeMs = oidc || chosen !== undefined ? 0 : this.#firstPasswordMs;
     const user: UserRecord = {
       type: 'user',
       name,
       ...(oidc ? {} : { password: await this.#access.hashPassword(password) }),
+      ...(lifeMs === 0 ? {} : { passwordEndsMs: this.#clock.nowMs() + lifeMs }),
       grants,
       createdMs: this.#clock.nowMs(),
     };
@@ -96,7 +106,7 @@ export class Users {
       mustKnowRoles(change, grants);
       const next = {
         ...user,
-        ...(hash === undefined ? {} : { password: hash }),
+        ...(hash === undefined ? {} : { password: hash, passwordEndsMs: undefined }),
         grants: grants ?? user.grants,
       };
       await change.put(next);
@@ -227,6 +237,20 @@ export class Users {
     );
   }
 
+  /** The logins of the caller that have not ended. UNAUTHENTICATED. */
+  async loginsOf(principal: Principal): Promise<readonly TokenRecord[]> {
+    if (!('name' in principal)) throw unauthenticated('log in first');
+    await this.#access.refresh();
+    return this.#access.book
+      .tokens('login')
+      .filter(
+        ({ user, certificate, expiresMs }) =>
+          user === principal.name &&
+          (certificate !== undefined) === (principal.type === 'operator') &&
+          expiresMs! > this.#clock.nowMs(),
+      );
+  }
+
   /** UNAUTHENTICATED when the old password is wrong. */
   async changeOwnPassword(
     { principal, address }: { readonly principal: Principal; readonly address: string },
@@ -234,6 +258,11 @@ export class Users {
   ): Promise<void> {
     if (principal.type !== 'user') throw unauthenticated('log in first');
     await this.#access.logIn(principal.name, old, address);
+    if (next === old)
+      throw themisError('INVALID_FIELD', {
+        message: 'the new password is the old one',
+        details: { path: ['new'] },
+      });
     await this.alter(principal.name, { password: next });
   }
 

@@ -125,6 +125,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'The claim that holds the name of the user. Take one that people cannot choose themselves.',
   },
+  'oidc.require': {
+    type: 'texts',
+    default: [],
+    summary:
+      'What each token must also say, as `claim=value`: `scope=themisdb`, or `amr=mfa` for a second factor.',
+  },
   logLevel: {
     type: 'choice',
     default: 'info',
@@ -238,6 +244,20 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 20,
     summary:
       'Work for checking a password: one more doubles it. 15 takes 32 MiB and some tenths of a second. Passwords that are set later get the new cost.',
+  },
+  'limits.firstPasswordMs': {
+    type: 'duration',
+    default: 604_800_000,
+    min: 0,
+    summary:
+      'With certificates: how long a generated password lasts unless its user chooses another. 0: for ever.',
+  },
+  'limits.userRequestsPerSecond': {
+    type: 'integer',
+    default: 0,
+    min: 0,
+    summary:
+      'Requests that a node takes from one user in a second, with all their keys. 0: any number.',
   },
   'limits.stallMs': {
     type: 'duration',

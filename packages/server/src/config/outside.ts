@@ -2,8 +2,13 @@ import { themisError } from '@themisdb/protocol';
 import { isLoopbackHost } from './loopback.ts';
 import type { ServerConfig } from './server-config.ts';
 
-/** Checks the settings that name other sites: pages that may call, and the issuer of tokens. CONFIG_INVALID. */
-export function checkOutside({ origins, oidc }: Pick<ServerConfig, 'origins' | 'oidc'>): void {
+/** Checks the settings that name other sites: pages that may call, the issuer of tokens, the metadata store. CONFIG_INVALID. */
+export function checkOutside({
+  origins,
+  oidc,
+  certs,
+  cluster,
+}: Pick<ServerConfig, 'origins' | 'oidc' | 'certs' | 'cluster'>): void {
   const odd = origins.find(
     (one) => !/^https?:[^*]+$/.test(one) || !URL.canParse(one) || new URL(one).origin !== one,
   );
@@ -20,6 +25,26 @@ export function checkOutside({ origins, oidc }: Pick<ServerConfig, 'origins' | '
   if (oidc.issuer !== '' && !isSafeUrl(oidc.issuer)) {
     throw invalid(`oidc.issuer: ${JSON.stringify(oidc.issuer)} must be an https address`);
   }
+  const claim = oidc.require.find((one) => !/^[^=\s]+=\S+$/.test(one));
+  if (claim !== undefined)
+    throw invalid(
+      `oidc.require: ${JSON.stringify(claim)} must be claim=value, such as scope=themisdb`,
+    );
+  if (certs !== '' && isPlainOverNetwork(cluster.metadata))
+    throw invalid(
+      'cluster.metadata: with certs, a store on another machine needs TLS: use etcds://, or postgres://…?sslmode=verify-full',
+    );
+}
+
+function isPlainOverNetwork(url: string): boolean {
+  const [, hosts = '', query] =
+    /^(?:etcd|postgres|postgresql):\/\/(?:[^/?]*@)?([^/?]*)[^?]*(.*)/.exec(url) ?? [];
+  const parameters = new URLSearchParams(query);
+  if (parameters.getAll('sslmode').at(-1) === 'verify-full') return false;
+  // No host, or a path, is a socket of this machine.
+  const isHere = (host: string): boolean =>
+    /^($|\/|%2F)/i.test(host) || isLoopbackHost(host.replace(/:\d+$/, ''));
+  return ![...hosts.split(','), ...parameters.getAll('host')].every(isHere);
 }
 
 /** Whether nobody on the network can change what comes from this address. */

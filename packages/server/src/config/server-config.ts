@@ -16,6 +16,8 @@ export interface ServerLimits {
   readonly changefeedWaitMs: number;
   readonly changefeedHeartbeatMs: number;
   readonly passwordCost: number;
+  readonly firstPasswordMs: number;
+  readonly userRequestsPerSecond: number;
   readonly stallMs: number;
 }
 
@@ -48,6 +50,7 @@ export interface OidcConfig {
   readonly issuer: string;
   readonly audience: string;
   readonly nameClaim: string;
+  readonly require: readonly string[];
 }
 
 export interface StoreConfig {

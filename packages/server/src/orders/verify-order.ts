@@ -92,7 +92,7 @@ const hashes: Readonly<Record<string, string | null>> = {
 };
 
 /** The algorithm follows from the key, never from what the request says. */
-export function isSignedBy(key: KeyObject, base: string, signature: string): boolean {
+export function isSignedBy(key: KeyObject, base: string | Uint8Array, signature: string): boolean {
   const { namedCurve, modulusLength = Infinity } = key.asymmetricKeyDetails ?? {};
   const hash = hashes[namedCurve ?? key.asymmetricKeyType ?? ''];
   if (hash === undefined || modulusLength < 2048) return false;

@@ -14,13 +14,16 @@ export interface TestIssuer {
 
 const now = (): number => Math.floor(Date.now() / 1000);
 
-export async function startTestIssuer(): Promise<TestIssuer> {
+/** `publicKey` is published in the place of its own. Below `/moved` it answers with a redirect. */
+export async function startTestIssuer(publicKey?: object): Promise<TestIssuer> {
   const pair = await generateKeyPair('ES256');
-  const keys = [await exportJWK(pair.publicKey)];
+  const keys = [publicKey ?? (await exportJWK(pair.publicKey))];
   const provider = createServer(({ url }, response) =>
-    response.end(
-      JSON.stringify(url === '/keys' ? { keys } : { issuer, jwks_uri: `${issuer}/keys` }),
-    ),
+    url!.startsWith('/moved')
+      ? response.writeHead(302, { location: '/' }).end()
+      : response.end(
+          JSON.stringify(url === '/keys' ? { keys } : { issuer, jwks_uri: `${issuer}/keys` }),
+        ),
   );
   await once(provider.listen(0, '127.0.0.1'), 'listening');
   const issuer: string = `http://127.0.0.1:${(provider.address() as AddressInfo).port}`;

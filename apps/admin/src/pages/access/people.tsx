@@ -104,20 +104,23 @@ export function NewPerson({ onClose }: { readonly onClose: () => void }): ReactE
     isFirst ? { ...blankGrant, role: 'admin' } : blankGrant,
   ]);
   const [random, setRandom] = useState<string>();
+  const [note, setNote] = useState<string>();
   const add = async (): Promise<void> => {
     const json = { name, grants: grants.map(grantOf), ...(password !== '' && { password }) };
-    const made = await clientOf('default').request<{ password?: string }>(
-      'POST',
-      '/api/admin/users',
-      { json },
-    );
+    const made = await clientOf('default').request<{
+      password?: string;
+      password_expires?: string;
+    }>('POST', '/api/admin/users', { json });
+    setNote(made.password_expires && text.passwordEnds(made.password_expires.slice(0, 10)));
     setRandom(made.password);
     // The first user has closed the server, also for this console.
     await (isFirst ? signIn(name, made.password ?? password) : renewAnswers());
     if (made.password === undefined) onClose();
   };
   if (random !== undefined)
-    return <SecretDialog title={text.passwordOf(name)} secret={random} onClose={onClose} />;
+    return (
+      <SecretDialog title={text.passwordOf(name)} secret={random} note={note} onClose={onClose} />
+    );
   return (
     <FormDialog title={text.addPerson} isReady={grants.length > 0} onClose={onClose} onSubmit={add}>
       {isFirst && <p className="dim">{text.openWhy}</p>}

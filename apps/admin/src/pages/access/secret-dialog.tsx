@@ -7,11 +7,12 @@ import { words } from './words.ts';
 interface SecretDialogProps {
   readonly title: string;
   readonly secret: string;
+  readonly note?: string | undefined;
   readonly onClose: () => void;
 }
 
 /** Shows a secret for the only time, so a stray click beside it does not close it. */
-export function SecretDialog({ title, secret, onClose }: SecretDialogProps): ReactElement {
+export function SecretDialog({ title, secret, note, onClose }: SecretDialogProps): ReactElement {
   const text = useWords(words);
   return (
     <Dialog
@@ -25,6 +26,7 @@ export function SecretDialog({ title, secret, onClose }: SecretDialogProps): Rea
         </h2>
         <p className="dim">{text.once}</p>
         <Copyable text={secret} />
+        {note && <p className="dim">{note}</p>}
         <div className="row ask-acts">
           <button className="btn main-act" onClick={onClose}>
             {text.done}

@@ -19,6 +19,7 @@ export const words = {
     password: 'Password; a random one when empty',
     newPassword: 'New password, which ends all sessions; unchanged when empty',
     passwordOf: (name: string) => `The password of ${name}`,
+    passwordEnds: (day: string) => `It ends on ${day}, so the person has to choose another before.`,
     remove: (name: string) => `Remove ${name}`,
     removeLoss: 'All API keys and sessions of this person end at once.',
     typeName: (name: string) => `Type ${name} to go on`,
@@ -96,6 +97,8 @@ export const words = {
     password: 'Passwort; leer für ein zufälliges',
     newPassword: 'Neues Passwort, beendet alle Sitzungen; leer für unverändert',
     passwordOf: (name: string) => `Das Passwort von ${name}`,
+    passwordEnds: (day: string) =>
+      `Es läuft am ${day} ab; die Person muss vorher ein eigenes wählen.`,
     remove: (name: string) => `${name} entfernen`,
     removeLoss: 'Alle API-Schlüssel und Sitzungen dieser Person enden sofort.',
     typeName: (name: string) => `Zum Fortfahren ${name} eintippen`,

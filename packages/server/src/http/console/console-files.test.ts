@@ -48,6 +48,7 @@ test('every address in the console gets the one page, asked for anew each time',
     expect(await answer.text()).toBe('<p>console</p>');
     expect(answer.headers.get('cache-control')).toBe('no-cache');
     expect(answer.headers.get('content-security-policy')).toContain("script-src 'self';");
+    expect(answer.headers.get('referrer-policy')).toBe('no-referrer');
     const again = await fetch(url + path, {
       headers: { 'if-none-match': answer.headers.get('etag')! },
     });

@@ -102,6 +102,10 @@ const balance = z
       .optional()
       .meta({ description: 'Members that do not answer the manager.' }),
     problem: z.string().optional().meta({ description: 'Why the last step failed.' }),
+    warning: z
+      .string()
+      .optional()
+      .meta({ description: 'Names a node that stores more than its certificate allows.' }),
     suggestions: z.array(suggestion).meta({ description: 'What the load of the shards suggests.' }),
     metadata: z.object({ store: z.string(), is_usable: z.boolean() }).optional(),
   })
@@ -136,6 +140,7 @@ export async function balanceOf({ cluster: { manager }, data }: Services): Promi
     leaving: [...placing.leaving],
     unreachable: [...placing.unreachable],
     problem,
+    warning: placing.warning,
     suggestions: (running ? [] : suggestions).map(({ from, to, ...rest }) => {
       return { ...rest, from: shardName(from), to: to === undefined ? to : shardName(to) };
     }),

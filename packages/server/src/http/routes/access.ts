@@ -12,6 +12,10 @@ const user = z
   .object({
     name: z.string(),
     oidc: z.boolean().optional(),
+    password_expires: z
+      .string()
+      .optional()
+      .meta({ description: 'For a generated password; see `limits.firstPasswordMs`.' }),
     grants: z.array(grant),
     created: z.string(),
   })
@@ -124,7 +128,7 @@ export const accessRoutes: readonly Route[] = [
     errors: [],
     async handle({ services }) {
       await services.access.refresh();
-      const keys = services.access.book.keys();
+      const keys = services.access.book.tokens('key');
       return json(200, { keys: keys.toSorted((a, b) => a.createdMs - b.createdMs).map(keyBody) });
     },
   }),
@@ -182,8 +186,20 @@ interface UserBody {
   readonly created: string;
 }
 
-function userBody({ name, password: hash, grants, createdMs }: UserRecord): UserBody {
-  return { name, ...(hash === undefined && { oidc: true }), grants, created: timeOf(createdMs) };
+function userBody({
+  name,
+  password: hash,
+  passwordEndsMs,
+  grants,
+  createdMs,
+}: UserRecord): UserBody {
+  return {
+    name,
+    ...(hash === undefined && { oidc: true }),
+    ...(passwordEndsMs !== undefined && { password_expires: timeOf(passwordEndsMs) }),
+    grants,
+    created: timeOf(createdMs),
+  };
 }
 
 function byName(a: UserBody, b: UserBody): number {

@@ -109,6 +109,42 @@ export const loginRoutes: readonly Route[] = [
   }),
   defineRoute({
     ...place,
+    method: 'GET',
+    path: '/auth/logins',
+    runs: leader,
+    summary: 'List your own logins.',
+    description: 'If one is not yours, change your password, which ends them all.',
+    answers: {
+      200: {
+        description: 'The oldest first. `is_current` marks that of this request.',
+        schema: z.object({
+          logins: z.array(
+            z.object({
+              id: z.string(),
+              created: z.string(),
+              expires: z.string(),
+              is_current: z.boolean(),
+            }),
+          ),
+        }),
+      },
+    },
+    errors: ['UNAUTHENTICATED'],
+    async handle({ services, principal }) {
+      const own = await services.users.loginsOf(principal);
+      const logins = own
+        .toSorted((a, b) => a.createdMs - b.createdMs)
+        .map(({ id, createdMs, expiresMs }) => ({
+          id,
+          created: new Date(createdMs).toISOString(),
+          expires: new Date(expiresMs!).toISOString(),
+          is_current: 'token' in principal && principal.token === id,
+        }));
+      return json(200, { logins });
+    },
+  }),
+  defineRoute({
+    ...place,
     method: 'PUT',
     path: '/auth/password',
     audit: 'ACCESS_CHANGED',

@@ -3,6 +3,7 @@ import { refusedOnArrival } from '@themisdb/cluster';
 import type { Decide } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { through } from '../../access/router-limits.ts';
+import { UserTraffic } from '../../access/user-traffic.ts';
 import { sendStream, sendWhole, type Answer } from '../wire/answer.ts';
 import type { Carrier } from '../wire/carrier.ts';
 import { countRefused } from './audited.ts';
@@ -45,6 +46,7 @@ const lastWordMs = 1000;
 export class Listener {
   readonly #services: Services;
   readonly #guard: HostGuard;
+  readonly #traffic: UserTraffic;
   readonly #router = new Router<Target>();
   readonly #unrouted: RouteMetrics;
   readonly #idPrefix: string;
@@ -55,6 +57,7 @@ export class Listener {
   constructor({ services, routes, guard, idPrefix }: ListenerOptions) {
     this.#services = services;
     this.#guard = guard;
+    this.#traffic = new UserTraffic(services.audit, services.config.limits.userRequestsPerSecond);
     this.#idPrefix = idPrefix;
     for (const route of routes) {
       const metrics = services.metrics.forRoute(route.method, route.path);
@@ -89,6 +92,8 @@ export class Listener {
       const principal = carrier.principal ?? this.#services.access.identify(carrier);
       exchange.principal = principal instanceof Promise ? await principal : principal;
       if (carrier.via !== undefined) exchange.principal = through(carrier.via, exchange.principal);
+      if (forwardedBy === undefined && 'name' in exchange.principal)
+        this.#traffic.admit(exchange.principal, carrier.address, startedMs);
       // Validates the header even for routes that never look at the deadline.
       if (headers['x-request-timeout'] !== undefined) exchange.remainingMs();
       const answer = await runRoute(target.route, exchange, found);
@@ -195,7 +200,7 @@ export class Listener {
     const problem = exchange.problemOf(error);
     const { status } = problem;
     this.#watchForDamage(error);
-    if (hasCode(error, 'PERMISSION_DENIED') || hasCode(error, 'UNAUTHENTICATED')) {
+    if (hasCode(error, 'PERMISSION_DENIED', 'UNAUTHENTICATED')) {
       countRefused(exchange);
     }
     if (exchange.carrier.hasBegun) {

@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { files, isTest, read } from './workspace.ts';
+
+const sourcesOf = (...folders: string[]): [path: string, text: string][] =>
+  folders
+    .flatMap((folder) => files(`${folder}/src`, (name) => /\.tsx?$/.test(name)))
+    .filter((path) => !isTest(path))
+    .map((path) => [path, read(path)]);
+const server = sourcesOf(
+  ...['server', 'pki', 'database', 'metadata'].map((name) => `packages/${name}`),
+);
+const admin = sourcesOf('apps/admin');
+const using = (sources: typeof server, pattern: RegExp): string[] =>
+  sources.filter(([, text]) => pattern.test(text)).map(([path]) => path.split('/').at(-1)!);
+
+// Whoever adds a file to one of these lists has to read docs/reference/asvs.md again.
+test.each([
+  ['runs commands', /node:child_process/, ['encryption-keys.ts']],
+  ['calls other sites', /await fetch\(/, ['oidc.ts']],
+  ['evaluates text', /\beval\(|new Function\(|node:vm/, []],
+  // The key id of RFC 5280 is a name, and proves nothing.
+  ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],
+  // XAES derives its keys from single blocks.
+  ['chooses a cipher mode', /createCipheriv|publicEncrypt/, ['xaes.ts']],
+  ['makes key pairs other than P-256', /generateKeyPair\w*\((?!'ec', \{ namedCurve: 'P-256')/, []],
+])('only known code of the server %s', (_, pattern, allowed) => {
+  expect(using(server, pattern)).toEqual(allowed);
+});
+
+test('secrets come from the generator of the system', () => {
+  expect(
+    using(
+      server.filter(([path]) => /\/(access|pki)\//.test(path)),
+      /Math\.random|env\.random/,
+    ),
+  ).toEqual([]);
+});
+
+test.each([
+  ['writes markup', /innerHTML|insertAdjacentHTML|document\.write|srcDoc/i],
+  ['leaves for other sites', /location\.(href\s*=|assign|replace)|window\.open|javascript:/],
+  ['loads from other sites', /(src=|fetch\()\W{1,2}https?:|sendBeacon/],
+  ['embeds plugins', /\s<(object|embed|applet|iframe)\s/],
+  ['gets in the way of pasting', /onPaste/],
+])('the console never %s', (_, pattern) => {
+  expect(using(admin, pattern)).toEqual([]);
+});
+
+test('each field for a password is masked, and known to password managers', () => {
+  const all = admin.map(([, text]) => text).join('');
+  expect(all.match(/type="password"/g)).toHaveLength(
+    all.match(/autoComplete="\w+-password"/g)!.length,
+  );
+});

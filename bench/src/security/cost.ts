@@ -4,7 +4,7 @@ import { StartedCluster } from './started-cluster.ts';
 
 const inFlight = 64;
 const rows = 1000;
-const turns = 5;
+const turns = 9;
 const seconds = 2;
 
 const workloads = [

@@ -79,6 +79,8 @@ export class Access {
   #caughtUpMs = -Infinity;
   /** Passwords that were right, by the header they came in, with the stored hash they matched. */
   readonly #basic = new Map<string, { readonly user: string; readonly password: string }>();
+  /** Tokens that `#book` has, by the header they came in, so that each is hashed only once. */
+  readonly #bearers = new Map<string, { readonly principal: Principal; readonly endsMs: number }>();
   readonly #checking = new Map<string, Promise<Principal>>();
   #isClosed = false;
   /** Whether the last look for changes failed, which is logged once. */
@@ -137,6 +139,9 @@ export class Access {
       return this.catchUp().then(() => this.identify(asker));
     }
     if (header === undefined) return stranger;
+    const known = this.#bearers.get(header);
+    if (known !== undefined && known.endsMs > this.#options.env.clock.nowMs())
+      return known.principal;
     if (header.length > headerLengthMax) {
       throw unauthenticated(`the header Authorization is longer than ${headerLengthMax} bytes`);
     }
@@ -225,9 +230,12 @@ export class Access {
     }
     const { expiresMs = Infinity, user: name, certificate, id: token } = record;
     if (expiresMs <= this.#options.env.clock.nowMs()) return undefined;
-    return certificate === undefined
-      ? { type: 'user', name, token }
-      : { type: 'operator', name, token, certificate, capabilities: record.capabilities };
+    const principal: Principal =
+      certificate === undefined
+        ? { type: 'user', name, token }
+        : { type: 'operator', name, token, certificate, capabilities: record.capabilities };
+    this.#bearers.set(`Bearer ${text}`, { principal, endsMs: expiresMs });
+    return principal;
   }
 
   #ofBasic(value: string, address: string): Principal | Promise<Principal> {
@@ -296,6 +304,7 @@ export class Access {
       collectionId === undefined
         ? new AccessBook(this.#options.isSecured)
         : await this.store.read();
+    this.#bearers.clear();
     this.#seen = { collectionId, version };
     for (const one of this.#book.revocations()) {
       const isNew = one.createdMs >= this.#startedMs && !before.isRevoked(one.serial);

@@ -13,7 +13,6 @@ import { decodeAnswer, encodeRequest, framesPath, framesProtocol } from '@themis
 import type { Carrier } from '../wire/carrier.ts';
 import { refuseConnection } from '../wire/malformed.ts';
 import { FrameCarrier, type FrameClient, type Gathered } from './frame-carrier.ts';
-import { Intake } from './intake.ts';
 
 export interface ClientFramesOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -74,8 +73,7 @@ export class ClientFrames {
     socket.setTimeout(0).removeAllListeners('timeout');
     socket.setNoDelay(true);
     const connection = new SocketConnection(socket);
-    const answerTo = this.#answering(client);
-    const { status, body } = decodeAnswer(await answerTo(whoIsAsking, atOpening));
+    const { status, body } = decodeAnswer(await this.#answer(whoIsAsking, atOpening, client));
     const isStranger = status === 200 && Buffer.from(body).includes('"type":"stranger"');
     if (isStranger || status !== 200) {
       return refuseConnection(socket, `${isStranger ? 401 : status} Refused`, env.timers);
@@ -84,7 +82,7 @@ export class ClientFrames {
     if (rest.length > 0) socket.unshift(rest);
     let channel: ShardChannel;
     const request: CallHandler = async (frame, context) => {
-      const answer = await answerTo(frame, context);
+      const answer = await this.#answer(frame, context, client);
       if (this.#isClosing) void env.timers.yield().then(() => this.#closeIfIdle(channel));
       return answer;
     };
@@ -105,16 +103,10 @@ export class ClientFrames {
     if (this.#isClosing) this.#closeIfIdle(channel);
   }
 
-  #answering(
-    client: FrameClient,
-  ): (frame: Uint8Array, context: CallContext) => Promise<Uint8Array> {
-    const { env, handle } = this.#options;
-    const intake = new Intake(env.timers);
-    return (frame, context) => {
-      const carrier = new FrameCarrier(frame, context, client, this.#gathered);
-      intake.add(() => void handle(carrier).then(() => carrier.release()));
-      return carrier.answer;
-    };
+  #answer(frame: Uint8Array, context: CallContext, client: FrameClient): Promise<Uint8Array> {
+    const carrier = new FrameCarrier(frame, context, client, this.#gathered);
+    void this.#options.handle(carrier).then(() => carrier.release());
+    return carrier.answer;
   }
 
   #closeIfIdle(channel: ShardChannel): void {

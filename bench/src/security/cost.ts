@@ -33,7 +33,7 @@ async function compare(
 ): Promise<void> {
   const documents = Array.from({ length: rows }, (_, n) => ({ ...makeDocument(n), _key: `k${n}` }));
   const sides = pair.map((cluster) => {
-    const collection = cluster.client({ coalesceReads }).collection('c');
+    const collection = cluster.client({ coalesceWrites: false, coalesceReads }).collection('c');
     return { cluster, collection, rates: [] as number[], micros: [] as number[] };
   });
   for (const { collection } of sides) await collection.batchPut(documents);

@@ -42,7 +42,12 @@ async function measure({ folder, seconds }: ClusterContext, count: number): Prom
     count === 1
       ? [server.url]
       : Array.from({ length: count }, (_, n) => `http://127.0.0.1:${port + n + 1}`);
-  const client = new ThemisClient({ urls, coalesceReads: false, timeoutMs: 600_000 });
+  const client = new ThemisClient({
+    urls,
+    coalesceReads: false,
+    coalesceWrites: false,
+    timeoutMs: 600_000,
+  });
   const results: Result[] = [];
   try {
     server.start();

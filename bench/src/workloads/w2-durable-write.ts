@@ -1,3 +1,4 @@
+import { ThemisClient } from '@themisdb/client';
 import { load } from '../percentiles.ts';
 import { makeDocument } from '../documents.ts';
 import type { Context, Result, Workload } from '../workload.ts';
@@ -8,23 +9,32 @@ export const w2: Workload = {
   name: 'W2',
   title: `durable single writes, ${writers} writers, each acknowledged after fdatasync`,
   async run(context) {
-    const results = [await measureThemis(context)];
+    const results = [await measureThemis(context, false), await measureThemis(context, true)];
     const peer = await measurePostgres(context);
     return peer === undefined ? results : [...results, peer];
   },
 };
 
-async function measureThemis({ themis, seconds }: Context): Promise<Result> {
-  const collection = await themis.client.createCollection({ name: 'writes' });
+async function measureThemis(
+  { themis, seconds }: Context,
+  coalesceWrites: boolean,
+): Promise<Result> {
+  const client = new ThemisClient({ url: themis.url, connectionsMax: writers, coalesceWrites });
+  const collection = await client.createCollection({
+    name: coalesceWrites ? 'coalesced' : 'writes',
+  });
   let n = 0;
   const { perSecond, latencies } = await load(writers, seconds, async () => {
     const document = makeDocument(n++);
     await collection.put(String(document['_key']), document);
   });
+  await client.close();
   return {
     workload: 'W2',
     system: 'ThemisDB',
-    what: 'PUT through the SDK, idempotency key on each',
+    what: coalesceWrites
+      ? 'put, coalesced by the SDK'
+      : 'put, one request and idempotency key each',
     value: perSecond,
     unit: 'writes/s',
     p50Ms: latencies.percentile(50),

@@ -40,6 +40,11 @@ export interface ClientOptions {
   readonly largeIntegers?: LargeIntegers | undefined;
   /** Combine point reads made in the same turn of the event loop into one request. Default true. */
   readonly coalesceReads?: boolean | undefined;
+  /**
+   * Send puts together while many are under way, unless the database has several shards. Each is still durable when it
+   * resolves, and fails alone. Default true; false with a `tracer`, so that each has its span.
+   */
+  readonly coalesceWrites?: boolean | undefined;
   /** The client's credentials, for a server that has users. */
   readonly auth?: Credentials | undefined;
   /**
@@ -79,6 +84,7 @@ export function sessionFrom(options: ClientOptions): Session {
     caller,
     namespace: options.namespace ?? 'default',
     coalesceReads: options.coalesceReads ?? true,
+    coalesceWrites: options.coalesceWrites ?? options.tracer === undefined,
     operator: options.operator,
     newId: () => crypto.randomUUID(),
   });

@@ -5,7 +5,7 @@ import type {
   BatchWriteAnswer,
   BatchWriteResult,
 } from '@themisdb/protocol';
-import type { CallOptions } from './caller.ts';
+import type { Call, CallOptions } from './caller.ts';
 import { errorFromBody, themisError } from '@themisdb/protocol';
 import type { Session } from './session.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
@@ -39,15 +39,25 @@ export class EntityCalls {
   }
 
   async put(reference: string, document: object, options?: WriteOptions): Promise<WriteResult> {
-    return this.#write('PUT', reference, document, options);
+    const { writes, caller } = this.#session;
+    if (
+      writes === undefined ||
+      options !== undefined ||
+      caller.routes.isSharded ||
+      document === undefined
+    )
+      return this.#write('PUT', reference, { json: document }, options);
+    return writes.put(reference, document, (body) =>
+      this.#write('PUT', reference, { body }, options),
+    );
   }
 
   async patch(reference: string, patch: object, options?: WriteOptions): Promise<WriteResult> {
-    return this.#write('PATCH', reference, patch, options);
+    return this.#write('PATCH', reference, { json: patch }, options);
   }
 
   async delete(reference: string, options?: WriteOptions): Promise<WriteResult> {
-    return this.#write('DELETE', reference, undefined, options);
+    return this.#write('DELETE', reference, {}, options);
   }
 
   async batchGet<T>(
@@ -112,10 +122,11 @@ export class EntityCalls {
   async #write(
     method: string,
     reference: string,
-    json: unknown,
+    { json, body }: Pick<Call, 'json' | 'body'>,
     options: WriteOptions | undefined,
   ): Promise<WriteResult> {
     const headers: Record<string, string> = {};
+    if (body !== undefined) headers['content-type'] = 'application/json';
     if (options?.ifMatch !== undefined) headers['if-match'] = `"${options.ifMatch}"`;
     if (options?.ifNoneMatch !== undefined) headers['if-none-match'] = options.ifNoneMatch;
     const answer = await this.#session.write(
@@ -125,6 +136,7 @@ export class EntityCalls {
         uuid: this.#session.uuidOf(reference),
         headers,
         json,
+        body,
         timeoutMs: options?.timeoutMs,
         signal: options?.signal,
       },

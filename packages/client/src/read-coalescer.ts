@@ -1,6 +1,7 @@
 import { isThemisError } from '@themisdb/base';
 import type { BatchGetAnswer } from '@themisdb/protocol';
 import { errorFromBody } from '@themisdb/protocol';
+import { afterTurn } from './after-turn.ts';
 import type { Session } from './session.ts';
 
 interface Waiting {
@@ -15,11 +16,6 @@ interface Batch {
 }
 
 const batchMax = 256;
-
-/** Runs after all promise callbacks of this turn. Browsers have only the timer, which takes a millisecond. */
-const afterTurn: (run: () => void) => unknown =
-  (globalThis as { setImmediate?: (run: () => void) => unknown }).setImmediate ??
-  ((run) => setTimeout(run, 0));
 
 /**
  * Combines point reads made in one turn of the event loop into one `/batch/get` for each shard, and sends

@@ -3,6 +3,7 @@ import { bodyText } from './body-text.ts';
 import type { Answer, Call, Caller } from './caller.ts';
 import { makeOrderSigner, type OperatorKey, type OrderSigner } from './order-signer.ts';
 import { ReadCoalescer } from './read-coalescer.ts';
+import { WriteCoalescer } from './write-coalescer.ts';
 
 /** The namespace and, if there is one, the transaction that calls belong to. */
 export interface SessionOptions {
@@ -13,6 +14,7 @@ export interface SessionOptions {
   readonly othersWait?: boolean | undefined;
   /** Combine point reads made in the same turn of the event loop into one request. */
   readonly coalesceReads: boolean;
+  readonly coalesceWrites: boolean;
   readonly newId: () => string;
   readonly operator?: OperatorKey | OrderSigner | undefined;
 }
@@ -24,6 +26,7 @@ export class Session {
   readonly namespace: string;
   readonly transaction: string | undefined;
   readonly reads: ReadCoalescer | undefined;
+  readonly writes: WriteCoalescer | undefined;
   readonly #options: SessionOptions;
 
   constructor(options: SessionOptions) {
@@ -32,6 +35,8 @@ export class Session {
     this.namespace = options.namespace;
     this.transaction = options.transaction;
     this.reads = options.coalesceReads ? new ReadCoalescer(this) : undefined;
+    const combines = options.coalesceWrites && options.transaction === undefined;
+    this.writes = combines ? new WriteCoalescer(this) : undefined;
   }
 
   with(change: Partial<SessionOptions>): Session {

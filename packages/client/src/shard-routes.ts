@@ -37,6 +37,10 @@ export class ShardRoutes {
     if (version !== this.#map?.version) this.#source = origin;
   }
 
+  get isSharded(): boolean {
+    return this.#isSharded;
+  }
+
   get isRefreshDue(): boolean {
     return this.#source !== undefined && performance.now() >= this.#nextRefreshMs;
   }

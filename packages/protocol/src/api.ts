@@ -90,7 +90,7 @@ export interface BatchDeleteRequest {
 
 /** `created` is set where a write made a new entity. */
 export type BatchWriteResult =
-  | (EntityMeta & { readonly created?: boolean })
+  | (EntityMeta & { readonly _old_rev?: string; readonly created?: boolean })
   | { readonly ref?: string; readonly error: ErrorBody };
 
 /** One transaction for all that did not fail; `results` in the order of the request. */

@@ -9,11 +9,12 @@ import {
   type ErrorBody,
 } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
+import { ungated } from '../access/gated-transaction.ts';
 import { mustCollection } from '../collections/must-collection.ts';
 import type { Session, ResultForRev, Written } from '../session.ts';
 import { entityNotFound } from './entities.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from './reference.ts';
-import { metaOfRecord } from './written-entity.ts';
+import { metaOfRecord, writtenEntity } from './written-entity.ts';
 import { versionOf, writeIn } from './write-entity.ts';
 
 /**
@@ -44,7 +45,9 @@ export function writeEntities(
   session: Session,
   { items, atomic }: BatchPutRequest,
 ): Promise<Written<BatchWriteAnswer>> {
-  return writeBatch(session, items, atomic, async (transaction, item) => {
+  return writeBatch(session, items, atomic, async (transaction, item, i) => {
+    if (i % readAheadItems === 0)
+      await readAhead(transaction, session, items.slice(i, i + readAheadItems));
     const target = putTarget(transaction.catalog, session.namespace, item);
     const ifVersion = versionOf(item.if_match, 'if_match');
     const result =
@@ -52,9 +55,27 @@ export function writeEntities(
         ? await writeIn(transaction, target, item.entity, { mode: item.mode ?? 'put', ifVersion })
         : await transaction.insert(target.collection, item.entity);
     const created = result.before === undefined;
-    const meta = metaOfRecord(result.after!);
-    return (rev) => ({ ...meta, _rev: rev, created });
+    const written = writtenEntity(result, {});
+    return (rev) => ({ ...written(rev), created });
   });
+}
+
+const readAheadItems = 64;
+
+/** Each write begins with a read. A transaction keeps what it read last, so one round serves many items. */
+async function readAhead(
+  transaction: Transaction,
+  { namespace }: Session,
+  items: readonly PutItem[],
+): Promise<void> {
+  const targets = items.map((item) =>
+    attempt(() => putTarget(transaction.catalog, namespace, item)),
+  );
+  // Nothing of it reaches the caller, who may have no right to read.
+  await readTargets(
+    ungated(transaction),
+    targets.filter((target) => 'uuid' in target),
+  );
 }
 
 /** Removes many entities in one transaction; each result describes the removed version. */
@@ -141,14 +162,18 @@ function writeBatch<Item>(
   session: Session,
   items: readonly Item[],
   isAtomic: boolean | undefined,
-  writeItem: (transaction: Transaction, item: Item) => Promise<ResultForRev<BatchWriteResult>>,
+  writeItem: (
+    transaction: Transaction,
+    item: Item,
+    index: number,
+  ) => Promise<ResultForRev<BatchWriteResult>>,
 ): Promise<Written<BatchWriteAnswer>> {
   return session.write(async (transaction) => {
     const results: ResultForRev<BatchWriteResult>[] = [];
     let failed = 0;
     for (const [i, item] of items.entries()) {
       try {
-        results.push(await writeItem(transaction, item));
+        results.push(await writeItem(transaction, item, i));
       } catch (error) {
         if (isAtomic === true) throw atItem(error, i);
         const failure = { ...refOf(item), error: itemErrorToBody(error) };

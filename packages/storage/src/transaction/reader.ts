@@ -16,6 +16,7 @@ import { mergeScan } from './merge-scan.ts';
 import type { TransactionState } from './state.ts';
 
 const scanBatchEntries = 512;
+const lastReadMax = 64;
 const noValue = new Uint8Array(0);
 
 export async function readRecord(
@@ -29,6 +30,10 @@ export async function readRecord(
     const pending = state.overlay.records.get(text);
     if (pending !== undefined) return pending.after;
     state.noteRead(text);
+    if (state.lastRead?.has(text) === true) {
+      const known = state.lastRead.get(text);
+      return known && new CommittedRecord(collection, key, known);
+    }
   }
   // Most reads find something, and the filter would only cost them time.
   if (!state.readOnly && state.context.presence.isSurelyAbsent(key)) return undefined;
@@ -58,11 +63,14 @@ export async function readRecords(
       }
       state.noteRead(text);
     }
+    if (!state.readOnly && state.context.presence.isSurelyAbsent(key)) return;
     missing.push(key);
     positions.push(i);
   });
   if (missing.length === 0) return out;
   const found = await state.context.engine.multiGet(missing, { snapshot: state.snapshot() });
+  if (!state.readOnly && found.length <= lastReadMax)
+    state.lastRead = new Map(found.map((envelope, i) => [keyText(missing[i]!), envelope]));
   found.forEach((envelope, i) => {
     if (envelope !== undefined)
       out[positions[i]!] = new CommittedRecord(collection, missing[i]!, envelope);

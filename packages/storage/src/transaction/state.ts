@@ -34,6 +34,8 @@ export class TransactionState {
   readonly answers: Map<string, RememberedAnswer> = new Map<string, RememberedAnswer>();
   /** Keys under which the snapshot has no answer. */
   readonly unanswered: Set<string> = new Set<string>();
+  /** What the last read of a few records found in the snapshot, for the writes that follow it. */
+  lastRead: ReadonlyMap<KeyText, Uint8Array | undefined> | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
   #settling: Promise<void> | undefined;
   #nowMs: number | undefined;

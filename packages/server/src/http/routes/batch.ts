@@ -55,7 +55,7 @@ const writeAnswers = z
   .object({
     results: z.array(
       z.union([
-        entityMeta.extend({ created: z.boolean().optional() }),
+        entityMeta.extend({ _old_rev: rev.optional(), created: z.boolean().optional() }),
         z.object({ ref: z.string().optional(), error: errorBody }),
       ]),
     ),

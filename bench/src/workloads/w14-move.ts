@@ -143,6 +143,9 @@ async function killLeader(
   forecast: Forecast,
 ): Promise<void> {
   const node = await cluster.leader(shard);
+  const answers = await Promise.all(cluster.nodes.map(({ url }) => fetch(`${url}/readyz`)));
+  if (!answers.every(({ ok }) => ok))
+    console.log('  a node is still catching up, so writes may have to wait for it after the kill');
   await node.kill();
   console.log(`  the leader of shard ${shard} was killed at ${percent(forecast)}`);
   node.start();

@@ -12,6 +12,7 @@ import {
 import { tryShape, type GeoShape } from './geo-shape.ts';
 import { centroid, distance } from './measure.ts';
 import { intersects } from './relate.ts';
+import { loopOf } from './ring-loop.ts';
 import { angle, earthRadius } from './vector.ts';
 
 /** What lies near a point, or touches a shape, stands within the ranges that are read for it. */
@@ -65,9 +66,9 @@ test('positions of cells, areas and insides of rings are those of S2', () => {
     const centre = centroid(shape);
     expect(angle(centre, positionOf(numberAt(centre))) * earthRadius).toBeLessThan(0.5);
     for (const { outer } of shape.polygons) {
-      expect(outer.area / outer.loop.area()).toBeCloseTo(1, 6);
-      expect(outer.enclosesOrigin).toBe(outer.loop.originInside);
-      expect(outer.isMostOfEarth).toBe(!outer.loop.isNormalized());
+      expect(outer.area / loopOf(outer).area()).toBeCloseTo(1, 6);
+      expect(outer.enclosesOrigin).toBe(loopOf(outer).originInside);
+      expect(outer.isMostOfEarth).toBe(!loopOf(outer).isNormalized());
     }
   }
 });

@@ -1,3 +1,4 @@
+import { loopOf } from './ring-loop.ts';
 import { s2 } from './s2.ts';
 import { positionCount, type GeoShape } from './geo-shape.ts';
 import { centroid } from './measure.ts';
@@ -169,7 +170,7 @@ function coverOf(shape: GeoShape, cellsMax: number): bigint[] {
   const each = Math.max(4, Math.floor(cellsMax / Math.max(1, lines.length + polygons.length)));
   const regions = [
     ...lines.map((line) => new s2.Polyline(line.map((vertex) => s2.Point.fromCoords(...vertex)))),
-    ...polygons.map(({ outer }) => outer.loop),
+    ...polygons.map(({ outer }) => loopOf(outer)),
   ];
   if (positionCount(shape) > positionsMax) {
     const bounds = regions.map((region) => region.rectBound());

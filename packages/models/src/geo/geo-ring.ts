@@ -12,8 +12,6 @@ export interface GeoRing {
   readonly area: number;
   readonly isMostOfEarth: boolean;
   readonly enclosesOrigin: boolean;
-  /** Made on first use, without a pause. */
-  readonly loop: InstanceType<typeof s2.Loop>;
 }
 
 const { vector: s2Origin } = s2.Point.originPoint();
@@ -34,16 +32,12 @@ export function* ringOf(vertices: readonly Vector[], meter: Meter): Steps<GeoRin
   const sum = triangles.reduce((a, b) => a + b);
   const enclosesOrigin = sum < -areaError;
   const area = enclosesOrigin ? sum + 4 * Math.PI : Math.abs(sum);
-  let loop: GeoRing['loop'] | undefined;
   return {
     vertices,
     edges: new ArcTree(arcs),
     area,
     isMostOfEarth: area > 2 * Math.PI + areaError,
     enclosesOrigin,
-    get loop() {
-      return (loop ??= new s2.Loop(vertices.map((vertex) => s2.Point.fromCoords(...vertex))));
-    },
   };
 }
 

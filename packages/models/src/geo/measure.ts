@@ -2,6 +2,7 @@ import geographiclib from 'geographiclib-geodesic';
 import type { Meter, Steps } from '../meter.ts';
 import type { GeoRing } from './geo-ring.ts';
 import type { GeoShape } from './geo-shape.ts';
+import { loopOf } from './ring-loop.ts';
 import { angle, earthRadius, normalized, scaled, sumOf, toDegrees, type Vector } from './vector.ts';
 
 const wgs84 = geographiclib.Geodesic.WGS84;
@@ -44,8 +45,8 @@ function findCentroid({ points, lines, polygons }: GeoShape): Vector {
 }
 
 /** The centroid of a ring as a vector whose length is the area of the ring. */
-function centroidOfRing({ loop }: GeoRing): Vector {
-  const { x, y, z } = loop.centroid().vector;
+function centroidOfRing(ring: GeoRing): Vector {
+  const { x, y, z } = loopOf(ring).centroid().vector;
   return [x, y, z];
 }
 

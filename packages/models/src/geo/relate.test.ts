@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { finished, unmetered } from '../meter.ts';
 import { shapeOf, type GeoShape } from './geo-shape.ts';
 import { contains, intersects, isInside } from './relate.ts';
+import { loopOf } from './ring-loop.ts';
 import { s2 } from './s2.ts';
 import { fromDegrees } from './vector.ts';
 
@@ -51,7 +52,7 @@ test('points are inside where S2 says so', () => {
         x + size * (2 * prng.float() - 1),
         y + size * (2 * prng.float() - 1),
       );
-      const expected = area.polygons[0]!.outer.loop.bruteForceContainsPoint(
+      const expected = loopOf(area.polygons[0]!.outer).bruteForceContainsPoint(
         s2.Point.fromCoords(...point),
       );
       expect(isInside(area, point, unmetered)).toBe(expected);

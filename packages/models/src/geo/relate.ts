@@ -3,6 +3,7 @@ import { ArcTree } from './arc-tree.ts';
 import { arcOf, crosses, isOn, meets, middle, passes, tolerance, type Arc } from './arc.ts';
 import { origin, type GeoRing } from './geo-ring.ts';
 import type { GeoPolygon, GeoShape } from './geo-shape.ts';
+import { loopOf } from './ring-loop.ts';
 import { s2 } from './s2.ts';
 import { between, chord, normalized, samePoint, type Vector } from './vector.ts';
 
@@ -102,7 +103,7 @@ export function isInside({ polygons }: GeoShape, point: Vector, meter: Meter): b
     if (hasDirection)
       return edges.near(way, meter).reduce((is, edge) => is !== passes(way, edge), enclosesOrigin);
     meter.work(10 * edges.arcs.length);
-    return ring.loop.bruteForceContainsPoint(s2.Point.fromCoords(...point));
+    return loopOf(ring).bruteForceContainsPoint(s2.Point.fromCoords(...point));
   };
   return polygons.reduce(
     (is, { outer, holes }) => is !== (encloses(outer) && !holes.some(encloses)),

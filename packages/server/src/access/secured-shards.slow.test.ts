@@ -160,7 +160,8 @@ test('people log in and certificates are revoked while another shard is down', a
   for (let n = 10; n < 20; n++) {
     const { json, text } = await here!.send('POST', '/auth/login', { json: login });
     const headers = { authorization: `Bearer ${json.token}` };
-    expect((await there!.send('GET', '/auth/whoami', { headers })).json.user, text).toBe('anna');
+    const seen = await there!.send('GET', '/auth/whoami', { headers });
+    expect(seen.json.user, text + seen.text).toBe('anna');
     const revoked = await order('/api/admin/revocations', { serial_number: String(n) });
     expect(revoked.status, revoked.text).toBe(200);
   }

@@ -17,6 +17,10 @@ export class MapOfStates {
     this.#initial = initial;
   }
 
+  get initial(): ShardMap | undefined {
+    return this.#initial;
+  }
+
   /** NO_LEADER while this node does not know the owner of every token. */
   of(states: ReadonlyMap<number, OpenState>): ShardMap {
     const owned = [...states.values()].map((state) => state.owned);

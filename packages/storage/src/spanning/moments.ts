@@ -107,11 +107,15 @@ export class Moments {
     this.#sinceMs = sinceMs;
   }
 
+  get #lastMap(): ShardMap | undefined {
+    return this.map ?? this.#options.maps.initial;
+  }
+
   #attendance(): Attendance {
     const all = this.#options.shards;
     const outages = new Map<number, Error>();
     // Nothing can be read without a map, or without the catalogue in shard 1.
-    if (this.map !== undefined && all.get(1)!.outage === undefined)
+    if (this.#lastMap !== undefined && all.get(1)!.outage === undefined)
       for (const [id, { outage }] of all) if (outage !== undefined) outages.set(id, outage);
     const shards = outages.size === 0 ? all : new Map([...all].filter(([id]) => !outages.has(id)));
     return { shards, outages };
@@ -184,7 +188,8 @@ export class Moments {
     const { maps } = this.#options;
     const [outage] = outages.values();
     if (outage === undefined) return maps.of(states);
-    if ([...states].every(([id, state]) => maps.agrees(this.map!, id, state))) return this.map!;
+    const last = this.#lastMap!;
+    if ([...states].every(([id, state]) => maps.agrees(last, id, state))) return last;
     throw outage;
   }
 

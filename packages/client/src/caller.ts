@@ -34,6 +34,8 @@ export interface Call extends CallOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Makes the headers of a signature. Each attempt needs its own, as a signature is good once. */
   readonly sign?: (() => Promise<Record<string, string>>) | undefined;
+  /** The call is sent once this has resolved; its deadline runs meanwhile. */
+  readonly after?: Promise<void> | undefined;
   /** Sent as JSON. */
   readonly json?: unknown;
   /** Sent unchanged, with the content type given in `headers`. A stream is never retried. */
@@ -85,6 +87,7 @@ export class Caller {
   async call(call: Call): Promise<Answer> {
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
     try {
+      if (call.after !== undefined) await unlessAborted(call.after, deadline.signal);
       const { response, body } = await this.#traced(call, deadline, readText);
       return { status: response.status, header: (name) => response.header(name), body };
     } finally {

@@ -5,7 +5,8 @@ import type {
   BatchWriteAnswer,
   BatchWriteResult,
 } from '@themisdb/protocol';
-import type { Call, CallOptions } from './caller.ts';
+import { bodyText } from './body-text.ts';
+import type { CallOptions } from './caller.ts';
 import { errorFromBody, themisError } from '@themisdb/protocol';
 import type { Session } from './session.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
@@ -40,24 +41,26 @@ export class EntityCalls {
 
   async put(reference: string, document: object, options?: WriteOptions): Promise<WriteResult> {
     const { writes, caller } = this.#session;
-    if (
-      writes === undefined ||
-      options !== undefined ||
-      caller.routes.isSharded ||
-      document === undefined
-    )
-      return this.#write('PUT', reference, { json: document }, options);
-    return writes.put(reference, document, (body) =>
-      this.#write('PUT', reference, { body }, options),
-    );
+    const alone = (body: string): Promise<WriteResult> =>
+      this.#write('PUT', reference, body, options);
+    if (document === undefined) return this.#write('PUT', reference, undefined, options);
+    const mayCombine = writes !== undefined && options === undefined && !caller.routes.isSharded;
+    return mayCombine
+      ? writes.put(reference, bodyText(document), alone)
+      : alone(bodyText(document));
   }
 
   async patch(reference: string, patch: object, options?: WriteOptions): Promise<WriteResult> {
-    return this.#write('PATCH', reference, { json: patch }, options);
+    return this.#write(
+      'PATCH',
+      reference,
+      patch === undefined ? undefined : bodyText(patch),
+      options,
+    );
   }
 
   async delete(reference: string, options?: WriteOptions): Promise<WriteResult> {
-    return this.#write('DELETE', reference, {}, options);
+    return this.#write('DELETE', reference, undefined, options);
   }
 
   async batchGet<T>(
@@ -122,7 +125,7 @@ export class EntityCalls {
   async #write(
     method: string,
     reference: string,
-    { json, body }: Pick<Call, 'json' | 'body'>,
+    body: string | undefined,
     options: WriteOptions | undefined,
   ): Promise<WriteResult> {
     const headers: Record<string, string> = {};
@@ -135,8 +138,8 @@ export class EntityCalls {
         path: entityPath(reference),
         uuid: this.#session.uuidOf(reference),
         headers,
-        json,
         body,
+        after: this.#session.writes?.batchOf(reference),
         timeoutMs: options?.timeoutMs,
         signal: options?.signal,
       },

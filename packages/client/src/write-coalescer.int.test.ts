@@ -68,3 +68,19 @@ test('a batch whose answer is lost is written once', async () => {
   expect(results.filter((result) => '_old_rev' in result)).toEqual([]);
   expect((await things.batchGet(numbers.map((n) => `k${n}`))).filter(Boolean)).toHaveLength(40);
 });
+
+test('a later write of an entity does not overtake its put in a batch', async () => {
+  const { things } = await begin('order');
+  const puts = numbers.slice(0, 10).map((n) => things.put(`k${n}`, { n }));
+  await Promise.all([
+    ...puts,
+    things.delete('k7'),
+    things.patch('k8', { n: -8 }),
+    things.put('k9', { n: -9 }),
+  ]);
+  expect((await things.batchGet(['k7', 'k8', 'k9'])).map((found) => found?.['n'])).toEqual([
+    undefined,
+    -8,
+    -9,
+  ]);
+});

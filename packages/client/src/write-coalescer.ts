@@ -1,7 +1,6 @@
 import { hasCode, isThemisError } from '@themisdb/base';
 import type { BatchWriteAnswer } from '@themisdb/protocol';
 import { afterTurn } from './after-turn.ts';
-import { bodyText } from './body-text.ts';
 import type { Session } from './session.ts';
 import type { WriteResult } from './types.ts';
 
@@ -28,19 +27,15 @@ const textLengthMax = 16 * 1024;
 export class WriteCoalescer {
   readonly #session: Session;
   readonly #underWay = new Set<string>();
+  readonly #batched = new Map<string, Promise<void>>();
   #waiting: Waiting[] = [];
 
   constructor(session: Session) {
     this.#session = session;
   }
 
-  async put(reference: string, document: object, alone: PutAlone): Promise<WriteResult> {
-    // The caller may change the document as soon as this returns.
-    const text = bodyText(document);
-    if (text.length > textLengthMax || this.#underWay.has(reference)) {
-      this.#flush();
-      return alone(text);
-    }
+  async put(reference: string, text: string, alone: PutAlone): Promise<WriteResult> {
+    if (text.length > textLengthMax || this.#underWay.has(reference)) return alone(text);
     this.#underWay.add(reference);
     try {
       const isCombined = this.#underWay.size > aloneMax;
@@ -50,13 +45,21 @@ export class WriteCoalescer {
     }
   }
 
+  /** Resolves when the batch with a put of this entity has ended. A later write waits for that, or it could overtake. */
+  batchOf(reference: string): Promise<void> | undefined {
+    return this.#batched.get(reference);
+  }
+
   #add(reference: string, text: string): Promise<WriteResult | undefined> {
-    return new Promise((resolve, reject) => {
+    const written = new Promise<WriteResult | undefined>((resolve, reject) => {
       const item = `{"ref":${JSON.stringify(reference)},"entity":${text}}`;
       const count = this.#waiting.push({ item, resolve, reject });
       if (count === 1) afterTurn(() => this.#flush());
       else if (count === batchMax) this.#flush();
     });
+    const forget = (): void => void this.#batched.delete(reference);
+    this.#batched.set(reference, written.then(forget, forget));
+    return written;
   }
 
   #flush(): void {

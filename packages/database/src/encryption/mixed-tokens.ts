@@ -51,7 +51,7 @@ function boundsOf(stretches: readonly IndexRange[]): Value {
 
 /**
  * UNIQUE_VIOLATION if another entity has a unique value of this one under an older key; the store guards the newest.
- * Nobody writes older tokens any more, so a look at the snapshot is enough.
+ * Writers make tokens only with the newest key, so this check needs to read only the snapshot.
  */
 export async function mustBeFreeUnderOldKeys(
   cipher: DocumentCipher,

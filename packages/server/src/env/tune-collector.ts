@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Sets the garbage collector of this process up for a server. The V8 of Node 24 begins a full collection for every 64 MB
- * of buffers, however short their lives are; while ranges moved, that took 40 % of the processor time. With the flag it
- * begins one when the heap and the buffers together have grown. Flags differ between releases, so others get none.
+ * Sets the garbage collector of this process up for a server. The V8 of Node 24 makes full collections very often while large
+ * buffers come and go: 56 to 102 on each node in a run of W14 with 80 MB, and 13 to 21 with the flag.
+ * Flags differ between releases, so others get none.
  */
 export function tuneCollector(): void {
   if (process.versions.v8.startsWith('13.6.'))

@@ -10,7 +10,7 @@ import { CommandWriter } from '../log/command.ts';
 import { catalogNumber } from '../catalog/catalog-number.ts';
 import { keyText, metaName } from '../keys.ts';
 import { decodeOwnership, withoutRange, type OwnershipChange } from '../transfer/owned.ts';
-import { decodeTransfer, rangeGivenBy } from '../transfer/transfer.ts';
+import { headOfTransfer, rangeGivenBy } from '../transfer/transfer.ts';
 import type { Formed, Proposal } from '../log/pipeline.ts';
 import { formatTimestamp, isFarAhead } from '../timestamp.ts';
 import type { Fragments } from '../spanning/fragments.ts';
@@ -200,7 +200,7 @@ export class Participant implements Shard {
 
   #admit(bytes: Uint8Array): Part {
     const part = decodePart(bytes);
-    if (part.transfer !== undefined) this.checkTransfer?.(decodeTransfer(part.transfer));
+    if (part.transfer !== undefined) this.checkTransfer?.(headOfTransfer(part.transfer));
     return part;
   }
 

@@ -74,6 +74,11 @@ function readHead(from: ByteReader): Pick<Transfer, 'range' | 'before' | 'after'
   return { range, before, after };
 }
 
+/** The change of owner alone, without decoding what moves. */
+export function headOfTransfer(bytes: Uint8Array): ReturnType<typeof readHead> {
+  return readHead(new ByteReader(bytes));
+}
+
 export function decodeTransfer(bytes: Uint8Array): Transfer {
   const from = new ByteReader(bytes);
   const { range, before, after } = readHead(from);
@@ -97,7 +102,7 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
 /** The tokens that a shard gives away by this part, if any. */
 export function rangeGivenBy({ transfer }: Part): TokenRange | undefined {
   if (transfer === undefined) return undefined;
-  const { range, before, after } = readHead(new ByteReader(transfer));
+  const { range, before, after } = headOfTransfer(transfer);
   return sizeOf(after) < sizeOf(before) ? range : undefined;
 }
 

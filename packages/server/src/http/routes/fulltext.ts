@@ -71,13 +71,7 @@ export const fulltextRoutes: readonly Route[] = [
     headers: ['X-Themis-Transaction'],
     body: { schema: searchRequest },
     answers: { 200: { description: 'The entities, best first.', schema: searchAnswer } },
-    errors: [
-      ...queryErrors,
-      'INDEX_NOT_FOUND',
-      'INDEX_LOADING',
-      'INDEX_OVER_MEMORY',
-      'LIMIT_EXCEEDED',
-    ],
+    errors: [...queryErrors, 'INDEX_NOT_FOUND', 'LIMIT_EXCEEDED'],
     handle(exchange, { body }) {
       const query = fulltextSearchQuery(body, exchange.session.catalog, exchange.namespace);
       return answerMade(exchange, body, query, (rows, warnings): FulltextSearchAnswer => ({

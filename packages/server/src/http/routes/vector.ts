@@ -62,13 +62,7 @@ export const vectorRoutes: readonly Route[] = [
     headers: ['X-Themis-Transaction'],
     body: { schema: searchRequest },
     answers: { 200: { description: 'The entities, nearest first.', schema: searchAnswer } },
-    errors: [
-      ...queryErrors,
-      'INDEX_NOT_FOUND',
-      'INDEX_LOADING',
-      'INDEX_OVER_MEMORY',
-      'INVALID_VECTOR',
-    ],
+    errors: [...queryErrors, 'INDEX_NOT_FOUND', 'INVALID_VECTOR'],
     handle(exchange, { body }) {
       const query = vectorSearchQuery(body, exchange.session.catalog, exchange.namespace);
       return answerMade(exchange, body, query, (rows, warnings): VectorSearchAnswer => ({

@@ -55,3 +55,5 @@ export {
 export type { JobOrders } from './manager/context.ts';
 export type { NodeLimits } from './placement/node-limits.ts';
 export { ShardGuard, type Ordered } from './shards/shard-guard.ts';
+export { Admissions } from './members/admissions.ts';
+export { nodeChangeOf } from './members/node-change.ts';

@@ -85,3 +85,6 @@ export function orderSignatureBase(parts: OrderParts, input: string): string {
   };
   return signatureBase(components, input);
 }
+
+/** How the message of SIGNATURE_INVALID begins, also where it is the `problem` of a job. */
+export const signatureRefused = 'the signature is refused';

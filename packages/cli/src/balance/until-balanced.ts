@@ -1,4 +1,5 @@
 import type { ThemisClient } from '@themisdb/client';
+import { signatureRefused, themisError } from '@themisdb/protocol';
 import { Progress } from '../render/progress.ts';
 import { progressSink, type Terminal } from '../terminal.ts';
 import { balanceText, type Balance } from './balance-text.ts';
@@ -16,6 +17,11 @@ export async function untilBalanced(client: ThemisClient, terminal: Terminal): P
       progress.end();
       terminal.stdout.write(balanceText(balance));
       return;
+    }
+    // No retry mends a signature.
+    if (balance.problem?.includes(signatureRefused) === true) {
+      progress.end();
+      throw themisError('SIGNATURE_INVALID', { message: balance.problem });
     }
     if (balance.problem !== undefined && balance.problem !== problem)
       terminal.stderr.write(`\n${balance.problem}\n`);

@@ -62,7 +62,7 @@ Examples:
         const next = known.shards!.length + 1;
         const { shardId = next } = flags;
         // The cluster would refuse it, too, but only after it has added the node.
-        if (shardId > next)
+        if (shardId > next && flags.endpoint !== undefined)
           throw themisError('MOVE_REFUSED', {
             message: `shards are numbered without gaps: the next one is ${next}, not ${shardId}`,
           });

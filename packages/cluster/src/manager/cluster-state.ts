@@ -28,6 +28,9 @@ export interface ClusterState {
   readonly lost: readonly number[];
   /** In a secured cluster: the signed order by which each of the others leaves. */
   readonly dismissals?: Readonly<Record<number, string | undefined>> | undefined;
+  /** In a secured cluster: the signed orders by which nodes have joined, and by which the last shards were added. */
+  readonly admissions?: Readonly<Record<number, string | undefined>> | undefined;
+  readonly shardOrders?: Readonly<Record<number, string>> | undefined;
   readonly isPaused: boolean;
   /** The last jobs, oldest first. Only the newest can be running. */
   readonly jobs: readonly Job[];

@@ -4,6 +4,7 @@ import type { NodeAddress } from '../nodes/cluster-nodes.ts';
 import { statusOfNode, type NodeStatus } from '../nodes/topology.ts';
 import { foundersOf } from '../placement/next-move.ts';
 import { moveRefused } from '../placement/range-moves.ts';
+import type { ClusterState } from './cluster-state.ts';
 import { lookAgainMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { surveyPatienceMs } from './survey.ts';
 
@@ -12,6 +13,8 @@ export const shardsMax = 1024;
 
 /** People add a node in the moment in which they start it: it gets some seconds to come up. */
 const comingMs = 10_000;
+/** A node that has missed more new shards than this needs a new order for the last one. */
+const shardOrdersMax = 20;
 
 /**
  * Makes a node known to all others, or changes where it is said to stand. MEMBER_CHANGE_REFUSED, with nothing changed,
@@ -61,6 +64,7 @@ export async function prepareNode(
   await nodes.exchangeState(id, state);
   const isReady = await until(context, wait, async () => {
     const status = await statusOfNode(nodes, id, surveyPatienceMs);
+    if (status?.refusal !== undefined) throw memberRefused(status.refusal);
     return status?.shard_count === state.shards || undefined;
   });
   if (isReady !== true)
@@ -71,12 +75,13 @@ export async function prepareNode(
 
 /**
  * Adds shard number `shard`, which owns nothing, and resolves when every node reads it. One that is there already stays
- * as it is, so the call can be repeated. MOVE_REFUSED, REQUEST_TIMEOUT.
+ * as it is, so the call can be repeated. `proof` is the signed order, in a secured cluster. MOVE_REFUSED, REQUEST_TIMEOUT.
  */
 export async function addShard(
   context: ManagerContext,
   shard: number,
   wait: WaitOptions,
+  proof?: string,
 ): Promise<void> {
   const { keeper, survey, shards, ranges, settings } = context;
   const { leaving } = await keeper.read();
@@ -97,17 +102,27 @@ export async function addShard(
       throw moveRefused('no node with the role shard has room for another shard: add a node first');
     await ranges.rememberOwners();
     await keeper.change((state) =>
-      state.shards < shard ? { ...state, shards: shard, founders } : state,
+      withOrder(state.shards < shard ? { ...state, shards: shard, founders } : state, shard, proof),
     );
-  }
+  } else await keeper.change((state) => withOrder(state, shard, proof));
+  const { version } = context.copy.state!;
   const isOpen = await until(context, wait, async () => {
     const { answers } = await survey();
+    for (const { state, shard_count, refusal } of answers)
+      if (refusal !== undefined && shard_count < shard && (state?.version ?? 0) >= version)
+        throw moveRefused(refusal);
     return answers.every(({ shard_count }) => shard_count >= shard) || undefined;
   });
   if (isOpen !== true)
     throw themisError('REQUEST_TIMEOUT', {
       message: `not every node has opened ${shardName(shard)} yet; that goes on by itself`,
     });
+}
+
+function withOrder(state: ClusterState, shard: number, proof: string | undefined): ClusterState {
+  if (proof === undefined) return state;
+  const orders = Object.entries({ ...state.shardOrders, [shard]: proof });
+  return { ...state, shardOrders: Object.fromEntries(orders.slice(-shardOrdersMax)) };
 }
 
 async function mustBeFit(context: ManagerContext, id: number, wait: WaitOptions): Promise<void> {

@@ -79,8 +79,8 @@ export class Manager {
     return registerNode(this.#context, node, wait);
   }
 
-  addShard(shard: number, wait: WaitOptions): Promise<void> {
-    return addShard(this.#context, shard, wait);
+  addShard(shard: number, wait: WaitOptions, proof?: string): Promise<void> {
+    return addShard(this.#context, shard, wait, proof);
   }
 
   /** The ranges that would move. A split may name a shard that has to be added for it. MOVE_REFUSED. */
@@ -95,13 +95,17 @@ export class Manager {
   }
 
   /** Begins a job, unless there is nothing to move. MOVE_REFUSED. */
-  async reshard(wanted: Resharding, options: JobOptions & WaitOptions): Promise<void> {
+  async reshard(
+    wanted: Resharding,
+    options: JobOptions & WaitOptions,
+    proof?: string,
+  ): Promise<void> {
     const { keeper, ranges } = this.#context;
     mustBeIdle(await keeper.read());
     const moves = await this.plan(wanted);
     const [first] = moves;
     if (first === undefined) return;
-    if (first.to > ranges.shardCount) await this.addShard(first.to, options);
+    if (first.to > ranges.shardCount) await this.addShard(first.to, options, proof);
     await this.jobs.begin(wanted.type, moves, options);
   }
 

@@ -3,6 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { changeAtLeader } from '../members/change-members.ts';
+import { nodeChangeOf } from '../members/node-change.ts';
 import { statusOfNode } from '../nodes/topology.ts';
 import {
   canSpare,
@@ -66,15 +67,13 @@ export class Placer {
    */
   async changeNodes(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
     const { env, keeper } = this.#context;
-    const { type, nodeId } = change;
-    const comes = type === 'replace' ? change.by : type === 'remove' ? undefined : nodeId;
-    const goes = type === 'replace' || type === 'remove' ? nodeId : undefined;
+    const { comes, goes } = nodeChangeOf(change);
     const endMs = env.clock.monotonicMs() + wait.timeoutMs;
     const { leaving } = await keeper.read();
     if (comes === goes) throw memberRefused(`node ${goes} cannot replace itself`);
     if (goes !== undefined && !this.members.includes(goes) && !leaving.includes(goes))
       throw memberRefused(`node ${goes} is no member; the members are ${this.members.join(', ')}`);
-    if (comes !== undefined) await this.#admit(comes, wait);
+    if (comes !== undefined) await this.#admit(comes, wait, proof);
     if (goes !== undefined) await this.#dismiss(goes, proof);
     try {
       await this.#settle(endMs, wait.signal);
@@ -104,7 +103,9 @@ export class Placer {
         leaving,
         unreachable,
         problem: moves.length === 0 && !isBlocked ? undefined : problem,
-        warning: moves.length === 0 ? beyondLimits(placement) : undefined,
+        warning:
+          seen.answers.find(({ refusal }) => refusal)?.refusal ??
+          (moves.length === 0 ? beyondLimits(placement) : undefined),
       };
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
@@ -112,11 +113,16 @@ export class Placer {
     }
   }
 
-  async #admit(id: number, wait: WaitOptions): Promise<void> {
-    const { keeper, shards } = this.#context;
+  async #admit(id: number, wait: WaitOptions, proof?: string): Promise<void> {
+    const { keeper, shards, guard } = this.#context;
+    // A node that returns by itself has no new order.
+    if (proof === undefined) await guard?.checkAdmitted(1, id);
     if (!this.members.includes(id)) await prepareNode(this.#context, id, wait);
     await this.#steps.run(async () => {
-      await keeper.change((state) => staying(state, id));
+      await keeper.change((state) => ({
+        ...staying(state, id),
+        ...(proof !== undefined && { admissions: { ...state.admissions, [id]: proof } }),
+      }));
       if (this.members.includes(id)) return;
       await shards.get(1)!.replica.changeMembers({ type: 'add-learner', nodeId: id }, wait);
     });
@@ -135,7 +141,13 @@ export class Placer {
       const open = this.members.map(
         (each) => [each, each === id ? proof : state.dismissals?.[each]] as const,
       );
-      return { ...state, leaving: [...state.leaving, id], dismissals: Object.fromEntries(open) };
+      const admissions = state.admissions && { ...state.admissions, [id]: undefined };
+      return {
+        ...state,
+        leaving: [...state.leaving, id],
+        admissions,
+        dismissals: Object.fromEntries(open),
+      };
     });
   }
 

@@ -48,6 +48,11 @@ export class StateCopy {
     });
   }
 
+  /** Makes the node follow the state that it has once more, as it may accept now what it has refused. */
+  followAgain(): Promise<void> {
+    return this.#serial.run(async () => this.#state && this.follow(this.#state));
+  }
+
   /** Resolves when nothing is being adopted. Later states are refused with SHUTTING_DOWN. */
   close(): Promise<void> {
     this.follow = () =>

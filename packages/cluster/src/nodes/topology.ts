@@ -15,6 +15,8 @@ export type Role = (typeof roles)[number];
 
 /** What the manager wants to know of a node in a cluster with shards. */
 export interface NodeReport {
+  /** Why the node does not open a shard that the manager has announced. */
+  readonly refusal?: string | undefined;
   readonly roles: readonly Role[];
   /** Identifies its copy of the state of the cluster; empty as long as it has none. */
   readonly state: { readonly uuid?: string | undefined; readonly version?: number | undefined };

@@ -11,19 +11,25 @@ import { moveOf, runningJob, type Job } from '../manager/cluster-state.ts';
 import type { ManagerContext } from '../manager/context.ts';
 import { memberRefused } from '../manager/growth.ts';
 import { Survey } from '../manager/survey.ts';
+import type { Admissions } from '../members/admissions.ts';
+import { nodeChangeOf, type NodeChange } from '../members/node-change.ts';
 import { votersWanted } from '../placement/next-move.ts';
 import { mayHold, mustAllHold } from '../placement/node-limits.ts';
 import { moveRefused, type Resharding } from '../placement/range-moves.ts';
 
 /** What an operator has signed, and the id of that order. */
 export type Ordered = { readonly id: string } & (
-  Resharding | { readonly type: 'undo' } | { readonly type: 'dismiss'; readonly nodeId: number }
+  | Resharding
+  | { readonly type: 'undo' }
+  | { readonly type: 'add-shard'; readonly to: number | undefined }
+  | ({ readonly type: 'members' } & NodeChange)
 );
 
 export interface ShardGuardParts extends Pick<
   ManagerContext,
   'settings' | 'nodes' | 'shards' | 'ranges' | 'copy'
 > {
+  readonly admissions: Admissions;
   /** Verifies a signed order by this node's authorities and revocations. Throws if it does not count. */
   readonly read: (proof: string) => Ordered;
   readonly onVerified: (shard: number, order: Ordered) => void;
@@ -50,7 +56,7 @@ export class ShardGuard {
   }
 
   /**
-   * The manager may place replicas among the members by itself, as far as their certificates allow. To leave a shard
+   * The manager may place replicas among the admitted members by itself, as far as their certificates allow. To leave a shard
    * with fewer than it should have takes a signed order. MEMBER_CHANGE_REFUSED.
    */
   async checkMembers(shard: number, change: MemberChange): Promise<void> {
@@ -61,11 +67,13 @@ export class ShardGuard {
     const dismissed = leaving.filter((id) => members.includes(id) && !lost.includes(id));
     for (const id of dismissed.filter((each) => type === 'remove' || each === nodeId))
       this.#orRefuse(shard, memberRefused, () => this.#mustBeDismissed(shard, id));
+    const { comes } = nodeChangeOf(change);
+    const gainsNothing = type === 'add-learner' && this.#holders(shard).includes(nodeId);
+    if (comes !== undefined && !gainsNothing) await this.checkAdmitted(shard, comes);
     if (shard === 1) return;
     if (members.some((id) => nodes.limitsOf(id).tokens)) await ranges.refresh();
     const owned = ranges.shardMap.rangesOf(shard);
-    if (type !== 'remove') {
-      const comes = type === 'replace' ? change.by : nodeId;
+    if (comes !== undefined) {
       if (members.includes(comes) && mayHold(nodes.limitsOf(comes), shard, owned)) return;
       throw memberRefused(
         `node ${comes} is no member of the cluster, or its certificate does not allow it ${shardName(shard)}`,
@@ -81,6 +89,13 @@ export class ShardGuard {
     throw memberRefused(
       `${shardName(shard)} needs its replica on node ${nodeId}, and no operator has ordered that node to leave`,
     );
+  }
+
+  /** MEMBER_CHANGE_REFUSED for a node that no operator has added. */
+  async checkAdmitted(shard: number, id: number): Promise<void> {
+    const { copy, admissions } = this.#parts;
+    await copy.followAgain();
+    this.#orRefuse(shard, memberRefused, () => admissions.mustInclude(id));
   }
 
   #checkTransfer(shard: number, { before, after }: OwnershipChange): void {
@@ -121,7 +136,7 @@ export class ShardGuard {
     const { copy, read, onVerified } = this.#parts;
     const proof = copy.state?.dismissals?.[id];
     const order = proof === undefined ? undefined : read(proof);
-    if (order?.type === 'dismiss' && order.nodeId === id) return onVerified(shard, order);
+    if (order?.type === 'members' && order.goes === id) return onVerified(shard, order);
     throw memberRefused(
       `no operator has ordered node ${id} to leave: run themisdb node remove ${id}, or node add ${id}`,
     );
@@ -160,7 +175,8 @@ function covers(order: Ordered, move: RangeMove, previous: Job | undefined): boo
       return (previous?.moves ?? []).some((done) =>
         includes({ ...moveOf(done), from: done.to, to: done.from }, move),
       );
-    case 'dismiss':
+    case 'members':
+    case 'add-shard':
       return false;
   }
 }

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { emptyBytes, silentLog, utf8Encode } from '@themisdb/base';
+import { emptyBytes, silentLog, utf8Decode, utf8Encode } from '@themisdb/base';
 import { ClusterNodes } from '@themisdb/cluster';
 import { expect, onTestFinished, test } from 'vitest';
 import { CertificateFolder } from '../env/certificate-folder.ts';
@@ -40,7 +40,23 @@ async function start(
     const answer = await first.send('POST', path, signedOrder(admin, path, json));
     return answer.code === 'ORDER_REPEATED' ? order(path, json) : answer;
   };
-  return { cluster, certificates, first, order };
+  const connect = async (nodeId: number, role: 'node' | 'router') => {
+    const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
+    const folder = new CertificateFolder(certificates.node(nodeId), env);
+    const nodes = await ClusterNodes.open({
+      env,
+      network: makeTlsNetwork(folder),
+      clusterId: 'test',
+      nodeId,
+      role,
+      listen: undefined,
+      nodes: [{ id: 1, address: cluster.addressOf(first), url: first.url }],
+      onDefect: () => undefined,
+    });
+    onTestFinished(() => nodes.close().then(() => folder.close()));
+    return nodes.peerOf(1)!;
+  };
+  return { cluster, certificates, first, order, connect };
 }
 
 async function until(
@@ -88,7 +104,7 @@ test('a node stores only the shards and tokens that its certificate names, and l
 });
 
 test('the certificate of a router bounds what anybody does through it, and opens no shard', async () => {
-  const { cluster, certificates, first } = await start(
+  const { cluster, first, connect } = await start(
     1,
     {},
     new Map([[2, { role: 'router', capabilities: ['read'] }]]),
@@ -108,22 +124,6 @@ test('the certificate of a router bounds what anybody does through it, and opens
     expect(refused.text).toMatch(/the router that passed the request on may only read/);
   expect((await router.send('POST', '/auth/codes')).status).toBe(401);
 
-  const connect = async (nodeId: number, role: 'node' | 'router') => {
-    const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
-    const folder = new CertificateFolder(certificates.node(nodeId), env);
-    const nodes = await ClusterNodes.open({
-      env,
-      network: makeTlsNetwork(folder),
-      clusterId: 'test',
-      nodeId,
-      role,
-      listen: undefined,
-      nodes: [{ id: 1, address: cluster.addressOf(first), url: first.url }],
-      onDefect: () => undefined,
-    });
-    onTestFinished(() => nodes.close().then(() => folder.close()));
-    return nodes.peerOf(1)!;
-  };
   const [thief, other] = [await connect(2, 'router'), await connect(3, 'node')];
   while (thief.state !== 'up' || other.state !== 'up') await sleep(20);
   for (const operation of ['shard', 'state', 'members'])
@@ -165,4 +165,73 @@ test('people log in and certificates are revoked while another shard is down', a
     const revoked = await order('/api/admin/revocations', { serial_number: String(n) });
     expect(revoked.status, revoked.text).toBe(200);
   }
+});
+
+test('a shard, a member and a job that were slipped into the state wait for an operator', async () => {
+  const { cluster, first, order, connect } = await start(2, { 'cluster-shards': 2 });
+  const thief = await connect(9, 'node');
+  while (thief.state !== 'up') await sleep(20);
+  const must = async (path: string, json = {}): Promise<void> => {
+    const { status, text } = await order(path, json);
+    expect(status, text).toBe(200);
+  };
+  const forge = async (change: object): Promise<void> => {
+    let state;
+    while (!(state = JSON.parse(utf8Decode(await thief.call('state', emptyBytes)))))
+      await sleep(100);
+    await thief.call(
+      'state',
+      utf8Encode(JSON.stringify({ ...state, ...change, version: state.version + 100 })),
+    );
+    await must('/api/admin/metadata/restore');
+  };
+  const topology = '/api/admin/topology';
+
+  await forge({ shards: 3, founders: [1, 2] });
+  const refusing = await until(
+    first,
+    topology,
+    ({ nodes }) => nodes[0].refusal && nodes[1].refusal,
+  );
+  expect(refusing.nodes).toMatchObject([{ shard_count: 2 }, { shard_count: 2 }]);
+  await until(first, rebalance, ({ warning }) => /no operator has ordered shard-003/.test(warning));
+  await must('/api/admin/shards', { shard_id: 'shard-003' });
+
+  const third = await cluster.startUnlisted();
+  await must('/api/admin/nodes', { id: 3, address: cluster.addressOf(third), url: third.url });
+  await forge({ leaving: [3], lost: [3] });
+  await until(await cluster.leader(), '/api/admin/audit', ({ lines }) =>
+    lines.some((line: string) => line.includes('"SIGNATURE_FAILED","who":"shard-001"')),
+  );
+  expect((await first.send('GET', topology)).json.nodes[0].members).toHaveLength(2);
+  await must('/api/admin/members', { type: 'add', id: 3 });
+  await until(first, topology, ({ nodes }) => nodes[2].shards?.length === 3);
+
+  const moves = [{ from: 2, to: 3, first: 'f000000000000000', last: 'ffffffffffffffff' }];
+  const progress = { bytesPerSecond: 1e6, createdMs: 0, entities: 0, bytes: 0, done: 0 };
+  await forge({
+    jobs: [
+      {
+        id: 1,
+        type: 'move',
+        state: 'running',
+        moves,
+        order: { operation_id: 'unknown' },
+        ...progress,
+      },
+    ],
+  });
+  const stuck = await until(
+    first,
+    rebalance,
+    ({ job }) => job?.state === 'stuck' && /operator/.test(job.problem),
+  );
+  expect(stuck.job.problem).toMatch(/rebalance cancel, and order it again/);
+  await must(`${rebalance}/cancel`);
+  // The second split adds a shard.
+  for (const id of [2, 3]) {
+    await must('/api/v1/reshard/split', { from: 'shard-002' });
+    await until(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
+  }
+  await until(first, topology, ({ shards }) => shards.length === 4);
 });

@@ -1,7 +1,8 @@
 import { createHmac } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
-import type { TimerHandle } from '@themisdb/base';
+import { isThemisError, type TimerHandle } from '@themisdb/base';
 import {
+  Admissions,
   ShardGuard,
   type Cluster,
   type ClusterState,
@@ -52,6 +53,8 @@ export function externalMetadata({
 export class ShardedNode {
   readonly latencies: RecentLatencies = new RecentLatencies();
   readonly #parts: ShardedNodeParts;
+  readonly #admissions: Admissions | undefined;
+  #reviewTimer: TimerHandle | undefined;
   #isFull = false;
   #timer: TimerHandle | undefined;
 
@@ -69,7 +72,9 @@ export class ShardedNode {
       cluster: settings.id,
       mac: external && hmac,
     };
-    const guard = parts.orders && guardOf(parts, parts.orders);
+    this.#admissions = parts.orders && admissionsOf(parts, parts.orders);
+    const guard = parts.orders && guardOf(parts, parts.orders, this.#admissions!);
+    if (guard !== undefined) this.#keepReviewing();
     if (guard !== undefined) parts.shards.setGuard(guard);
     cluster.manageShards({
       guard,
@@ -92,7 +97,9 @@ export class ShardedNode {
     const { config, data, shards, copy } = this.#parts;
     // A disk that hangs must not hold the status up, so the next report tells the result.
     void this.#measureDisk();
+    const refusal = this.#admissions?.refusal;
     return {
+      refusal: refusal && `node ${this.#parts.cluster.nodes.nodeId} refuses: ${refusal}`,
       roles: config.roles,
       state: { uuid: copy.state?.uuid, version: copy.state?.version },
       is_full: this.#isFull,
@@ -106,22 +113,50 @@ export class ShardedNode {
   async close(): Promise<void> {
     const { cluster, copy, external } = this.#parts;
     cluster.manager!.close();
+    this.#reviewTimer?.cancel();
     await copy.close();
     this.#timer?.cancel();
     await external?.close();
   }
 
-  async #follow({ nodes, shards: count, founders = [] }: ClusterState): Promise<void> {
+  async #follow(state: ClusterState): Promise<void> {
+    const { nodes, founders = [] } = state;
     const { data, cluster, shards, onReplica } = this.#parts;
     cluster.nodes.setRegistered(nodes);
+    const count = await this.#shardsAdmitted(state);
     for (let shard = data.shards.size + 1; shard <= count; shard++) {
       // A node that is not a member yet may have the number of a founder that has lost its disk.
-      const isFounding = shard === count && data.replica.status().replicaId > 0;
+      const isFounding = shard === state.shards && data.replica.status().replicaId > 0;
       const replica = await data.addShard(isFounding ? founders : []);
       shards.add(shard, replica);
       onReplica(replica);
     }
     this.#readElected();
+  }
+
+  async #shardsAdmitted(state: ClusterState): Promise<number> {
+    const { data, audit, cluster } = this.#parts;
+    if (this.#admissions === undefined) return state.shards;
+    const before = this.#admissions.refusal;
+    const count = await this.#admissions.review(state, data.shards.size);
+    const reason = this.#admissions.refusal;
+    if (reason !== undefined && reason !== before)
+      audit?.count('SIGNATURE_FAILED', { who: `node ${cluster.nodes.nodeId}`, reason });
+    return count;
+  }
+
+  /** Members and authorities change without a new state. */
+  #keepReviewing(): void {
+    const { data, config, copy } = this.#parts;
+    this.#reviewTimer = data.env.timers.after(config.cluster.manageMs, () => {
+      this.#keepReviewing();
+      copy.followAgain().catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+        data.env.log.write('warn', 'the state of the cluster cannot be followed', {
+          reason: error.message,
+        });
+      });
+    });
   }
 
   /** Reads wait for every shard, so a new one is read only once it has a leader. */
@@ -147,9 +182,27 @@ export class ShardedNode {
   }
 }
 
+function admissionsOf(
+  { config, cluster, data, audit }: ShardedNodeParts,
+  { read }: Orders,
+): Admissions {
+  return new Admissions({
+    settings: config.cluster,
+    disk: config.engine === 'memory' ? undefined : data.env.disk,
+    members() {
+      const { isMember, members } = data.replica.status();
+      return isMember ? members.map(({ nodeId }) => nodeId) : undefined;
+    },
+    read,
+    onVerified: ({ id }) =>
+      audit?.count('SIGNATURE_VERIFIED', { who: `node ${cluster.nodes.nodeId}`, operation_id: id }),
+  });
+}
+
 function guardOf(
   { config, cluster, data, copy, audit }: ShardedNodeParts,
   { read }: Orders,
+  admissions: Admissions,
 ): ShardGuard {
   return new ShardGuard({
     settings: config.cluster,
@@ -158,6 +211,7 @@ function guardOf(
     ranges: data.ranges!,
     copy,
     read,
+    admissions,
     onVerified: (shard, { id }) =>
       audit?.count('SIGNATURE_VERIFIED', { who: shardName(shard), operation_id: id }),
     onRefused: (shard) => audit?.count('SIGNATURE_FAILED', { who: shardName(shard) }),

@@ -84,12 +84,16 @@ export class Orders implements JobOrders {
   /** SIGNATURE_INVALID, CAPABILITY_DENIED. */
   async check(job: Job): Promise<void> {
     const order = await this.#orderOf(job);
-    if (order?.plan !== planOf(job)) {
-      throw invalidSignature(
-        `no operator has ordered job ${job.id} as it stands; end it with themisdb rebalance cancel`,
-      );
+    try {
+      if (order?.plan !== planOf(job) || job.proof === undefined)
+        throw invalidSignature(`no operator has ordered job ${job.id} as it stands`);
+      verifyOrder(order, ['rebalance'], this.#trust);
+    } catch (error) {
+      if (!hasCode(error, 'SIGNATURE_INVALID')) throw error;
+      throw themisError('SIGNATURE_INVALID', {
+        message: `${error.message}; end the job with themisdb rebalance cancel, and order it again`,
+      });
     }
-    verifyOrder(order, ['rebalance'], this.#trust);
   }
 
   async #orderOf({ order }: Job): Promise<AcceptedOrder | undefined> {

@@ -1,5 +1,6 @@
-import type { Ordered, Resharding } from '@themisdb/cluster';
-import { themisError } from '@themisdb/protocol';
+import { nodeChangeOf, type Ordered, type Resharding } from '@themisdb/cluster';
+import { themisError, type Capability } from '@themisdb/protocol';
+import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
 import { shardId, shardOf, token } from '../http/observing/balance.ts';
 import { invalidSignature, verifyOrder, type SignedOrder, type Trust } from './verify-order.ts';
@@ -13,7 +14,11 @@ const signed = z.object({
   signature: z.string(),
   certificate: z.string(),
 });
-const dismissal = z.object({ type: z.enum(['remove', 'replace']), id: z.int() });
+const memberChange = z.union([
+  z.object({ type: z.enum(['add', 'add-learner', 'remove']), id: z.int() }),
+  z.object({ type: z.literal('replace'), id: z.int(), by: z.int() }),
+]);
+const newShard = z.object({ shard_id: shardId.optional() });
 const moves = z
   .object({ from: shardId, to: shardId, first: token, last: token, dry_run: z.literal(false) })
   .partial();
@@ -24,6 +29,13 @@ const verbs = new Map<string, 'rebalance' | 'split' | 'merge'>([
   ['/api/v1/reshard/merge', 'merge'],
 ]);
 
+export const capabilitiesFor: Readonly<Record<MemberChange['type'], readonly Capability[]>> = {
+  add: ['add_shard'],
+  'add-learner': ['add_shard'],
+  remove: ['remove_shard'],
+  replace: ['add_shard', 'remove_shard'],
+};
+
 /** An order as it travels with the state of the cluster. */
 export function proofOf(order: SignedOrder): string {
   return JSON.stringify(signed.parse(order));
@@ -33,14 +45,31 @@ export function proofOf(order: SignedOrder): string {
 export function readProof(proof: string, trust: Trust): Ordered {
   const order = parsed(signed, proof);
   const [path] = order.target.split('?', 1) as [string];
-  const isAboutMembers = path === '/api/admin/members';
-  const { nonce: id } = verifyOrder(order, [isAboutMembers ? 'remove_shard' : 'rebalance'], trust);
+  const body = order.body.trim() || '{}';
+  const verified = (needed: readonly Capability[]): string =>
+    verifyOrder(order, needed, trust).nonce;
   if (order.method !== 'POST') throw otherOrder();
-  if (isAboutMembers) return { id, type: 'dismiss', nodeId: parsed(dismissal, order.body).id };
+  if (path === '/api/admin/members') {
+    const { id: nodeId, ...change } = parsed(memberChange, body);
+    return {
+      id: verified(capabilitiesFor[change.type]),
+      type: 'members',
+      ...nodeChangeOf({ ...change, nodeId }),
+    };
+  }
+  if (path === '/api/admin/shards') {
+    const { shard_id: to } = parsed(newShard, body);
+    return {
+      id: verified(['add_shard']),
+      type: 'add-shard',
+      to: to === undefined ? to : shardOf(to),
+    };
+  }
+  const id = verified(['rebalance']);
   if (path === '/api/admin/rebalance/undo') return { id, type: 'undo' };
   const verb = verbs.get(path);
   if (verb === undefined) throw otherOrder();
-  return { id, ...reshardingOf(verb, parsed(moves, order.body.trim() || '{}')) };
+  return { id, ...reshardingOf(verb, parsed(moves, body)) };
 }
 
 function parsed<Shape>(schema: z.ZodType<Shape>, text: string): Shape {
@@ -52,7 +81,7 @@ function parsed<Shape>(schema: z.ZodType<Shape>, text: string): Shape {
 }
 
 function otherOrder(): Error {
-  return invalidSignature('it orders neither a move nor that a node leaves');
+  return invalidSignature('it orders neither a move nor a change of nodes or shards');
 }
 
 /** What the body of a request asks for. MOVE_REFUSED. */

@@ -1,11 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { silentLog } from '@themisdb/base';
-import { moveOf, nodeStatus, ShardGuard, type NodeLimits } from '@themisdb/cluster';
+import { silentLog, type Disk } from '@themisdb/base';
+import { Admissions, moveOf, nodeStatus, ShardGuard, type NodeLimits } from '@themisdb/cluster';
 import { afterAll, expect, test } from 'vitest';
 import { makeConfig } from '../config/config.ts';
 import { Certificates } from '../env/certificates.ts';
+import { makeNodeEnv } from '../env/index.ts';
 import { embedded, openData } from '../node-data/open.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { storedOrder } from '../testing/test-orders.ts';
@@ -17,7 +18,12 @@ const certificates = new TestCertificates(root);
 const admin = certificates.client('operator', 'admin');
 const data = await openData('unused', { engine: 'memory', log: silentLog, shards: 3 });
 const ranges = data.ranges!;
-const world = { state: {}, isRevoked: false, limits: {} as NodeLimits };
+const world = {
+  followAgain: async () => undefined,
+  state: {},
+  isRevoked: false,
+  limits: {} as NodeLimits,
+};
 const trust = {
   current: Certificates.read(certificates.node(1)),
   isRevoked: () => world.isRevoked,
@@ -25,7 +31,17 @@ const trust = {
 const status = (): unknown =>
   nodeStatus({ replicas: data.shards, readiness: 'ok', store: data.store, version: '' });
 const verified: number[] = [];
+let members = [1];
+const admissionsOn = (disk?: Disk): Admissions =>
+  new Admissions({
+    settings: makeConfig().cluster,
+    disk,
+    members: () => members,
+    read: (proof) => readProof(proof, trust),
+    onVerified: () => undefined,
+  });
 const guard = new ShardGuard({
+  admissions: admissionsOn(),
   settings: makeConfig().cluster,
   nodes: {
     nodeId: 1,
@@ -120,10 +136,64 @@ test('source and target follow a signed order, for one job, within certificates,
 test('a shard takes no stranger, and gives up no replica that it needs', async () => {
   const remove = (): Promise<void> => guard.checkMembers(2, { type: 'remove', nodeId: 1 });
   world.state = {};
-  await expect(guard.checkMembers(2, { type: 'add', nodeId: 9 })).rejects.toThrow(/no member/);
+  await expect(guard.checkMembers(2, { type: 'add', nodeId: 9 })).rejects.toThrow(
+    /ordered node 9 to join/,
+  );
   await expect(remove()).rejects.toThrow(/needs its replica/);
   for (const proof of [undefined, sign({ type: 'remove', id: 2 }, '/api/admin/members')]) {
     world.state = { leaving: [1], dismissals: { 1: proof } };
     await expect(remove()).rejects.toThrow(/no operator has ordered node 1/);
   }
+});
+
+const [membersPath, shardsPath] = ['/api/admin/members', '/api/admin/shards'];
+const review = (admissions: Admissions, state: object = {}): Promise<number> =>
+  admissions.review({ version: 1, shards: 3, leaving: [], lost: [], ...state } as never, 3);
+
+test.each<[string, (json: object, path: string) => string | undefined, RegExp]>([
+  ['no order', () => undefined, /no signature/],
+  ['a foreign order', (json, path) => sign(json, path, foreign), /not that of an operator/],
+  ['an order without the capability', (json, path) => sign(json, path, mayOnlyRevoke), /add_shard/],
+  [
+    'an order for another one',
+    (json, path) => sign({ ...json, id: 5, shard_id: 'shard-005' }, path),
+    /something else/,
+  ],
+  ['an order to leave', () => sign({ type: 'remove', id: 4 }, membersPath), /something else/],
+])('a node accepts neither a member nor a shard with %s', async (_, forge, reason) => {
+  const admissions = admissionsOn();
+  members = [1];
+  await review(admissions);
+  members = [1, 4];
+  const state = {
+    admissions: { 4: forge({ type: 'add', id: 4 }, membersPath) },
+    shards: 4,
+    shardOrders: { 4: forge({}, shardsPath) },
+  };
+  expect(await review(admissions, state)).toBe(3);
+  expect(admissions.refusal).toMatch(reason);
+  expect(() => admissions.mustInclude(4)).toThrow(reason);
+});
+
+test('what an order has added outlasts its operator and a restart, and the order counts once', async () => {
+  const { disk } = makeNodeEnv({ dataRoot: root, log: silentLog });
+  const next = sign({}, shardsPath);
+  const state = {
+    admissions: { 4: sign({ type: 'replace', id: 2, by: 4 }, membersPath) },
+    shards: 4,
+    shardOrders: { 4: next, 5: next, 7: sign({ shard_id: 'shard-007' }, shardsPath) },
+  };
+  members = [1];
+  await review(admissionsOn(disk), state);
+  const restarted = admissionsOn(disk);
+  world.isRevoked = true;
+  expect(await review(restarted, state)).toBe(4);
+  restarted.mustInclude(4);
+  world.isRevoked = false;
+
+  await review(restarted, { leaving: [4] });
+  expect(await review(restarted, { ...state, shards: 5 })).toBe(4);
+  expect(() => restarted.mustInclude(4)).toThrow(/used before/);
+  expect(await review(restarted, { ...state, shards: 7, founders: [1, 4] })).toBe(4);
+  expect(await review(restarted, { ...state, shards: 7, founders: [1] })).toBe(7);
 });

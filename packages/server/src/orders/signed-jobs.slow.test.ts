@@ -84,10 +84,15 @@ test('a job that was made up or changed in the metadata store is refused', async
   const signed = storedOrder(admin, path, {});
   const order = signatureOf(await orders.accept(signed, ['rebalance']));
   const move = { from: 1, to: 2, first: '0', last: '7' };
-  const job = { id: 1, moves: [move], order } as unknown as Job;
-  await orders.bind(job);
+  const planned = { id: 1, moves: [move], order } as unknown as Job;
+  const job = { ...planned, proof: await orders.bind(planned) };
   await orders.check(job);
-  for (const change of [{ id: 2 }, { moves: [{ ...move, to: 3 }] }, { order: undefined }]) {
+  for (const change of [
+    { id: 2 },
+    { moves: [{ ...move, to: 3 }] },
+    { order: undefined },
+    { proof: undefined },
+  ]) {
     await expect(orders.check({ ...job, ...change })).rejects.toThrow(/no operator has ordered/);
   }
 });

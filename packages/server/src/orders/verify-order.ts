@@ -5,6 +5,7 @@ import {
   orderSignatureBase,
   orderTag,
   parseOrderInput,
+  signatureRefused,
   themisError,
   type Capability,
   type OrderParameters,
@@ -117,5 +118,5 @@ function certificateOf(order: SignedOrder, { keyid, created }: OrderParameters):
 }
 
 export function invalidSignature(why: string): Error {
-  return themisError('SIGNATURE_INVALID', { message: `the signature is refused: ${why}` });
+  return themisError('SIGNATURE_INVALID', { message: `${signatureRefused}: ${why}` });
 }

@@ -2,7 +2,7 @@ import { roles, statusOfNode } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
-import { proofOf } from '../../orders/read-proof.ts';
+import { capabilitiesFor, proofOf } from '../../orders/read-proof.ts';
 import { ownStatus, topologyOf } from '../observing/topology.ts';
 import type { Exchange } from '../routing/exchange.ts';
 import { waitOf } from '../routing/managing.ts';
@@ -63,6 +63,9 @@ const status = {
   state: z
     .object({ uuid: z.string().optional(), version: z.int().optional() })
     .meta({ description: 'Identifies its copy of what is in the metadata store.' }),
+  refusal: z
+    .string()
+    .meta({ description: 'Why it does not open a shard that the manager has announced.' }),
   is_full: z.boolean(),
   p99_ms: z.number().meta({ description: 'Latency of its requests in the last two seconds.' }),
   repeated_scan_ms: z.number().optional().meta({
@@ -123,13 +126,6 @@ const change = z
     by: z.int().min(1).optional().meta({ description: 'For `replace`: the new node.' }),
   })
   .meta({ id: 'MemberChange' });
-
-const capabilitiesFor = {
-  add: ['add_shard'],
-  'add-learner': ['add_shard'],
-  remove: ['remove_shard'],
-  replace: ['add_shard', 'remove_shard'],
-} as const;
 
 export const adminRoutes: readonly Route[] = [
   defineRoute({

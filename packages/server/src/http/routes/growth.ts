@@ -1,6 +1,7 @@
 import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
 import { isAddress, isUrl } from '../../config/peers.ts';
+import { proofOf } from '../../orders/read-proof.ts';
 import { shardId, shardOf } from '../observing/balance.ts';
 import { managerOf, waitOf } from '../routing/managing.ts';
 import { manager } from '../routing/placement.ts';
@@ -80,7 +81,11 @@ export const growthRoutes: readonly Route[] = [
     async handle(exchange, { body: { shard_id } }) {
       const shard =
         shard_id === undefined ? exchange.services.data.shards.size + 1 : shardOf(shard_id);
-      await managerOf(exchange).addShard(shard, waitOf(exchange));
+      await managerOf(exchange).addShard(
+        shard,
+        waitOf(exchange),
+        exchange.order && proofOf(exchange.order),
+      );
       return { ...json(200, { shard_id: shardName(shard) }), isProven: true };
     },
   }),

@@ -1,6 +1,6 @@
 import { storedMove, type Resharding } from '@themisdb/cluster';
 import { z } from 'zod';
-import { reshardingOf } from '../../orders/read-proof.ts';
+import { proofOf, reshardingOf } from '../../orders/read-proof.ts';
 import { signatureOf } from '../../orders/orders.ts';
 import { balanceOf, balanceSchema, rangeBody, shardId, token } from '../observing/balance.ts';
 import type { Exchange } from '../routing/exchange.ts';
@@ -144,11 +144,15 @@ async function begin(
     const ranges = moves.map((move) => rangeBody(storedMove(move)));
     return json(200, { ...(await balanceOf(exchange.services)), ranges });
   }
-  await managerOf(exchange).reshard(wanted, {
-    bytesPerSecond: bytes_per_second,
-    order: exchange.order && signatureOf(exchange.order),
-    ...waitOf(exchange),
-  });
+  await managerOf(exchange).reshard(
+    wanted,
+    {
+      bytesPerSecond: bytes_per_second,
+      order: exchange.order && signatureOf(exchange.order),
+      ...waitOf(exchange),
+    },
+    exchange.order && proofOf(exchange.order),
+  );
   return changed(exchange);
 }
 

@@ -1,0 +1,14 @@
+import type { MemberChange } from '@themisdb/replication';
+
+/** The node that a change of members adds, and the one that it removes. */
+export interface NodeChange {
+  readonly comes: number | undefined;
+  readonly goes: number | undefined;
+}
+
+export function nodeChangeOf(change: MemberChange): NodeChange {
+  if (change.type === 'replace') return { comes: change.by, goes: change.nodeId };
+  return change.type === 'remove'
+    ? { comes: undefined, goes: change.nodeId }
+    : { comes: change.nodeId, goes: undefined };
+}

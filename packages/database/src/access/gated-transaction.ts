@@ -29,6 +29,7 @@ import type {
   WriteOptions,
   WriteResult,
 } from '@themisdb/storage';
+import { withoutHiddenNames } from './hidden-names.ts';
 import { mustBeAllowed, type Decide } from './permission.ts';
 import type { Owner } from './principal.ts';
 import { visibleCatalog } from './visible-catalog.ts';
@@ -58,6 +59,29 @@ export class GatedTransaction implements Transaction {
   #mayWrite({ namespace, name }: CollectionInfo): void {
     const { principal } = this.#owner;
     mustBeAllowed({ principal, namespace }, 'entity:write', this.#decide, name);
+  }
+
+  #redacted<Result>(collection: CollectionInfo, write: Promise<Result>): Promise<Result> {
+    const { catalog } = this;
+    if (catalog.isPartial !== true) return write;
+    return write.catch((error: unknown) => {
+      throw withoutHiddenNames(error, collection, catalog);
+    });
+  }
+
+  #eachRedacted<Row extends object | undefined>(
+    collection: CollectionInfo,
+    write: Promise<Row[]>,
+  ): Promise<(Row | RefusedRow)[]> {
+    const { catalog } = this;
+    if (catalog.isPartial !== true) return write;
+    return this.#redacted(collection, write).then((rows) =>
+      rows.map((row) =>
+        row !== undefined && 'error' in row
+          ? { error: withoutHiddenNames(row.error, collection, catalog) }
+          : row,
+      ),
+    );
   }
 
   get readTimestamp(): Timestamp {
@@ -160,7 +184,7 @@ export class GatedTransaction implements Transaction {
     options?: InsertOptions,
   ): Promise<WriteResult> {
     this.#mayWrite(collection);
-    return this.inner.insert(collection, document, options);
+    return this.#redacted(collection, this.inner.insert(collection, document, options));
   }
 
   insertMany(
@@ -168,12 +192,12 @@ export class GatedTransaction implements Transaction {
     documents: readonly ValueObject[],
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
     this.#mayWrite(collection);
-    return this.inner.insertMany(collection, documents);
+    return this.#eachRedacted(collection, this.inner.insertMany(collection, documents));
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
     this.#mayWrite(rows.collection);
-    return this.inner.insertRows(rows);
+    return this.#eachRedacted(rows.collection, this.inner.insertRows(rows));
   }
 
   put(
@@ -182,7 +206,7 @@ export class GatedTransaction implements Transaction {
     options?: PutOptions,
   ): Promise<WriteResult> {
     this.#mayWrite(collection);
-    return this.inner.put(collection, document, options);
+    return this.#redacted(collection, this.inner.put(collection, document, options));
   }
 
   replace(
@@ -192,7 +216,7 @@ export class GatedTransaction implements Transaction {
     options?: WriteOptions,
   ): Promise<WriteResult> {
     this.#mayWrite(collection);
-    return this.inner.replace(collection, uuid, document, options);
+    return this.#redacted(collection, this.inner.replace(collection, uuid, document, options));
   }
 
   update(
@@ -202,12 +226,12 @@ export class GatedTransaction implements Transaction {
     options?: WriteOptions,
   ): Promise<WriteResult> {
     this.#mayWrite(collection);
-    return this.inner.update(collection, uuid, patch, options);
+    return this.#redacted(collection, this.inner.update(collection, uuid, patch, options));
   }
 
   remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Promise<WriteResult> {
     this.#mayWrite(collection);
-    return this.inner.remove(collection, uuid, options);
+    return this.#redacted(collection, this.inner.remove(collection, uuid, options));
   }
 
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {

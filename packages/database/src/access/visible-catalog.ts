@@ -44,12 +44,15 @@ class VisibleCatalog implements Catalog {
   }
 
   graphs(namespace: string): readonly GraphInfo[] {
-    return this.#all.graphs(namespace).filter((graph) => this.#seesGraph(graph));
+    return this.#all
+      .graphs(namespace)
+      .filter((graph) => this.#seesGraph(graph))
+      .map((graph) => visiblePart(graph, this));
   }
 
   findGraph(namespace: string, name: string): GraphInfo | undefined {
     const graph = this.#all.findGraph(namespace, name);
-    return graph !== undefined && this.#seesGraph(graph) ? graph : undefined;
+    return graph !== undefined && this.#seesGraph(graph) ? visiblePart(graph, this) : undefined;
   }
 
   analyzers(namespace: string): readonly AnalyzerInfo[] {
@@ -73,4 +76,18 @@ class VisibleCatalog implements Catalog {
   #seesGraph({ namespace, edgeDefinitions }: GraphInfo): boolean {
     return edgeDefinitions.every(({ collection }) => this.#sees({ namespace, name: collection }));
   }
+}
+
+function visiblePart(graph: GraphInfo, catalog: Catalog): GraphInfo {
+  const seen = (names: readonly string[]): string[] =>
+    names.filter((name) => catalog.find(graph.namespace, name) !== undefined);
+  return {
+    ...graph,
+    edgeDefinitions: graph.edgeDefinitions.map((one) => ({
+      ...one,
+      from: seen(one.from),
+      to: seen(one.to),
+    })),
+    orphanCollections: seen(graph.orphanCollections),
+  };
 }

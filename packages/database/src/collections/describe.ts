@@ -1,13 +1,27 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import { declaredFields } from '../encryption/encrypted-index.ts';
-import { vectorSpecOf, type CollectionInfo, type IndexInfo, type Store } from '@themisdb/storage';
+import {
+  vectorSpecOf,
+  type Catalog,
+  type CollectionInfo,
+  type IndexInfo,
+  type Store,
+} from '@themisdb/storage';
 
 /**
  * The API representation of a collection: its declaration, its indexes, and an approximate count of its
- * entities.
+ * entities. Foreign keys into collections that the caller does not see are left out.
  */
-export function describeCollection(store: Store, collection: CollectionInfo): CollectionBody {
-  const { id, namespace, name, model, type, schema, columns, foreignKeys } = collection;
+export function describeCollection(
+  store: Store,
+  collection: CollectionInfo,
+  visible: Catalog,
+): CollectionBody {
+  const { id, namespace, name, model, type, schema, columns } = collection;
+  const foreignKeys = collection.foreignKeys?.filter(
+    ({ references }) =>
+      visible.isPartial !== true || visible.find(namespace, references.collection) !== undefined,
+  );
   const { retention, encryption } = collection;
   const { keyring: _keyring, ...declared } = encryption ?? {};
   const vector = vectorSpecOf(collection);

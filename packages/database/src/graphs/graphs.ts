@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
+import type { CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
 import { refuseTransaction } from '../collections/collections.ts';
 import type { Session } from '../session.ts';
 
@@ -17,10 +17,7 @@ export class Graphs {
   /** Sorted by name, and without the collections that the caller may not see. */
   list(): readonly GraphInfo[] {
     const { catalog, namespace } = this.#session;
-    return catalog
-      .graphs(namespace)
-      .map((graph) => (catalog.isPartial === true ? visiblePart(graph, catalog) : graph))
-      .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return catalog.graphs(namespace).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** GRAPH_NOT_FOUND. */
@@ -60,20 +57,6 @@ export class Graphs {
     this.#session.caller.checkDeadline();
     return this.#session;
   }
-}
-
-function visiblePart(graph: GraphInfo, catalog: Catalog): GraphInfo {
-  const seen = (names: readonly string[]): string[] =>
-    names.filter((name) => catalog.find(graph.namespace, name) !== undefined);
-  return {
-    ...graph,
-    edgeDefinitions: graph.edgeDefinitions.map((one) => ({
-      ...one,
-      from: seen(one.from),
-      to: seen(one.to),
-    })),
-    orphanCollections: seen(graph.orphanCollections),
-  };
 }
 
 /**

@@ -15,6 +15,7 @@ import {
 } from '@themisdb/protocol';
 import {
   runTransaction,
+  type Catalog,
   type CollectionInfo,
   type EncodedRows,
   type RowEncoder,
@@ -22,6 +23,7 @@ import {
   type Store,
   type Transaction,
 } from '@themisdb/storage';
+import { withoutHiddenNames } from '../access/hidden-names.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustCollection } from '../collections/must-collection.ts';
 import { answerName } from '../idempotency/idempotency.ts';
@@ -40,6 +42,8 @@ export interface ImporterOptions {
   readonly store: Store;
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly collection: CollectionInfo;
+  /** What the caller sees of the catalog. Errors name no other collection. */
+  readonly visible?: Catalog | undefined;
   readonly onDuplicate: OnDuplicate;
   /** The attribute whose value becomes the `_key`. */
   readonly keyFrom?: string | undefined;
@@ -76,7 +80,14 @@ export async function beginImport(
     idempotency === undefined
       ? undefined
       : new ImportLedger(store, answerName(session.caller, idempotency.key), fingerprint);
-  const importer = new Importer({ ...options, store, env, collection, ledger });
+  const importer = new Importer({
+    ...options,
+    store,
+    env,
+    collection,
+    ledger,
+    visible: session.catalog,
+  });
   await importer.skipCommitted();
   return importer;
 }
@@ -354,7 +365,10 @@ export class Importer implements NdjsonSink {
   }
 
   #describe(errors: LineError[], line: number, error: unknown): void {
-    const body = itemErrorToBody(error);
+    const { collection, visible } = this.#options;
+    const body = itemErrorToBody(
+      visible?.isPartial === true ? withoutHiddenNames(error, collection, visible) : error,
+    );
     if (errors.length < this.#options.errorsMax) errors.push({ line, error: body });
   }
 }

@@ -30,7 +30,7 @@ export function edgeRules(
       const allowed = definitions.map(({ graph, definition }) => `${graph}: ${shown(definition)}`);
       throw themisError('INVALID_EDGE', {
         message: `an edge from ${String(_from)} to ${String(_to)} has no place in a graph of "${name}" (${allowed.join('; ')}); make a graph that connects these collections, too`,
-        details: { attribute: '_from' },
+        details: { attribute: '_from', graphs: definitions.map(({ graph }) => graph) },
       });
     },
   };

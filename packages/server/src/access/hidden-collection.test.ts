@@ -53,3 +53,52 @@ test('a role in some collections gives nothing over the whole namespace', async 
   const drop = await server.send('DELETE', '/collections/open', { headers: carla });
   expect(drop.code).toBe('PERMISSION_DENIED');
 });
+
+test('neither a foreign key nor a graph names a hidden collection', async () => {
+  const asRoot = async (method: string, path: string, json: object): Promise<void> => {
+    const { status, text } = await server.send(method, path, { json, headers: root });
+    expect(status, text).toBeLessThan(300);
+  };
+  for (const [name, collection] of [
+    ['rows', 'hidden'],
+    ['hidden_rows', 'open'],
+  ]) {
+    const foreignKeys = [{ column: 'to', references: { collection } }];
+    await asRoot('POST', '/collections', {
+      name,
+      model: 'relational',
+      columns: [{ name: 'to', type: 'string' }],
+      foreignKeys,
+    });
+    await asRoot('PUT', `/entity/${name}/r`, { to: 'k' });
+  }
+  const grants = [{ role: 'editor', namespaces: ['*'], collections: ['open', 'links', 'rows'] }];
+  await asRoot('PATCH', '/api/admin/users/carla', { grants });
+  // The end of an edge is data that Carla may read.
+  await asRoot('PATCH', '/entity/links/l', { _to: 'shown/k' });
+  const edge = { _from: 'rows/r', _to: 'rows/r' };
+  for (const [method, path, json, expected] of [
+    ['GET', '/collections', undefined, '"rows"'],
+    ['GET', '/collections/rows', undefined, '"columns"'],
+    ['PUT', '/entity/rows/s', { to: 'none' }, 'FOREIGN_KEY_VIOLATION'],
+    ['PATCH', '/entity/rows/r', { to: 'none' }, 'FOREIGN_KEY_VIOLATION'],
+    ['DELETE', '/entity/open/k', undefined, 'FOREIGN_KEY_VIOLATION'],
+    [
+      'POST',
+      '/query/aql',
+      { query: 'FOR n IN 1..3 INSERT { to: "none" } INTO rows' },
+      'FOREIGN_KEY_VIOLATION',
+    ],
+    ['PUT', '/entity/links/m', edge, 'INVALID_EDGE'],
+    ['POST', '/query/aql', { query: 'FOR d IN DEGREES("by-links") RETURN d' }, '"results"'],
+  ] as const)
+    for (const headers of [root, carla]) {
+      const { text } = await server.send(method, path, { json, headers });
+      expect(text).toContain(expected);
+      expect(text.includes('hidden'), text).toBe(headers === root);
+    }
+  const headers = { ...carla, 'content-type': 'application/x-ndjson' };
+  const { text } = await server.send('POST', '/collections/rows/import', { body: '{"to":"none"}\n', headers });
+  expect(text).toContain('FOREIGN_KEY_VIOLATION');
+  expect(text).not.toContain('hidden');
+});

@@ -104,7 +104,9 @@ export const collectionRoutes: readonly Route[] = [
     handle(exchange) {
       const { store } = exchange.services.database;
       const all = collectionsOf(exchange).list();
-      return json(200, { collections: all.map((one) => describeCollection(store, one)) });
+      return json(200, {
+        collections: all.map((one) => describeCollection(store, one, exchange.session.catalog)),
+      });
     },
   }),
   defineRoute({
@@ -123,7 +125,11 @@ export const collectionRoutes: readonly Route[] = [
     async handle(exchange, { params, query }) {
       const collections = collectionsOf(exchange);
       const collection = collections.get(params['name']!);
-      const described = describeCollection(exchange.services.database.store, collection);
+      const described = describeCollection(
+        exchange.services.database.store,
+        collection,
+        exchange.session.catalog,
+      );
       if (query.count === undefined) return json(200, described);
       return json(200, { ...described, count: await collections.count(collection.name) });
     },
@@ -304,7 +310,11 @@ function changed(
   status: number,
   headers?: Readonly<Record<string, string>>,
 ): Answer {
-  const described = describeCollection(exchange.services.database.store, collection);
+  const described = describeCollection(
+    exchange.services.database.store,
+    collection,
+    exchange.session.catalog,
+  );
   return { ...json(status, described, headers), isProven: true };
 }
 

@@ -1,0 +1,39 @@
+import { hasCode, isThemisError } from '@themisdb/base';
+import { themisError, type ErrorCode } from '@themisdb/protocol';
+import type { Catalog, CollectionInfo } from '@themisdb/storage';
+
+/**
+ * The error of a write for somebody who sees only a part of the catalog. Rules of collections act below the gate, so
+ * their errors may name any collection.
+ */
+export function withoutHiddenNames(
+  error: unknown,
+  { namespace, name }: CollectionInfo,
+  visible: Catalog,
+): unknown {
+  if (!isThemisError(error)) return error;
+  const { collection, column, references, graphs } = error.details as {
+    collection?: string;
+    column?: string;
+    references?: { collection: string };
+    graphs?: readonly string[];
+  };
+  const isHidden = (other?: string): boolean =>
+    other !== undefined && visible.find(namespace, other) === undefined;
+  if (isHidden(collection))
+    return themisError(error.code as ErrorCode, {
+      message: `entities that you may not read still refer to this entity of ${name}`,
+      details: { collection: name },
+    });
+  if (isHidden(references?.collection))
+    return themisError('FOREIGN_KEY_VIOLATION', {
+      message: `this write breaks the foreign key ${collection}.${column}, which leads to a collection that you may not read`,
+      details: { collection: collection!, column: column! },
+    });
+  if (graphs !== undefined && hasCode(error, 'INVALID_EDGE'))
+    return themisError('INVALID_EDGE', {
+      message: `no graph of "${name}" connects the collections of this edge; GET /graphs shows what they connect`,
+      details: { attribute: '_from' },
+    });
+  return error;
+}

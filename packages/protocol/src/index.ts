@@ -13,6 +13,7 @@ export type * from './metrics.ts';
 export * from './names.ts';
 export * from './ndjson.ts';
 export * from './request-frame.ts';
+export * from './search-tokens.ts';
 export { sha1 } from './sha1.ts';
 export * from './signed-order.ts';
 export * from './urn.ts';

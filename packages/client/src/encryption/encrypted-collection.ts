@@ -1,4 +1,15 @@
-import { ciphertextName, searchesOf, themisError, tokenNames } from '@themisdb/protocol';
+import { compareValues, type Value } from '@themisdb/base';
+import {
+  ciphertextName,
+  prefixToken,
+  rangeCover,
+  rangeToken,
+  searchesOf,
+  themisError,
+  tokenNames,
+  type EncryptedSearch,
+  type Mac,
+} from '@themisdb/protocol';
 import { bodyText } from '../body-text.ts';
 import type { CallOptions } from '../caller.ts';
 import type { Scope } from '../client.ts';
@@ -10,7 +21,13 @@ export interface ClientEncryption {
   /** Keys of 32 bytes in base64, the oldest first. They never leave this program. */
   readonly keys: readonly string[];
   /** The same as in the declaration of the collection. The server is not asked, as it could leave some out. */
-  readonly fields: Readonly<Record<string, readonly 'equality'[]>>;
+  readonly fields: Readonly<Record<string, readonly EncryptedSearch[]>>;
+}
+
+/** Both bounds are included, and either may be left out. */
+interface ValueRange {
+  readonly min?: number | bigint | string | Date | undefined;
+  readonly max?: number | bigint | string | Date | undefined;
 }
 
 type Attributes = Record<string, unknown>;
@@ -48,31 +65,48 @@ export class EncryptedCollection<T extends object = Attributes> {
 
   /** The documents in which an attribute with "equality" has this value. */
   async find(field: keyof T & string, value: unknown): Promise<Entity<T>[]> {
-    const text = `FOR d IN @@collection FILTER d.@field.\`${tokenNames.equality}\` == @token RETURN d`;
-    const params = { '@collection': this.name, field, token: await this.token(field, value) };
-    const found = await this.#scope.query<Entity<object>>(text, params).all();
-    return Promise.all(found.map((stored) => this.decrypt(stored)));
+    this.#mustServe(field, 'equality');
+    // The index may be one of any of its tokens.
+    const tokens = await this.#tokens(field, value);
+    const filters = Object.keys(tokens).map(
+      (part, n) => `FILTER d.@field.\`${part}\` == @tokens[${n}]`,
+    );
+    return this.#query(`FOR d IN @@collection ${filters.join(' ')} RETURN d`, {
+      field,
+      tokens: Object.values(tokens),
+    });
+  }
+
+  /** The documents in which an attribute with "prefix" is a text that begins so, sorted by it. */
+  findByPrefix(field: keyof T & string, prefix: string): Promise<Entity<T>[]> {
+    return this.#search(field, 'prefix', {
+      cover: (mac) => [prefixToken(mac, prefix)],
+      fits: (value) => typeof value === 'string' && value.startsWith(prefix),
+    });
+  }
+
+  /** The documents in which an attribute with "range" is not null and within the bounds, sorted by it as in AQL. */
+  findInRange(field: keyof T & string, { min, max }: ValueRange): Promise<Entity<T>[]> {
+    const lower = valueOf(min);
+    const upper = valueOf(max) ?? undefined;
+    return this.#search(field, 'range', {
+      cover: (mac) => rangeCover(mac, lower, upper),
+      fits: (value) =>
+        compareValues(lower, value) <= 0 && compareValues(value, upper ?? value) <= 0,
+    });
   }
 
   /** What a query compares the part `$eq` of an attribute with. INVALID_FIELD without "equality". */
   async token(field: string, value: unknown): Promise<string | null> {
-    if (searchesOf(this.#fields, field)?.includes('equality') !== true) {
-      throw themisError('INVALID_FIELD', {
-        message: `${JSON.stringify(field)} of ${this.name} cannot be searched: it is not encrypted with "equality"`,
-      });
-    }
-    if (value === null || value === undefined) return null;
-    const text = bodyText(sorted(parseJson(bodyText(value), 'bigint')));
-    return this.#cipher.token(this.#place(field), text);
+    this.#mustServe(field, 'equality');
+    return this.#token(field, 'equality', valueOf(value));
   }
 
   /** The document as it is stored under `key`, for batches, imports and queries. */
   encrypt(key: string, document: Partial<T>): Promise<Attributes> {
     return this.#map({ ...document, _key: key }, async (field, value) => ({
       [ciphertextName]: await this.#cipher.encrypt(this.#place(field, key), bodyText(value)),
-      ...(searchesOf(this.#fields, field)!.includes('equality') && {
-        [tokenNames.equality]: await this.token(field, value),
-      }),
+      ...(await this.#tokens(field, value)),
     }));
   }
 
@@ -89,6 +123,51 @@ export class EncryptedCollection<T extends object = Attributes> {
     return opened as Entity<T>;
   }
 
+  /** The server finds all whose tokens begin like one of `cover`. That may be more than fit. */
+  async #search(
+    field: keyof T & string,
+    search: 'prefix' | 'range',
+    { cover, fits }: { cover: (mac: Mac) => readonly string[]; fits: (value: Value) => boolean },
+  ): Promise<Entity<T>[]> {
+    this.#mustServe(field, search);
+    const token = `d.@field.\`${tokenNames[search]}\``;
+    // The tilde comes after all characters of base64.
+    const text = `FOR b IN @beginnings FOR d IN @@collection FILTER ${token} >= b AND ${token} < CONCAT(b, "~") RETURN d`;
+    const beginnings = await this.#cipher.withTokens(this.#place(field, search), cover);
+    return (await this.#query(text, { field, beginnings }))
+      .filter((found) => fits(found[field] as Value))
+      .sort((a, b) => compareValues(a[field] as Value, b[field] as Value));
+  }
+
+  async #query(text: string, params: Attributes): Promise<Entity<T>[]> {
+    const found = await this.#scope
+      .query<Entity<object>>(text, { '@collection': this.name, ...params })
+      .all();
+    return Promise.all(found.map((stored) => this.decrypt(stored)));
+  }
+
+  async #tokens(field: string, value: unknown): Promise<Attributes> {
+    const tokens: Attributes = {};
+    for (const search of searchesOf(this.#fields, field)!)
+      tokens[tokenNames[search]] = await this.#token(field, search, valueOf(value));
+    return tokens;
+  }
+
+  async #token(field: string, search: EncryptedSearch, value: Value): Promise<string | null> {
+    if (value === null) return null;
+    if (search === 'equality')
+      return this.#cipher.token(this.#place(field), bodyText(sorted(value)));
+    const make = search === 'prefix' ? prefixToken : rangeToken;
+    return this.#cipher.withTokens(this.#place(field, search), (mac) => make(mac, value));
+  }
+
+  #mustServe(field: string, search: EncryptedSearch): void {
+    if (searchesOf(this.#fields, field)?.includes(search) === true) return;
+    throw themisError('INVALID_FIELD', {
+      message: `${JSON.stringify(field)} of ${this.name} cannot be searched: it is not encrypted with "${search}"`,
+    });
+  }
+
   #place(...names: readonly string[]): string {
     return JSON.stringify([this.name, ...names]);
   }
@@ -103,6 +182,11 @@ export class EncryptedCollection<T extends object = Attributes> {
     });
     return Object.fromEntries(await Promise.all(entries));
   }
+}
+
+/** The value as it comes back once it is stored, such as a text for a date. */
+function valueOf(given: unknown): Value {
+  return parseJson(bodyText(given ?? null), 'bigint') as Value;
 }
 
 /** Objects are equal whatever the order of their attributes. */

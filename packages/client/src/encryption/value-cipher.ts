@@ -1,4 +1,4 @@
-import { themisError } from '@themisdb/protocol';
+import { themisError, type Mac } from '@themisdb/protocol';
 import { fromBase64, toBase64 } from '../base64.ts';
 
 const saltBytes = 24;
@@ -17,6 +17,7 @@ const bytesOf = (text: string): Bytes => new TextEncoder().encode(text);
  */
 export class ValueCipher {
   readonly #roots: readonly Promise<CryptoKey>[];
+  #tokenKey: Promise<CryptoKey> | undefined;
 
   /** INVALID_FIELD unless each key has 32 bytes in base64. */
   constructor(keys: readonly string[]) {
@@ -55,8 +56,18 @@ export class ValueCipher {
 
   /** The same 128 bits for equal texts at one place. */
   async token(place: string, text: string): Promise<string> {
-    const key = await this.#key(Uint8Array.of(1), hmac);
+    const key = await (this.#tokenKey ??= this.#key(Uint8Array.of(1), hmac));
     return toBase64((await crypto.subtle.sign(hmac, key, bytesOf(place + text))).slice(0, 16));
+  }
+
+  /** Runs `make` with the tokens of a place. WebCrypto is asynchronous, so a first run finds out which it needs. */
+  async withTokens<Result>(place: string, make: (mac: Mac) => Result): Promise<Result> {
+    const tokens = new Map<string, string>();
+    make((text) => tokens.set(text, '').get(text)!);
+    await Promise.all(
+      [...tokens.keys()].map(async (text) => tokens.set(text, await this.token(place, text))),
+    );
+    return make((text) => tokens.get(text)!);
   }
 
   async #key(head: Bytes, algorithm: typeof gcm | typeof hmac): Promise<CryptoKey> {

@@ -4,7 +4,11 @@ import { encryptionOf, type CollectionInfo } from '@themisdb/storage';
 
 /** Version, salt and tag alone make a ciphertext this long. */
 const ciphertext = /^[A-Za-z0-9+/=]{44,}$/;
-const token = /^[A-Za-z0-9+/]{22}==$/;
+const tokens = {
+  equality: /^[A-Za-z0-9+/]{22}==$/,
+  prefix: /^(!|([A-Za-z0-9+/]{3}){0,12})$/,
+  range: /^([A-Za-z0-9+/]{2}){1,41}$/,
+};
 
 /**
  * Refuses plaintext in a collection whose keys only the clients have, so that a program which forgets to encrypt
@@ -16,7 +20,7 @@ export function mustBeEncrypted(collection: CollectionInfo, document: ValueObjec
     if (searches === undefined || value === null) continue;
     const parts = Object.entries({
       [ciphertextName]: ciphertext,
-      ...(searches.includes('equality') ? { [tokenNames.equality]: token } : {}),
+      ...Object.fromEntries(searches.map((search) => [tokenNames[search], tokens[search]])),
     });
     const fits =
       isObject(value) &&

@@ -15,6 +15,9 @@ import {
   themisError,
   tokenNames,
   type Uuid,
+  prefixToken,
+  rangeToken,
+  type Mac,
 } from '@themisdb/protocol';
 import {
   encryptionOf,
@@ -27,7 +30,6 @@ import {
 import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
 import { mustBeFreeUnderOldKeys } from './mixed-tokens.ts';
-import { prefixToken, rangeToken, type Mac } from './search-tokens.ts';
 
 /** `key` is the version of the key that makes the tokens. */
 type KeyedTokens = IndexedTokens & { readonly key: number };

@@ -1,4 +1,4 @@
-import { themisError, tokenNames } from '@themisdb/protocol';
+import { prefixCover, rangeCover, themisError, tokenNames } from '@themisdb/protocol';
 import {
   encryptionOf,
   parseAttributePath,
@@ -9,7 +9,6 @@ import {
   type IndexSpec,
 } from '@themisdb/storage';
 import type { DocumentCipher } from './document-cipher.ts';
-import { prefixCover, rangeCover } from './search-tokens.ts';
 
 /** The index as the store makes it: of an encrypted attribute it has the tokens. INVALID_INDEX. */
 export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): IndexSpec {

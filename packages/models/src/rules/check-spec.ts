@@ -66,8 +66,6 @@ function checkEncryption(spec: CollectionSpec): void {
   for (const [name, searches] of Object.entries(spec.encryption!.fields)) {
     if (searches.includes('prefix') && searches.includes('range'))
       throw invalid('encryption', `${name} can have "prefix" or "range", not both`);
-    if (spec.encryption!.keys === 'client' && searches.some((search) => search !== 'equality'))
-      throw invalid('encryption', `with the keys at the client, ${name} can have only "equality"`);
   }
   const { field = 'embedding' } = spec.vector ?? {};
   const known = [

@@ -37,3 +37,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Many passwords were wrong. The audit log has the names and addresses.
+      - alert: AuditLogNotSent
+        expr: themis_audit_unsent_entries > 100
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot send its audit log. Its own log says why.'

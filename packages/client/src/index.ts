@@ -41,3 +41,4 @@ export type {
   WriteOptions,
   WriteResult,
 } from './types.ts';
+export { ValueCipher } from './encryption/value-cipher.ts';

@@ -21,8 +21,10 @@ import { themisError, version } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { Access } from './access/access.ts';
 import { watchCertificates } from './access/certificate-watch.ts';
+import { keepLoginsAlive } from './access/keep-logins-alive.ts';
 import { prepareRevoking } from './access/prepare-revoking.ts';
 import { Users } from './access/users.ts';
+import { AuditForwarder } from './audit/audit-forwarder.ts';
 import { AuditHeads } from './audit/audit-heads.ts';
 import { AuditLog } from './audit/audit-log.ts';
 import { MemoryFile } from './audit/memory-file.ts';
@@ -136,6 +138,7 @@ export class DatabaseNode {
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
     if (this.certificates && data.ranges) prepareRevoking(this.#services);
+    keepLoginsAlive(this.#services);
     access.onChange = (mayGoOn) => {
       const decide: Decide = (who, need) => database.isAllowed(who, need) && mayGoOn(who, need);
       this.#endRevoked();
@@ -246,6 +249,7 @@ export class DatabaseNode {
       status: () => ownStatus(this.#services),
       shard: this.#shardServer,
       routes: () => routingTableOf(this.#services),
+      logins: () => this.#services.access.loginUses.unstored(),
       copy: this.#services.sharded?.copy,
       changeMembers: (body, context) => this.#cluster.takeMemberChange(body, context),
     };
@@ -296,6 +300,7 @@ export class DatabaseNode {
     this.#services.keyChanges.close();
     this.#services.auditHeads.close();
     await this.#services.audit.close();
+    await this.#services.auditForwarder?.close();
     this.certificates?.close();
     const { transactions, cursors } = this.#services.database;
     transactions.rollbackAll();
@@ -409,6 +414,7 @@ function makeServices(
   const access = new Access({
     replica: data.replica.store,
     passwordCost: limits.passwordCost,
+    loginIdleMs: limits.loginIdleMs,
     isSecured: config.certs !== '',
     oidc: config.oidc,
     // With several shards, reading the users fails on such a node.
@@ -433,7 +439,8 @@ function makeServices(
     metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock });
   }
   metrics.watch({ database, data, cluster, startedMs: env.clock.nowMs() });
-  metrics.watchAudit(audit);
+  const auditForwarder = config.audit.url ? new AuditForwarder(audit, env, config) : undefined;
+  metrics.watchAudit(audit, auditForwarder);
   const auditHeads = new AuditHeads({
     env,
     database,
@@ -463,6 +470,7 @@ function makeServices(
     orders,
     isAllowed,
     audit,
+    auditForwarder,
     auditHeads,
     certificates: given.certificates,
     metrics,

@@ -16,7 +16,7 @@ const using = (sources: typeof server, pattern: RegExp): string[] =>
 // Whoever adds a file to one of these lists has to read docs/reference/asvs.md again.
 test.each([
   ['runs commands', /node:child_process/, ['encryption-keys.ts']],
-  ['calls other sites', /await fetch\(/, ['oidc.ts']],
+  ['calls other sites', /await fetch\(/, ['oidc.ts', 'audit-forwarder.ts']],
   ['evaluates text', /\beval\(|new Function\(|node:vm/, []],
   // The key id of RFC 5280 is a name, and proves nothing.
   ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],

@@ -1,22 +1,55 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { history, saved } from '../pages/query/kept.ts';
-import { tabs } from '../pages/query/tabs.ts';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 
-test('signing out leaves only the queries in the browser that were saved', async () => {
-  const kept = new Map<string, string>();
+const kept = new Map<string, string>();
+const query = { id: '1', name: 'mine', text: 'RETURN "secret"', typed: {} };
+const page = new EventTarget();
+
+beforeEach(() => {
+  kept.clear();
+  vi.useFakeTimers({ toFake: ['Date', 'setInterval', 'clearInterval'] });
   vi.stubGlobal('localStorage', {
+    getItem: (name: string) => kept.get(name) ?? null,
     setItem: kept.set.bind(kept),
     removeItem: kept.delete.bind(kept),
   });
-  vi.stubGlobal('location', { origin: 'http://localhost', reload: () => undefined });
-  onTestFinished(() => void vi.unstubAllGlobals());
-  // These need `location` while they load.
+  vi.stubGlobal('location', { origin: 'http://localhost', hash: '', reload: () => undefined });
+  vi.stubGlobal('addEventListener', page.addEventListener.bind(page));
+  vi.stubGlobal('removeEventListener', page.removeEventListener.bind(page));
+});
+afterEach(() => void vi.useRealTimers().unstubAllGlobals());
+
+/** Loads the page anew, for somebody who is signed in. */
+async function visit(user: string, idle_ms?: number) {
+  vi.resetModules();
   const { clientOf } = await import('./client.ts');
-  const { signOut } = await import('./session.ts');
-  vi.spyOn(clientOf('default'), 'request').mockResolvedValueOnce(undefined);
-  history.set([]);
-  saved.set([]);
-  tabs.set(tabs.get());
-  await signOut();
-  expect([...kept.keys()]).toEqual(['themis-console.query-saved']);
+  const answer = { type: 'user', user, storage_key: btoa(user.padEnd(32)), idle_ms };
+  const request = vi.spyOn(clientOf('default'), 'request').mockResolvedValue(answer);
+  const { startSession, signOut } = await import('./session.ts');
+  const stores = await import('../pages/query/kept.ts');
+  await startSession();
+  return { ...stores, ...(await import('../pages/query/tabs.ts')), signOut, request };
+}
+
+test('the browser keeps queries encrypted for each person, and after signing out only the saved ones', async () => {
+  kept.set('themis-console.query-saved', JSON.stringify([query]));
+  kept.set('themis-console.query-tabs', JSON.stringify({ open: [query], current: '1' }));
+  const anna = await visit('anna');
+  expect(anna.tabs.get().open).toEqual([query]);
+  expect([...kept].join()).not.toMatch(/secret|anna/);
+  anna.history.set([]);
+  anna.saved.set((before) => [...before, query]);
+  await anna.signOut();
+  expect([...kept.keys()]).toEqual([expect.stringContaining('query-saved')]);
+  expect((await visit('ben')).saved.get()).toEqual([]);
+  expect((await visit('anna')).saved.get()).toEqual([query, query]);
+});
+
+test('a console that nobody touches signs out', async () => {
+  const { request } = await visit('anna', 600_000);
+  vi.advanceTimersByTime(500_000);
+  page.dispatchEvent(new Event('keydown'));
+  vi.advanceTimersByTime(500_000);
+  expect(request.mock.lastCall![1]).toBe('/auth/session');
+  vi.advanceTimersByTime(100_000);
+  expect(request.mock.lastCall![1]).toBe('/auth/logout');
 });

@@ -1,6 +1,7 @@
 import { focusManager } from '@tanstack/react-query';
+import { whenIdle } from '../parts/idle.ts';
+import { closePrivateStores, openInPlain, openWithKey } from '../parts/private-store.ts';
 import { makeStore } from '../parts/store.ts';
-import { write } from '../parts/stored.ts';
 import { clientOf, queryClient } from './client.ts';
 import { needsSignIn, quietHeader } from './requests.ts';
 
@@ -51,12 +52,11 @@ export async function signIn(user: string, password: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
   await clientOf('default').request('POST', '/auth/logout');
-  startAnew();
+  await startAnew();
 }
 
-/** Texts of queries can hold personal data, so only those stay that were saved on purpose. */
-function startAnew(): void {
-  for (const name of ['query-history', 'query-tabs']) write(name, undefined);
+async function startAnew(): Promise<void> {
+  await closePrivateStores();
   location.reload();
 }
 
@@ -72,6 +72,26 @@ function openSession(json: object): Promise<unknown> {
 
 async function identify(): Promise<void> {
   const found = await clientOf('default').request<Caller>('GET', '/auth/whoami', { headers });
+  if (found.type === 'anyone') openInPlain();
+  else if (found.type !== 'stranger') await protectSession();
   caller.set(found);
   needsSignIn.set(found.type === 'stranger');
+}
+
+let stopWatching: (() => void) | undefined;
+
+async function protectSession(): Promise<void> {
+  const client = clientOf('default');
+  const { storage_key: key, idle_ms: idleMs } = await client.request<{
+    storage_key?: string;
+    idle_ms?: number;
+  }>('GET', '/auth/session', { headers });
+  if (key !== undefined) await openWithKey(key);
+  stopWatching?.();
+  if (idleMs === undefined) return;
+  // Pages poll, which the server takes for use. The form stops that, so the login ends even if this request is lost.
+  stopWatching = whenIdle(idleMs, () => {
+    needsSignIn.set(true);
+    client.request('POST', '/auth/logout', { headers }).catch(() => undefined);
+  });
 }

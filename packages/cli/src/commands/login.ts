@@ -22,7 +22,7 @@ export const setupLogin: Setup = (command, terminal) => {
     .addHelpText(
       'after',
       `
-The password is asked for, or read from standard input. The login lasts 12 hours and is kept in
+The password is asked for, or read from standard input. The login lasts 12 hours, or one without use, and is kept in
 ~/.themis_logins. Programs better have an API key: themisdb key add.`,
     )
     .action(async (given: string | undefined, flags: Flags) => {

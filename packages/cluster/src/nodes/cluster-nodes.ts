@@ -1,4 +1,4 @@
-import { utf8Decode, utf8Encode, type Env, type Network } from '@themisdb/base';
+import { emptyBytes, utf8Decode, utf8Encode, type Env, type Network } from '@themisdb/base';
 import {
   Peers,
   serveChannels,
@@ -49,6 +49,8 @@ export interface ClusterNodesOptions {
   readonly onDefect: (error: unknown) => void;
 }
 
+type UsedLogins = readonly (readonly [id: string, usedMs: number])[];
+
 /** What this node serves to other nodes once its data is open. */
 export interface NodeService {
   /** Handles a request that another node forwarded. */
@@ -63,6 +65,8 @@ export interface NodeService {
   changeMembers(body: Uint8Array, context: CallContext): Promise<Uint8Array>;
   /** What a router has to know, as a JSON value. */
   routes?(): Promise<unknown>;
+  /** The logins that this node has served lately. */
+  logins?(): UsedLogins;
   /** This node's copy of the state of a cluster with shards. */
   readonly copy?: StateCopy | undefined;
   /** Answers `callShard` and `streamShard`; without it they are refused with NOT_IMPLEMENTED. */
@@ -228,6 +232,14 @@ export class ClusterNodes {
     );
   }
 
+  async loginsAt(node: number): Promise<UsedLogins> {
+    if (node === this.nodeId) return this.service?.logins?.() ?? [];
+    const body = await this.#mustPeer(node).call('logins', emptyBytes, {
+      deadlineMs: exchangeMsMax,
+    });
+    return JSON.parse(utf8Decode(body)) as UsedLogins;
+  }
+
   async #takeState(body: Uint8Array): Promise<Uint8Array> {
     const { copy } = this.#mustServe();
     const offered = tryClusterState(utf8Decode(body));
@@ -278,6 +290,7 @@ export class ClusterNodes {
       call: {
         status: () => jsonOf(this.service?.status()),
         routes: async () => jsonOf(await this.#mustServe().routes?.()),
+        logins: async () => jsonOf(await this.loginsAt(nodeId)),
         state: (body) => this.#takeState(body),
         members: (body, context) => this.#mustServe().changeMembers(body, context),
         ...shards.call,

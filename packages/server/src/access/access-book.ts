@@ -1,3 +1,4 @@
+import { createHmac } from 'node:crypto';
 import {
   allNamespaces,
   Rights,
@@ -51,6 +52,7 @@ export class AccessBook {
 
   /** True for a server with certificates, which is closed even without users. */
   readonly #isSecured: boolean;
+  readonly #secret: string | undefined;
 
   constructor(
     isSecured: boolean,
@@ -59,14 +61,17 @@ export class AccessBook {
       tokens,
       revocations,
       roles = [],
+      secret,
     }: {
       readonly users: readonly UserRecord[];
       readonly tokens: readonly TokenRecord[];
       readonly revocations: readonly RevocationRecord[];
       readonly roles?: readonly RoleRecord[];
+      readonly secret?: string | undefined;
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.#isSecured = isSecured;
+    this.#secret = secret;
     this.roles = new Map<string, Role>([
       ...Object.entries(builtIn),
       ...roles.map((role) => [role.name, role] as const),
@@ -129,6 +134,16 @@ export class AccessBook {
     if (principal.token === undefined) return true;
     const token = this.#tokens.get(principal.token);
     return token !== undefined && (token.rights === undefined || token.rights.allow(need));
+  }
+
+  /** The key under which a browser keeps the queries of a person. API keys get none, and a later user of the name another. */
+  storageKeyOf(principal: Principal): string | undefined {
+    if (this.#secret === undefined || !('name' in principal)) return undefined;
+    const { type, name, token = '' } = principal;
+    const credential = this.token(token);
+    if (credential?.kind === 'key' || credential?.grants !== undefined) return undefined;
+    const person = JSON.stringify([type, name, type === 'user' && this.user(name)?.createdMs]);
+    return createHmac('sha256', this.#secret).update(person).digest('base64');
   }
 
   /** The grants that count for a principal: those of its key, if that may do less than its user. */

@@ -31,6 +31,8 @@ export interface TokenRecord {
   readonly grants?: readonly Grant[];
   readonly createdMs: number;
   readonly expiresMs?: number;
+  /** For a login: roughly when it was last used. */
+  readonly usedMs?: number;
   /** For a code: the latest end of the login that it gives. */
   readonly endsMs?: number;
 }
@@ -52,4 +54,10 @@ export interface RoleRecord extends Role {
   readonly name: string;
 }
 
-export type AccessRecord = RoleRecord | UserRecord | TokenRecord | RevocationRecord;
+/** The secret from which the keys for the storage of browsers are derived, as stored under the key `secret`. */
+export interface SecretRecord {
+  readonly type: 'secret';
+  readonly secret: string;
+}
+
+export type AccessRecord = SecretRecord | RoleRecord | UserRecord | TokenRecord | RevocationRecord;

@@ -27,6 +27,7 @@ export interface AccessChange {
   users(): readonly UserRecord[];
   tokens(): readonly TokenRecord[];
   roles(): readonly RoleRecord[];
+  readonly hasSecret: boolean;
   put(record: AccessRecord): Promise<void>;
   remove(record: AccessRecord): Promise<void>;
 }
@@ -75,6 +76,7 @@ export class AccessStore {
       users: records.filter(isUser),
       tokens: records.filter(isToken),
       roles: records.filter(isRole),
+      secret: records.find((one) => one.type === 'secret')?.secret,
       revocations: records.filter(isRevocation),
     });
   }
@@ -104,6 +106,7 @@ export class AccessStore {
         users: () => records.filter(isUser),
         tokens: () => records.filter(isToken),
         roles: () => records.filter(isRole),
+        hasSecret: after.has('secret'),
         async put(record) {
           after.set(keyOf(record), record);
           await put(record);
@@ -159,6 +162,8 @@ function isRevocation(record: AccessRecord): record is RevocationRecord {
 
 function keyOf(record: AccessRecord): string {
   switch (record.type) {
+    case 'secret':
+      return 'secret';
     case 'user':
       return `user:${record.name}`;
     case 'role':

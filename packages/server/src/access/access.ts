@@ -14,6 +14,7 @@ import { AccessBook } from './access-book.ts';
 import type { RevocationRecord } from './access-records.ts';
 import { AccessStore } from './access-store.ts';
 import { LoginGuard } from './login-guard.ts';
+import { LoginUses } from './login-uses.ts';
 import { OidcTokens } from './oidc.ts';
 import { tokenOfSession } from './session-cookie.ts';
 import { hashPassword, isPassword } from './password.ts';
@@ -26,6 +27,8 @@ export interface AccessOptions {
   readonly replica: Store;
   /** Setting `limits.passwordCost`. */
   readonly passwordCost: number;
+  /** Setting `limits.loginIdleMs`. */
+  readonly loginIdleMs: number;
   /** Whether the server has certificates. Then it is closed from the start, even without users. */
   readonly isSecured: boolean;
   readonly oidc: OidcConfig;
@@ -60,6 +63,7 @@ const staleMs = 15 * 60_000;
  */
 export class Access {
   readonly store: AccessStore;
+  readonly loginUses: LoginUses;
   readonly #options: AccessOptions;
   readonly #guard: LoginGuard;
   readonly #startedMs: number;
@@ -79,7 +83,7 @@ export class Access {
   #caughtUpMs = -Infinity;
   /** Passwords that were right, by the header they came in, with the stored hash they matched. */
   readonly #basic = new Map<string, { readonly user: string; readonly password: string }>();
-  /** Tokens that `#book` has, by the header they came in, so that each is hashed only once. */
+  /** Tokens that `#book` has, by the header they came in, so that few requests need a hash. */
   readonly #bearers = new Map<string, { readonly principal: Principal; readonly endsMs: number }>();
   readonly #checking = new Map<string, Promise<Principal>>();
   #isClosed = false;
@@ -96,6 +100,7 @@ export class Access {
     this.#confirmedMs = options.env.clock.monotonicMs();
     this.#oidc = options.oidc.issuer === '' ? undefined : new OidcTokens(options.oidc, options.env);
     this.#guard = new LoginGuard(options.env.clock);
+    this.loginUses = new LoginUses(options.loginIdleMs, (id) => this.#book.token(id));
     this.#poll();
   }
 
@@ -229,12 +234,17 @@ export class Access {
       return undefined;
     }
     const { expiresMs = Infinity, user: name, certificate, id: token } = record;
-    if (expiresMs <= this.#options.env.clock.nowMs()) return undefined;
+    const nowMs = this.#options.env.clock.nowMs();
+    if (this.loginUses.endOf(record) <= nowMs) return undefined;
+    this.loginUses.note(record, nowMs);
     const principal: Principal =
       certificate === undefined
         ? { type: 'user', name, token }
         : { type: 'operator', name, token, certificate, capabilities: record.capabilities };
-    this.#bearers.set(`Bearer ${text}`, { principal, endsMs: expiresMs });
+    this.#bearers.set(`Bearer ${text}`, {
+      principal,
+      endsMs: Math.min(expiresMs, nowMs + bearerMs),
+    });
     return principal;
   }
 
@@ -356,6 +366,8 @@ function bearerOfSession(asker: Asker): string | undefined {
 }
 
 const headerLengthMax = 8192;
+/** A token is looked up again after this time, which notes its use. */
+const bearerMs = 1000;
 const basicMax = 10_000;
 
 export function unauthenticated(message: string): Error {
@@ -363,5 +375,7 @@ export function unauthenticated(message: string): Error {
 }
 
 function unknownToken(): Error {
-  return unauthenticated('the token is not valid: it never existed, was removed, or has expired');
+  return unauthenticated(
+    'the token is not valid: it never existed, was removed, has expired, or was not used for too long',
+  );
 }

@@ -14,6 +14,7 @@ test('a node that is cut off trusts the rights it knows for 15 minutes', async (
     database,
     replica: database.store,
     passwordCost: 10,
+    loginIdleMs: 0,
     isSecured: true,
     oidc: makeConfig().oidc,
     isCutOff: () => world.isCutOff,

@@ -98,7 +98,10 @@ test('neither a foreign key nor a graph names a hidden collection', async () => 
       expect(text.includes('hidden'), text).toBe(headers === root);
     }
   const headers = { ...carla, 'content-type': 'application/x-ndjson' };
-  const { text } = await server.send('POST', '/collections/rows/import', { body: '{"to":"none"}\n', headers });
+  const { text } = await server.send('POST', '/collections/rows/import', {
+    body: '{"to":"none"}\n',
+    headers,
+  });
   expect(text).toContain('FOREIGN_KEY_VIOLATION');
   expect(text).not.toContain('hidden');
 });

@@ -77,12 +77,33 @@ test('nobody forges a line or an address in the audit log, whose times are in UT
   });
 });
 
-test('a code ends after a minute, and a login after twelve hours, used or not', async () => {
+test('a code ends after a minute, and a login after twelve hours, however much it is used', async () => {
   const [token, code] = [await logIn(), await newCode()];
   aheadMs = 60_000;
   expect((await server.send('POST', '/auth/session', { json: { code } })).status).toBe(401);
-  aheadMs = 11 * 3_600_000;
-  expect(await whoHas(token)).toBe('root');
+  for (; aheadMs < 11.9 * 3_600_000; aheadMs += 1_800_000) expect(await whoHas(token)).toBe('root');
   aheadMs = 12 * 3_600_000;
   expect(await whoHas(token)).toBe('UNAUTHENTICATED');
+});
+
+test('a login ends after an hour without use, and an API key does not', async () => {
+  const { key } = (await asRoot('POST', '/api/admin/api-keys', { user: 'root' })).json;
+  const tokens = [await logIn(), key];
+  expect(await Promise.all(tokens.map(whoHas))).toEqual(['root', 'root']);
+  aheadMs += 3_600_000;
+  expect(await Promise.all(tokens.map(whoHas))).toEqual(['UNAUTHENTICATED', 'root']);
+});
+
+test('the key for what a browser keeps is the same at each login, and nobody else gets it', async () => {
+  const keyOf = async (token: string): Promise<unknown> =>
+    (await server.send('GET', '/auth/session', { headers: { authorization: `Bearer ${token}` } }))
+      .json.storage_key;
+  const own = await keyOf(await logIn());
+  expect(await keyOf(await logIn())).toBe(own);
+  await addUser('ben');
+  expect(await keyOf(await logIn('ben'))).not.toBe(own);
+  expect(
+    await keyOf((await asRoot('POST', '/api/admin/api-keys', { user: 'root' })).json.key),
+  ).toBeUndefined();
+  expect((await server.send('GET', '/auth/session')).json).toEqual({});
 });

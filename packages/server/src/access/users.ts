@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import type { Clock } from '@themisdb/base';
 import { denial, type Grant, type Owner, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
@@ -237,6 +238,16 @@ export class Users {
     );
   }
 
+  /** Stores when logins were last used, by their ids. */
+  noteUses(uses: ReadonlyMap<string, number>): Promise<void> {
+    return this.#change(async (change) => {
+      for (const token of change.tokens()) {
+        const usedMs = uses.get(token.id) ?? 0;
+        if (usedMs > (token.usedMs ?? 0)) await change.put({ ...token, usedMs });
+      }
+    });
+  }
+
   /** The logins of the caller that have not ended. UNAUTHENTICATED. */
   async loginsOf(principal: Principal): Promise<readonly TokenRecord[]> {
     if (!('name' in principal)) throw unauthenticated('log in first');
@@ -244,10 +255,10 @@ export class Users {
     return this.#access.book
       .tokens('login')
       .filter(
-        ({ user, certificate, expiresMs }) =>
-          user === principal.name &&
-          (certificate !== undefined) === (principal.type === 'operator') &&
-          expiresMs! > this.#clock.nowMs(),
+        (login) =>
+          login.user === principal.name &&
+          (login.certificate !== undefined) === (principal.type === 'operator') &&
+          this.#access.loginUses.endOf(login) > this.#clock.nowMs(),
       );
   }
 
@@ -277,6 +288,8 @@ export class Users {
       if (facts.certificate === undefined) mustUser(change, facts.user);
       await removeTokens(change, ({ expiresMs = Infinity }) => expiresMs <= createdMs);
       await change.put(record);
+      if (!change.hasSecret)
+        await change.put({ type: 'secret', secret: randomBytes(32).toString('base64') });
     });
     return { text, record };
   }

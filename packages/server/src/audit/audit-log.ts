@@ -1,5 +1,6 @@
 import { utf8Decode, utf8Encode, type DiskFile, type Env } from '@themisdb/base';
 import { emptyHead, hashOfLine, type AuditEntry, type AuditHead } from './audit-chain.ts';
+import { Tally } from './tally.ts';
 
 /** What is written down. `docs/how-to/audit.md` says when. */
 export const auditEvents = [
@@ -12,6 +13,7 @@ export const auditEvents = [
   'CERTIFICATE_REVOKED',
   'COLLECTION_DROPPED',
   'CREDENTIAL_USED',
+  'INPUT_REFUSED',
   'KEY_DESTROYED',
   'KEY_ROTATED',
   'LOGIN',
@@ -19,6 +21,7 @@ export const auditEvents = [
   'MEMBER_CHANGED',
   'MTLS_CONNECTION_FAILED',
   'MTLS_CONNECTION_SUCCESS',
+  'RATE_LIMITED',
   'REBALANCE_INITIATED',
   'REQUEST_FAILED',
   'SIGNATURE_FAILED',
@@ -43,13 +46,12 @@ export interface AuditPage {
 const folder = 'audit';
 const path = `${folder}/log.jsonl`;
 const pageBytes = 1 << 20;
-/** What is counted is written once a second, and no more kinds of it than this. */
-const countMs = 1000;
-const kindsMax = 20;
+/** A careless program causes these all day, so they are written once a minute. */
+const frequentEvents: ReadonlySet<AuditEvent> = new Set(['INPUT_REFUSED', 'RATE_LIMITED']);
 
 /**
  * The audit log of this node. Entries of one moment share a sync of the disk. Refusals are counted and
- * written once a second, so nobody can fill the disk with them.
+ * written once a second or a minute, so nobody can fill the disk with them.
  *
  * The file is opened anew for each use. An editor replaces it with another one, and a handle that stayed open would
  * go on showing the untouched lines, and write where nobody can read.
@@ -70,12 +72,15 @@ export class AuditLog {
   /** The next write; it has not begun. */
   #nextWrite: Promise<void> | undefined;
   #lastWrite: Promise<void> = Promise.resolve();
-  #counted = new Map<string, { event: AuditEvent; facts: AuditFacts; times: number }>();
+  readonly #bySecond: Tally;
+  readonly #byMinute: Tally;
 
   private constructor(open: OpenFile, env: AuditEnv, head: AuditHead) {
     this.#open = open;
     this.#env = env;
     this.#last = this.#head = head;
+    this.#bySecond = new Tally(env.timers, 1000, this.#writeCounted);
+    this.#byMinute = new Tally(env.timers, 60_000, this.#writeCounted);
     this.openedMs = env.clock.nowMs();
   }
 
@@ -103,16 +108,11 @@ export class AuditLog {
     return this.#append(event, facts);
   }
 
-  /** Counts an event, which is written within a second together with others like it. */
+  /** Counts an event, which is written later, together with others like it. */
   count(event: AuditEvent, facts: AuditFacts): void {
     this.onEvent(event);
     if (this.#isClosed) return;
-    if (this.#counted.size === 0) this.#env.timers.after(countMs, () => this.#writeCounted());
-    const kind = JSON.stringify([event, facts]);
-    const known = this.#counted.get(kind);
-    if (known !== undefined) known.times++;
-    else if (this.#counted.size < kindsMax) this.#counted.set(kind, { event, facts, times: 1 });
-    else this.#countOther(event);
+    (frequentEvents.has(event) ? this.#byMinute : this.#bySecond).add(event, facts);
   }
 
   /** Reads the entries from a position on, which is 0 or the `next` of the page before. */
@@ -130,25 +130,16 @@ export class AuditLog {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#writeCounted();
+    this.#bySecond.flush();
+    this.#byMinute.flush();
     await this.#lastWrite;
   }
 
-  #countOther(event: AuditEvent): void {
-    const known = this.#counted.get(event);
-    if (known === undefined) this.#counted.set(event, { event, facts: { others: true }, times: 1 });
-    else known.times++;
-  }
-
-  #writeCounted(): void {
-    const counted = [...this.#counted.values()];
-    this.#counted.clear();
-    for (const { event, facts, times } of counted) {
-      this.#append(event, { ...facts, times }).catch((error: unknown) => {
-        this.#env.log.write('error', 'the audit log cannot be written', { error: String(error) });
-      });
-    }
-  }
+  readonly #writeCounted = (event: AuditEvent, facts: AuditFacts): void => {
+    this.#append(event, facts).catch((error: unknown) => {
+      this.#env.log.write('error', 'the audit log cannot be written', { error: String(error) });
+    });
+  };
 
   #append(event: AuditEvent, facts: AuditFacts): Promise<void> {
     const { n, hash: previous } = this.#last;

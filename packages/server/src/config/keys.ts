@@ -131,6 +131,16 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'What each token must also say, as `claim=value`: `scope=themisdb`, or `amr=mfa` for a second factor.',
   },
+  'audit.url': {
+    type: 'text',
+    default: '',
+    summary: 'An https address to which the node posts its audit log, as JSON lines.',
+  },
+  'audit.authorizationFile': {
+    type: 'text',
+    default: '',
+    summary: 'File with the value of the header Authorization for `audit.url`.',
+  },
   logLevel: {
     type: 'choice',
     default: 'info',
@@ -251,6 +261,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     summary:
       'With certificates: how long a generated password lasts unless its user chooses another. 0: for ever.',
+  },
+  'limits.loginIdleMs': {
+    type: 'duration',
+    default: 3_600_000,
+    min: 120_000,
+    summary: 'A login ends when it was not used for so long. API keys do not.',
   },
   'limits.userRequestsPerSecond': {
     type: 'integer',
@@ -463,7 +479,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
 };
 
 export type ConfigName =
-  | Exclude<keyof ServerConfig, 'oidc' | 'limits' | 'query' | 'cluster' | 'store'>
+  | Exclude<keyof ServerConfig, 'oidc' | 'audit' | 'limits' | 'query' | 'cluster' | 'store'>
+  | `audit.${keyof ServerConfig['audit']}`
   | `oidc.${keyof OidcConfig}`
   | `limits.${keyof ServerLimits}`
   | `query.${keyof ServerQueryLimits}`

@@ -2,13 +2,14 @@ import { themisError } from '@themisdb/protocol';
 import { isLoopbackHost } from './loopback.ts';
 import type { ServerConfig } from './server-config.ts';
 
-/** Checks the settings that name other sites: pages that may call, the issuer of tokens, the metadata store. CONFIG_INVALID. */
+/** Checks the settings that name other sites: pages that may call, the issuer of tokens, the collector of logs, the metadata store. CONFIG_INVALID. */
 export function checkOutside({
   origins,
   oidc,
+  audit,
   certs,
   cluster,
-}: Pick<ServerConfig, 'origins' | 'oidc' | 'certs' | 'cluster'>): void {
+}: Pick<ServerConfig, 'origins' | 'oidc' | 'audit' | 'certs' | 'cluster'>): void {
   const odd = origins.find(
     (one) => !/^https?:[^*]+$/.test(one) || !URL.canParse(one) || new URL(one).origin !== one,
   );
@@ -25,6 +26,10 @@ export function checkOutside({
   if (oidc.issuer !== '' && !isSafeUrl(oidc.issuer)) {
     throw invalid(`oidc.issuer: ${JSON.stringify(oidc.issuer)} must be an https address`);
   }
+  if (audit.url !== '' && (!isSafeUrl(audit.url) || /^[^/]*\/\/[^/]*@/.test(audit.url)))
+    throw invalid(
+      'audit.url must be an https address without credentials; give those by audit.authorizationFile',
+    );
   const claim = oidc.require.find((one) => !/^[^=\s]+=\S+$/.test(one));
   if (claim !== undefined)
     throw invalid(

@@ -17,6 +17,7 @@ export interface ServerLimits {
   readonly changefeedHeartbeatMs: number;
   readonly passwordCost: number;
   readonly firstPasswordMs: number;
+  readonly loginIdleMs: number;
   readonly userRequestsPerSecond: number;
   readonly stallMs: number;
 }
@@ -33,6 +34,7 @@ export interface ServerConfig {
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly oidc: OidcConfig;
+  readonly audit: { readonly url: string; readonly authorizationFile: string };
   /** The folder with the certificates; empty in the open state. */
   readonly certs: string;
   /** The file with the keys for encrypted attributes, or the command that prints them; empty without. */

@@ -1,4 +1,4 @@
-import { makeStoredStore } from '../../parts/store.ts';
+import { makePrivateStore } from '../../parts/private-store.ts';
 
 /** A query that was run, as it was. */
 export interface PastQuery {
@@ -20,8 +20,8 @@ export interface SavedQuery {
 }
 
 /** Newest first. They stay in this browser: the server keeps no queries of people. */
-export const history = makeStoredStore<readonly PastQuery[]>('query-history', []);
-export const saved = makeStoredStore<readonly SavedQuery[]>('query-saved', []);
+export const history = makePrivateStore<readonly PastQuery[]>('query-history', []);
+export const saved = makePrivateStore<readonly SavedQuery[]>('query-saved', []);
 
 const historyMax = 100;
 /** Longer texts would fill what a browser keeps for a page. */

@@ -1,4 +1,4 @@
-import { makeStoredStore } from '../../parts/store.ts';
+import { makePrivateStore } from '../../parts/private-store.ts';
 
 /** A query that is being written. */
 export interface QueryTab {
@@ -26,7 +26,7 @@ export function newTab(text = '', rest: Partial<QueryTab> = {}): QueryTab {
 }
 
 const first = newTab();
-export const tabs = makeStoredStore<Tabs>('query-tabs', { open: [first], current: first.id });
+export const tabs = makePrivateStore<Tabs>('query-tabs', { open: [first], current: first.id });
 
 /** Opens it beside the others, or in place of the one that is empty. */
 export function withTab({ open, current }: Tabs, tab: QueryTab): Tabs {

@@ -91,7 +91,12 @@ export class ServerMetrics {
     return history;
   }
 
-  watchAudit(audit: AuditLog): void {
+  watchAudit(audit: AuditLog, forwarder?: { readonly unsent: number }): void {
+    this.registry.gauge(
+      'themis_audit_unsent_entries',
+      'Entries of the audit log that audit.url has not taken yet.',
+      () => forwarder?.unsent ?? 0,
+    );
     const events = this.registry.counter(
       'themis_pki_events_total',
       'Events that the audit log tells of.',

@@ -186,6 +186,36 @@ export const loginRoutes: readonly Route[] = [
     errors: [],
     handle: whoAmI,
   }),
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: '/auth/session',
+    runs: here,
+    summary: 'Tell a browser how to protect the session of the person who is signed in.',
+    answers: {
+      200: {
+        description: 'Empty for strangers and API keys.',
+        schema: z.object({
+          storage_key: z.string().optional().meta({
+            description: 'Encrypts what the browser keeps for this person: 32 bytes in base64.',
+          }),
+          idle_ms: z
+            .int()
+            .optional()
+            .meta({ description: 'The login ends when it is not used for so long.' }),
+        }),
+      },
+    },
+    errors: [],
+    handle({ services: { access, config }, principal }) {
+      const isLogin =
+        'token' in principal && access.book.token(principal.token ?? '')?.kind === 'login';
+      return json(200, {
+        storage_key: access.book.storageKeyOf(principal),
+        idle_ms: isLogin ? config.limits.loginIdleMs : undefined,
+      });
+    },
+  }),
 ];
 
 function loginAnswer({ text: token, record }: MadeToken): object {

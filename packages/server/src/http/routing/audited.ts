@@ -1,5 +1,6 @@
 import { isThemisError, type Value } from '@themisdb/base';
 import { nameOf } from '@themisdb/database';
+import type { Problem } from '@themisdb/protocol';
 import type { AuditEvent, AuditFacts } from '../../audit/audit-log.ts';
 import type { Answer } from '../wire/answer.ts';
 import type { Exchange } from './exchange.ts';
@@ -33,11 +34,28 @@ export async function audited(
   }
 }
 
-/** Counts a request that was refused because of who sent it. */
-export function countRefused(exchange: Exchange): void {
-  const { principal, carrier, method } = exchange;
+/** Refusals of input whose status does not tell. */
+const ruleCodes = new Set([
+  'FOREIGN_KEY_VIOLATION',
+  'HOST_NOT_ALLOWED',
+  'IDEMPOTENCY_MISMATCH',
+  'NAMESPACE_MISMATCH',
+  'UNIQUE_VIOLATION',
+]);
+
+/** Counts a request that was refused for its sender, its content or its rate. The message may quote data, and stays out. */
+export function countRefused(
+  { principal, carrier, method, services }: Exchange,
+  { status, error: { code } }: Problem,
+): void {
+  const { audit, access } = services;
   const facts = { who: nameOf(principal), address: carrier.address, method };
-  exchange.services.audit.count('ACCESS_DENIED', facts);
+  if (code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED')
+    return audit.count('ACCESS_DENIED', facts);
+  if (access.book.isOpen) return;
+  if (status === 429) audit.count('RATE_LIMITED', facts);
+  else if ([400, 405, 413, 415].includes(status) || ruleCodes.has(code))
+    audit.count('INPUT_REFUSED', { ...facts, code });
 }
 
 function factsOf({ principal, carrier, method, path, requestId }: Exchange): AuditFacts {

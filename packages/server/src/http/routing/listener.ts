@@ -200,9 +200,7 @@ export class Listener {
     const problem = exchange.problemOf(error);
     const { status } = problem;
     this.#watchForDamage(error);
-    if (hasCode(error, 'PERMISSION_DENIED', 'UNAUTHENTICATED')) {
-      countRefused(exchange);
-    }
+    countRefused(exchange, problem);
     if (exchange.carrier.hasBegun) {
       exchange.carrier.abort();
       return status;

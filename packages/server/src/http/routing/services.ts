@@ -4,6 +4,7 @@ import type { Decide, KeyChanges, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { Access } from '../../access/access.ts';
 import type { Users } from '../../access/users.ts';
+import type { AuditForwarder } from '../../audit/audit-forwarder.ts';
 import type { AuditHeads } from '../../audit/audit-heads.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
 import type { ShardedNode } from '../../cluster/sharded-node.ts';
@@ -36,6 +37,8 @@ export interface Services {
   readonly orders: Orders | undefined;
   readonly keyChanges: KeyChanges;
   readonly audit: AuditLog;
+  /** Undefined without `audit.url`. */
+  readonly auditForwarder: AuditForwarder | undefined;
   readonly auditHeads: AuditHeads;
   readonly metrics: ServerMetrics;
   readonly metricsHistory: MetricsHistory;

@@ -122,6 +122,7 @@ describe('a request whose way to another node this node cuts off by stopping', (
     id: 'n2-BBBBx',
     commits,
     findAnswer: (otherwise) => Promise.reject(otherwise),
+    fence: () => Promise.reject(themisError('NO_LEADER', { message: 'm' })),
   });
 
   test('has an unknown outcome, unless it was not sent', async () => {
@@ -162,7 +163,7 @@ describe('a node that was deposed without noticing', () => {
   });
 });
 
-test('with shards, a repeated commit is not called lost because its node cannot be reached', async () => {
+test('with shards, a repeated commit is not called lost as long as it cannot be fenced off', async () => {
   const unreached = themisError('CONNECTION_FAILED', { message: 'm', details: { sent: false } });
   const request = requestOf({ isKeyed: true, forward: () => Promise.reject(unreached) });
   const commit: Owned<Told> = {
@@ -170,6 +171,7 @@ test('with shards, a repeated commit is not called lost because its node cannot 
     id: 'n2-BBBBx',
     commits: true,
     findAnswer: (otherwise) => Promise.reject(otherwise),
+    fence: () => Promise.reject(themisError('NO_LEADER', { message: 'm' })),
   };
   expect(await outcomeOf(routerOf(3).atOwner(request, commit))).toBe('TRANSACTION_LOST');
   expect(await outcomeOf(routerOf(3, undefined, true).atOwner(request, commit))).toBe(

@@ -35,6 +35,11 @@ export interface Owned<Answer> {
    * `otherwise` when there is none.
    */
   findAnswer(otherwise: Error): Promise<Answer>;
+  /**
+   * Resolves with that answer too. Where there is none it makes sure that no commit under the key can
+   * succeed any more, and then rejects with TRANSACTION_LOST.
+   */
+  fence(): Promise<Answer>;
 }
 
 /** Pause between attempts; a change of leader ends it early. */
@@ -255,13 +260,18 @@ export class RequestRouter {
     } catch (failure) {
       throw isThemisError(failure) ? unknown : failure;
     }
+    if (isSharded?.() === true) {
+      if (hasCode(error, 'TRANSACTION_NOT_FOUND')) return owned.findAnswer(error);
+      // The commit may be on the way to the leader of a shard even after its owner has died.
+      return owned.fence().catch((failure: unknown) => {
+        const isSettled = hasCode(failure, 'TRANSACTION_LOST', 'IDEMPOTENCY_MISMATCH');
+        throw isSettled || !isThemisError(failure) ? failure : unknown;
+      });
+    }
     const owner = ids.find(owned.id);
     // The owner may still be committing if it leads. If it no longer leads, any commit it made is
-    // visible here by now. With shards its commit may be on the way to a leader even after it has died.
-    const mayCommitStill =
-      isSharded?.() === true
-        ? hasCode(error, 'TRANSACTION_LOST')
-        : owner.type === 'node' && owner.node === leadership.leader;
+    // visible here by now.
+    const mayCommitStill = owner.type === 'node' && owner.node === leadership.leader;
     return owned.findAnswer(mayCommitStill ? unknown : error);
   }
 

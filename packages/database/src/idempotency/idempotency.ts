@@ -131,6 +131,25 @@ export class KeyedWrite {
     transaction.rememberAnswer(this.#name, { fingerprint: this.#fingerprint, body });
   }
 
+  /**
+   * Settles a commit that may still be on its way. It either has stored its answer, which ends the work,
+   * or finds its key taken from now on and fails: then this rejects with TRANSACTION_LOST. Any other error
+   * leaves the outcome open.
+   */
+  async fence(): Promise<never> {
+    await this.#store.refresh();
+    const transaction = this.#store.begin({});
+    try {
+      await this.check(transaction);
+      const fingerprint = fencedPrefix + this.#fingerprint;
+      transaction.rememberAnswer(this.#name, { fingerprint, body: null });
+      await transaction.commit();
+    } finally {
+      transaction.rollback();
+    }
+    throw fencedOff();
+  }
+
   /** The answer may repeat what is encrypted in the documents. */
   #stored(text: string, transaction: Transaction): Pick<StoredAnswer, 'body' | 'encrypted'> {
     if (!encryptedNamespaces(ungated(transaction).catalog).has(this.#namespace))
@@ -140,6 +159,7 @@ export class KeyedWrite {
 
   #endIfKnown(known: RememberedAnswer | undefined): void {
     if (known === undefined) return;
+    if (known.fingerprint === fencedPrefix + this.#fingerprint) throw fencedOff();
     if (known.fingerprint === this.#fingerprint) {
       const { encrypted, ...body } = known.body as StoredAnswer;
       if (encrypted === undefined) throw new CarriedOut(keptOf(known));
@@ -168,6 +188,15 @@ function firstUnderWay(cause: unknown): Error {
   return themisError('UNKNOWN_OUTCOME', {
     message: 'the first request under this Idempotency-Key is still under way',
     cause,
+  });
+}
+
+const fencedPrefix = 'fenced:';
+
+function fencedOff(): Error {
+  return themisError('TRANSACTION_LOST', {
+    message:
+      'the transaction is lost and will not commit: a node failed; begin it again, and commit with a new Idempotency-Key',
   });
 }
 

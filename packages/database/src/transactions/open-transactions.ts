@@ -28,6 +28,8 @@ export interface OpenTransaction {
   state: 'open' | EndedState;
   /** Set when the commit begins; the outcome is unknown until `state` changes. */
   isCommitting: boolean;
+  /** The transaction ended in WRITE_CONFLICT, and the client may try again. */
+  hasConflicted: boolean;
   commitTimestamp: Timestamp | undefined;
   /** Monotonic time at which the transaction expires unless it is used before. */
   expiresMs: number;
@@ -39,8 +41,6 @@ interface Entry extends OpenTransaction {
   /** The caller of the commit; when it gives up, the commit stops waiting for other transactions. */
   committer: TransactionUser | undefined;
   readonly diesMs: number;
-  /** The transaction ended in WRITE_CONFLICT, and the client may try again. */
-  hasConflicted: boolean;
   timer: TimerHandle | undefined;
   /** The number of requests running or waiting; `tail` settles when the last of them ends. */
   users: number;
@@ -137,6 +137,11 @@ export class OpenTransactions {
     return entry;
   }
 
+  /** Whether the transaction is open here and no commit of it has begun. */
+  isUncommitted(id: string): boolean {
+    return this.#open.get(id)?.isCommitting === false;
+  }
+
   /** Finds open and recently ended transactions. TRANSACTION_NOT_FOUND; NAMESPACE_MISMATCH. */
   find(id: string, user: Owner): OpenTransaction {
     return this.#find(id, user);
@@ -184,7 +189,7 @@ export class OpenTransactions {
         open.commitTimestamp = await transaction.commit();
         this.#end(open as Entry, 'committed');
       } catch (error) {
-        (open as Entry).hasConflicted = hasCode(error, 'WRITE_CONFLICT');
+        open.hasConflicted = hasCode(error, 'WRITE_CONFLICT');
         const state = stateAfter(error);
         this.#end(open as Entry, state);
         throw state === 'lost' ? transactionLost(open.id) : error;

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { parseJson, stringifyJson } from '@themisdb/protocol';
+import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import { formatTimestamp, type TransactionOptions } from '@themisdb/storage';
 import { replayed, type Session, type Written } from '../session.ts';
 import type { OpenTransaction } from './open-transactions.ts';
@@ -32,7 +32,8 @@ export async function beginTransaction(
 
 /**
  * Commits an open transaction. `makeResult` makes the result, which must be JSON; it is stored under
- * the caller's idempotency key. TRANSACTION_NOT_FOUND, TRANSACTION_ENDED, WRITE_CONFLICT.
+ * the caller's idempotency key if the transaction wrote. With a key, a repetition gets the outcome of
+ * the first request. TRANSACTION_NOT_FOUND, TRANSACTION_ENDED, WRITE_CONFLICT.
  */
 export function commitTransaction<Result>(
   session: Session,
@@ -43,19 +44,36 @@ export function commitTransaction<Result>(
   return database.idempotency.once(
     caller,
     async (key) => {
-      await key?.find();
+      // An open transaction has no answer yet, and its commit checks the key. Looking would ask every shard.
+      if (!database.transactions.isUncommitted(id)) await key?.find();
       caller.checkDeadline();
-      const open = await database.transactions.commit(caller, id, (transaction, entry) => {
-        const rev = formatTimestamp(transaction.provisionalVersion);
-        key?.remember(transaction, stringifyJson(makeResult(entry, rev) as Value));
-      });
+      const ended = key === undefined ? undefined : endedWithoutEffect(session, id);
+      const open =
+        ended ??
+        (await database.transactions.commit(caller, id, (transaction, entry) => {
+          // A stored answer would make a reader a writer, which needs the leader and can conflict.
+          if (transaction.writes === 0) return;
+          const rev = formatTimestamp(transaction.provisionalVersion);
+          key?.remember(transaction, stringifyJson(makeResult(entry, rev) as Value));
+        }));
       const commit = open.commitTimestamp!;
-      const isProven = open.transaction.writes > 0 || key !== undefined;
+      const isProven = open.transaction.writes > 0;
       const value = makeResult(open, formatTimestamp(commit));
-      return { value, commit, isProven, isReplayed: false };
+      return { value, commit, isProven, isReplayed: ended !== undefined };
     },
     ({ text, commit }) => replayed(parseJson(text) as Result, commit),
   );
+}
+
+/** Repeats the outcomes that leave no stored answer: a commit without writes, and WRITE_CONFLICT. */
+function endedWithoutEffect(session: Session, id: string): OpenTransaction | undefined {
+  const open = findTransaction(session, id);
+  if (open.hasConflicted) {
+    throw themisError('WRITE_CONFLICT', {
+      message: `transaction ${id} was not committed because of a conflict; run it again`,
+    });
+  }
+  return open.state === 'committed' && open.transaction.writes === 0 ? open : undefined;
 }
 
 /** Rolls back an open transaction; doing so twice is not an error. TRANSACTION_NOT_FOUND. */

@@ -175,4 +175,28 @@ describe('bounds', () => {
     expect(first.status).toBe(200);
     expect(again.json).toEqual(first.json);
   });
+
+  test('a transaction whose key was taken, before or after it began, does not commit', async () => {
+    const write = async (n: number): Promise<Record<string, string>> => {
+      const { headers } = await begin();
+      await server.send('PUT', `/entity/acc%2Ftaken${n}`, { headers, json: { n } });
+      return { ...headers, 'idempotency-key': 'taken' };
+    };
+    const early = await write(1);
+    expect((await commit(await write(2))).status).toBe(200);
+    expect((await commit(early)).code).toBe('WRITE_CONFLICT');
+    expect((await commit(await write(3))).code).toBe('IDEMPOTENCY_MISMATCH');
+  });
+
+  test('under a key a reader does not conflict, and a repetition tells the same outcome', async () => {
+    const [reader, writer] = [await begin(), await begin()];
+    await get('contested', reader.headers);
+    await server.send('PUT', '/entity/acc%2Fcontested', { headers: writer.headers, json: {} });
+    await server.send('PUT', '/entity/acc%2Fcontested', { json: {} });
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const read = await commit({ ...reader.headers, 'idempotency-key': 'reader' });
+      const written = await commit({ ...writer.headers, 'idempotency-key': 'writer' });
+      expect([read.json.state, written.code]).toEqual(['committed', 'WRITE_CONFLICT']);
+    }
+  });
 });

@@ -86,6 +86,7 @@ export async function runRoute(
       return cluster.requests.atOwner(new RoutedRequest(exchange, carryOut), {
         ...placement,
         findAnswer: (otherwise) => findAnswer(exchange, otherwise),
+        fence: () => fence(exchange),
       });
   }
 }
@@ -154,4 +155,9 @@ function findAnswer(exchange: Exchange, otherwise: Error): Promise<Answer> {
     },
     replayedAnswer,
   );
+}
+
+function fence(exchange: Exchange): Promise<Answer> {
+  const { idempotency } = exchange.services.database;
+  return exchange.wait(idempotency.once<Answer>(exchange, (key) => key!.fence(), replayedAnswer));
 }

@@ -27,7 +27,11 @@ from themisdb import (
 
 Step = dict[str, Any]
 
+CYCLE: list[object] = []
+CYCLE.append(CYCLE)
+
 INEXPRESSIBLE: dict[str, object] = {
+    "cycle": CYCLE,
     "not a number": float("nan"),
     "infinity": float("inf"),
     "bytes": bytes([1, 2, 3]),
@@ -68,6 +72,7 @@ class Run:
             return self.run(step, self.open.get(step.get("in", ""), self.client))
         except ThemisError as error:
             facts: Step = {"code": error.code, "kind": error.kind, "retryable": error.retryable}
+            facts["message"] = str(error)
             if error.position is not None:
                 facts["position"] = error.position._asdict()
             return {"error": facts}

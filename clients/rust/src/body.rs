@@ -7,26 +7,41 @@ use serde_json::Value;
 
 use crate::{Error, ErrorCode, Result};
 
+/// Far more than a server takes by default, and less than the stack holds.
+const DEPTH_MAX: u32 = 500;
+
 /// `value` as a tree. `serde_json` writes NaN and infinities as null; here they are
-/// `NUMBER_OUT_OF_RANGE`.
+/// `NUMBER_OUT_OF_RANGE`. Byte strings and cycles are `INVALID_FIELD`.
 pub(crate) fn tree<T: Serialize + ?Sized>(value: &T) -> Result<Value> {
-    value
-        .serialize(FiniteCheck)
-        .map_err(|Refused(message)| Error::new(ErrorCode::NumberOutOfRange, message))?;
+    value.serialize(Check { depth: 0 }).map_err(|Refused(code, message)| Error::new(code, message))?;
     serde_json::to_value(value).map_err(|error| {
         Error::new(ErrorCode::InvalidField, format!("the value has no form in JSON: {error}"))
     })
 }
 
-/// Visits a value and refuses numbers that JSON has no form for.
-struct FiniteCheck;
+/// Visits a value and refuses what JSON has no form for.
+#[derive(Clone, Copy)]
+struct Check {
+    depth: u32,
+}
+
+impl Check {
+    fn deeper(self) -> Result<Self, Refused> {
+        if self.depth < DEPTH_MAX {
+            return Ok(Self { depth: self.depth + 1 });
+        }
+        Err(ser::Error::custom(
+            "a value contains itself or is nested too deep; send a key in place of the reference",
+        ))
+    }
+}
 
 #[derive(Debug)]
-struct Refused(String);
+struct Refused(ErrorCode, String);
 
 impl Display for Refused {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.1)
     }
 }
 
@@ -34,7 +49,7 @@ impl std::error::Error for Refused {}
 
 impl ser::Error for Refused {
     fn custom<T: Display>(message: T) -> Self {
-        Self(message.to_string())
+        Self(ErrorCode::InvalidField, message.to_string())
     }
 }
 
@@ -46,11 +61,11 @@ macro_rules! fine {
 
 macro_rules! open {
     ($($method:ident($($type:ty),*);)*) => {
-        $(fn $method(self, $(_: $type),*) -> Result<Self, Refused> { Ok(self) })*
+        $(fn $method(self, $(_: $type),*) -> Result<Self, Refused> { self.deeper() })*
     };
 }
 
-impl Serializer for FiniteCheck {
+impl Serializer for Check {
     type Ok = ();
     type Error = Refused;
     type SerializeSeq = Self;
@@ -65,15 +80,19 @@ impl Serializer for FiniteCheck {
         if value.is_finite() {
             return Ok(());
         }
-        Err(Refused(format!("the number {value} has no form in JSON; use None")))
+        Err(Refused(ErrorCode::NumberOutOfRange, format!("the number {value} has no form in JSON; use None")))
     }
 
     fn serialize_f32(self, value: f32) -> Result<(), Refused> {
         self.serialize_f64(value.into())
     }
 
+    fn serialize_bytes(self, _: &[u8]) -> Result<(), Refused> {
+        Err(ser::Error::custom("bytes have no form in JSON; send text, such as base64"))
+    }
+
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Refused> {
-        value.serialize(self)
+        value.serialize(self.deeper()?)
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
@@ -81,7 +100,7 @@ impl Serializer for FiniteCheck {
         _: &'static str,
         value: &T,
     ) -> Result<(), Refused> {
-        value.serialize(self)
+        value.serialize(self.deeper()?)
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
@@ -91,7 +110,7 @@ impl Serializer for FiniteCheck {
         _: &'static str,
         value: &T,
     ) -> Result<(), Refused> {
-        value.serialize(self)
+        value.serialize(self.deeper()?)
     }
 
     fine! {
@@ -100,13 +119,14 @@ impl Serializer for FiniteCheck {
         serialize_i16(i16);
         serialize_i32(i32);
         serialize_i64(i64);
+        serialize_i128(i128);
         serialize_u8(u8);
         serialize_u16(u16);
         serialize_u32(u32);
         serialize_u64(u64);
+        serialize_u128(u128);
         serialize_char(char);
         serialize_str(&str);
-        serialize_bytes(&[u8]);
         serialize_none();
         serialize_unit();
         serialize_unit_struct(&'static str);
@@ -126,7 +146,7 @@ impl Serializer for FiniteCheck {
 
 macro_rules! visits {
     ($($kind:ident: $method:ident($($name:ty)?);)*) => {
-        $(impl ser::$kind for FiniteCheck {
+        $(impl ser::$kind for Check {
             type Ok = ();
             type Error = Refused;
 
@@ -135,7 +155,7 @@ macro_rules! visits {
                 $(_: $name,)?
                 value: &T,
             ) -> Result<(), Refused> {
-                value.serialize(FiniteCheck)
+                value.serialize(*self)
             }
 
             fn end(self) -> Result<(), Refused> {
@@ -154,7 +174,7 @@ visits! {
     SerializeStructVariant: serialize_field(&'static str);
 }
 
-impl ser::SerializeMap for FiniteCheck {
+impl ser::SerializeMap for Check {
     type Ok = ();
     type Error = Refused;
 
@@ -163,7 +183,7 @@ impl ser::SerializeMap for FiniteCheck {
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Refused> {
-        value.serialize(FiniteCheck)
+        value.serialize(*self)
     }
 
     fn end(self) -> Result<(), Refused> {

@@ -120,6 +120,15 @@ impl Caller {
         })
     }
 
+    /// The deadline of a call that names none.
+    pub fn timeout(&self) -> Duration {
+        self.options.timeout
+    }
+
+    pub fn close(&self) {
+        self.transport.close();
+    }
+
     /// The body of the answer.
     pub async fn call(&self, call: &Call, namespace: &str, transaction: Option<&str>) -> Result<Bytes> {
         if self.process != std::process::id() {

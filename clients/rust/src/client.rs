@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::body::tree;
 use crate::caller::{Call, Caller};
@@ -15,7 +15,7 @@ use crate::collection::Collection;
 use crate::retry::is_in_doubt;
 use crate::session::Session;
 use crate::types::Changes;
-use crate::{Error, ErrorCode, Protocol, Result};
+use crate::{Error, ErrorCode, Protocol, Result, lock};
 
 /// Any error, as transactions of one's own may return it.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
@@ -169,7 +169,7 @@ impl ClientBuilder {
     pub fn build(self) -> Result<ThemisClient> {
         let namespace = self.namespace.clone();
         let caller = Arc::new(Caller::new(self)?);
-        Ok(ThemisClient(Session { caller, namespace, transaction: None }))
+        Ok(ThemisClient(Session { caller, namespace, transaction: None, last_uuid: Arc::default() }))
     }
 }
 
@@ -206,6 +206,12 @@ impl ThemisClient {
     /// A client for another namespace that shares the connections of this one.
     pub fn namespace(&self, name: impl Into<String>) -> Self {
         Self(Session { namespace: name.into(), ..self.0.clone() })
+    }
+
+    /// Closes the connections of this client and of all its clones; later calls fail with `BAD_REQUEST`.
+    /// Dropping the last clone closes them too.
+    pub fn close(&self) {
+        self.caller.close();
     }
 
     /// Creates a collection; `COLLECTION_EXISTS` if there is one of that name.
@@ -248,7 +254,7 @@ impl ThemisClient {
         // A transaction whose id never arrived stays empty, and expires.
         let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
         let state: TransactionState = self.call(&call).await?;
-        let session = Session { transaction: Some(state.id), ..self.0.clone() };
+        let session = Session { transaction: Some(state.id), last_uuid: Arc::default(), ..self.0.clone() };
         Ok(Transaction { session, is_open: true })
     }
 
@@ -317,7 +323,6 @@ impl ThemisClient {
 #[derive(Deserialize)]
 struct TransactionState {
     id: String,
-    state: String,
 }
 
 /// Reads and writes of one open transaction. The server rolls back what is neither committed nor used
@@ -336,26 +341,41 @@ impl Deref for Transaction {
 }
 
 impl Transaction {
-    /// What was written is durable when this returns. `UNKNOWN_OUTCOME` if the answer is lost.
+    /// What was written is durable when this returns. If the answer is lost, the client asks again;
+    /// `UNKNOWN_OUTCOME` if no node can tell in time.
     pub async fn commit(mut self) -> Result<()> {
-        match self.end("commit").await {
-            Err(error) if is_in_doubt(&error) => {
+        // The answer is kept on a shard that takes part anyway.
+        let place = lock(&self.last_uuid).map(|uuid| format!("@{uuid}")).unwrap_or_default();
+        let id = self.transaction.as_deref().unwrap_or_default();
+        let mut call = Call::write(Method::POST, "/transaction/commit");
+        call.headers.push(("idempotency-key", format!("commit-{id}{place}")));
+        let start = Instant::now();
+        let doubt = match self.end(&call).await {
+            Err(error) if is_in_doubt(&error) => error,
+            outcome => return outcome,
+        };
+        let outcome = match self.caller.timeout().checked_sub(start.elapsed()) {
+            None => Err(doubt),
+            remaining => self.end(&call.repeatable().timeout(remaining)).await,
+        };
+        outcome.map_err(|error| match error.code() {
+            ErrorCode::WriteConflict | ErrorCode::TransactionLost | ErrorCode::TransactionEnded => error,
+            // The failure of a later attempt says nothing about the first.
+            _ => {
                 let advice = "the transaction may or may not have committed; read before running it again";
-                Err(Error::new(ErrorCode::UnknownOutcome, format!("{advice} ({error})")))
+                Error::new(ErrorCode::UnknownOutcome, format!("{advice} ({error})"))
             }
-            outcome => outcome.map(|_| ()),
-        }
+        })
     }
 
     /// Nothing of it is done.
     pub async fn rollback(mut self) -> Result<()> {
-        self.end("rollback").await.map(|_| ())
+        self.end(&Call::write(Method::POST, "/transaction/rollback")).await
     }
 
-    async fn end(&mut self, how: &str) -> Result<String> {
+    async fn end(&mut self, call: &Call) -> Result<()> {
         self.is_open = false;
-        let call = Call::write(Method::POST, format!("/transaction/{how}"));
-        self.session.call::<TransactionState>(&call).await.map(|answer| answer.state)
+        self.session.call::<TransactionState>(call).await.map(|_| ())
     }
 }
 

@@ -1,8 +1,9 @@
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use reqwest::Method;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -11,8 +12,8 @@ use crate::caller::Call;
 use crate::session::{Session, encode};
 use crate::{Error, ErrorCode, Result};
 
-/// A query and how it is run. It is sent when its first row is asked for.
-#[must_use = "a query is sent when its rows are read"]
+/// A query and how it is run. It is sent when it is awaited or its first row is asked for.
+#[must_use = "a query is sent when it is awaited or its rows are read"]
 pub struct Query {
     session: Session,
     text: String,
@@ -131,6 +132,16 @@ impl Query {
         let modifying = ["insert", "update", "replace", "remove", "upsert"];
         let words = self.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         words.into_iter().any(|word| modifying.iter().any(|each| word.eq_ignore_ascii_case(each)))
+    }
+}
+
+/// `client.query("REMOVE …").await?` runs a query whose rows are not needed.
+impl IntoFuture for Query {
+    type Output = Result<()>;
+    type IntoFuture = BoxFuture<'static, Self::Output>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move { self.first::<IgnoredAny>().await.map(|_| ()) })
     }
 }
 

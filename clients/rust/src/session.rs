@@ -1,4 +1,4 @@
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
@@ -16,7 +16,7 @@ use crate::search::Search;
 use crate::series::{Series, SeriesColumns, SeriesRead};
 use crate::types::{BatchResult, FoundAnswer, SeriesPutAnswer, SeriesPutResult, WrittenAnswer};
 use crate::write::Write;
-use crate::{Error, ErrorCode, Result};
+use crate::{Error, ErrorCode, Result, lock};
 
 const KEPT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
@@ -32,6 +32,8 @@ pub struct Session {
     pub(crate) caller: Arc<Caller>,
     pub(crate) namespace: String,
     pub(crate) transaction: Option<String>,
+    /// In a transaction on several shards: the entity that it named last.
+    pub(crate) last_uuid: Arc<Mutex<Option<Uuid>>>,
 }
 
 impl Session {
@@ -158,7 +160,12 @@ impl Session {
 
     /// What a call about this entity is routed by. A transaction stays on its node.
     pub(crate) fn uuid_of(&self, reference: &str) -> Option<Uuid> {
-        if self.transaction.is_some() { None } else { self.caller.routes.uuid_of(&self.namespace, reference) }
+        let uuid = self.caller.routes.uuid_of(&self.namespace, reference);
+        if self.transaction.is_none() {
+            return uuid;
+        }
+        *lock(&self.last_uuid) = uuid;
+        None
     }
 
     pub(crate) async fn batch(

@@ -55,7 +55,8 @@ type Opening = Shared<BoxFuture<'static, Result<Arc<FrameConnection>, Instant>>>
 
 /// Frames where the server takes them, and HTTP for all else.
 pub(crate) struct Transport {
-    http: reqwest::Client,
+    /// `None` once the client is closed.
+    http: Mutex<Option<reqwest::Client>>,
     protocol: Protocol,
     requests: AtomicUsize,
     openings: Mutex<HashMap<String, Opening>>,
@@ -68,18 +69,27 @@ impl Transport {
             None => default_http(options.certs.as_deref())?,
         };
         Ok(Self {
-            http,
+            http: Mutex::new(Some(http)),
             protocol: options.protocol,
             requests: AtomicUsize::new(0),
             openings: Mutex::default(),
         })
     }
 
+    /// Each connection ends with the last request that uses it.
+    pub fn close(&self) {
+        *lock(&self.http) = None;
+        lock(&self.openings).clear();
+    }
+
     pub async fn send(&self, request: Request<'_>) -> Result<Answer> {
+        let Some(http) = lock(&self.http).clone() else {
+            return Err(Error::new(ErrorCode::BadRequest, "the client was closed; make a new one"));
+        };
         let connection = match self.protocol {
-            Protocol::Frames => self.opening(&request).await.ok(),
+            Protocol::Frames => self.opening(&http, &request).await.ok(),
             Protocol::Auto if self.requests.fetch_add(1, Ordering::Relaxed) >= REQUESTS_BEFORE_FRAMES => {
-                self.opening(&request).now_or_never().and_then(Result::ok)
+                self.opening(&http, &request).now_or_never().and_then(Result::ok)
             }
             _ => None,
         };
@@ -89,12 +99,15 @@ impl Transport {
             }
         }
         let origin = request.origin;
-        self.by_http(request).await.map_err(|error| connection_failed(origin, &error))
+        Self::by_http(&http, request).await.map_err(|error| connection_failed(origin, &error))
     }
 
-    async fn by_http(&self, Request { origin, call, headers }: Request<'_>) -> reqwest::Result<Answer> {
+    async fn by_http(
+        http: &reqwest::Client,
+        Request { origin, call, headers }: Request<'_>,
+    ) -> reqwest::Result<Answer> {
         let mut request =
-            self.http.request(call.method.clone(), format!("{origin}{}", call.path)).headers(headers);
+            http.request(call.method.clone(), format!("{origin}{}", call.path)).headers(headers);
         if let Some(body) = &call.body {
             request = request.body(body.clone());
         }
@@ -103,7 +116,7 @@ impl Transport {
         Ok(Answer { status, headers, body: response.bytes().await? })
     }
 
-    fn opening(&self, request: &Request) -> Opening {
+    fn opening(&self, http: &reqwest::Client, request: &Request) -> Opening {
         let mut openings = lock(&self.openings);
         let current = openings.get(request.origin).filter(|opening| match opening.peek() {
             Some(Ok(connection)) => connection.is_open(),
@@ -119,7 +132,7 @@ impl Transport {
             .iter()
             .filter(|(name, _)| matches!(name.as_str(), "authorization" | "x-themis-namespace"));
         let lasting = lasting.map(|(name, value)| (name.clone(), value.clone())).collect();
-        let asking = upgrade(self.http.get(format!("{}/frames", request.origin)), lasting);
+        let asking = upgrade(http.get(format!("{}/frames", request.origin)), lasting);
         let task = tokio::spawn(async move {
             let outcome = timeout(OPENING_MAX, asking).await.unwrap_or(Err(AFTER_REFUSAL));
             outcome.map(Arc::new).map_err(|pause| Instant::now() + pause)
@@ -160,7 +173,8 @@ fn connection_failed(origin: &str, error: &reqwest::Error) -> Error {
         let _ = write!(reason, "{cause}");
         source = cause.source();
     }
-    no_answer(origin, &reason, !(error.is_connect() || error.is_builder()))
+    let sent = !(error.is_connect() || error.is_builder());
+    no_answer(origin, &reason, sent)
 }
 
 /// `sent`: the request may have reached the server.
@@ -168,8 +182,18 @@ pub(crate) fn no_answer(origin: &str, reason: &str, sent: bool) -> Error {
     let message = if reason.contains("invalid peer certificate") {
         format!("the certificate of {origin} is not trusted ({reason}): give its authority by `certs`")
     } else {
-        format!("no answer from {origin} ({reason}); is the server running there?")
+        let advice =
+            if sent || reason.contains("corrupt message") { scheme_advice(origin) } else { String::new() };
+        format!("no answer from {origin} ({reason}); is the server running there?{advice}")
     };
     let details = json!({ "origin": origin, "reason": reason, "sent": sent });
     Error::new(ErrorCode::ConnectionFailed, message).with_details(details)
+}
+
+/// For a port that takes connections and gives no answer, as when only one side speaks TLS.
+fn scheme_advice(origin: &str) -> String {
+    match origin.strip_prefix("https:") {
+        Some(rest) => format!(" If it runs without TLS, use http:{rest}"),
+        None => format!(" If it runs with TLS, use {}", origin.replacen("http:", "https:", 1)),
+    }
 }

@@ -26,6 +26,8 @@ interface CaseSource {
     | 'cluster'
     | 'sharded'
     | 'secured';
+  /** The client is given `https` for `http`, or the reverse. */
+  readonly wrong_scheme?: boolean;
   /** Kills the leader of the cluster when the attribute `n` of `things/counter` has this value. */
   readonly leader_dies_at?: number;
   /** What the scripted server answers, one request after the other. */

@@ -2,10 +2,13 @@ import { compareValues, type Value, type ValueObject } from '@themisdb/base';
 
 /**
  * Where `got` is not what a case wants, or undefined. Objects may have more members than wanted, and an
- * absent member is null; all else is equal.
+ * absent member is null. `{"$contains": "part"}` wants a text with that part; all else is equal.
  */
 export function difference(want: Value, got: Value | undefined, path = ''): string | undefined {
   const actual = got ?? null;
+  const part = isObject(want) ? want['$contains'] : undefined;
+  if (typeof part === 'string' && typeof actual === 'string' && actual.includes(part))
+    return undefined;
   if (Array.isArray(want) && Array.isArray(actual)) {
     if (want.length !== actual.length)
       return `${path || 'it'} has ${actual.length} items, not ${want.length}`;

@@ -98,7 +98,8 @@ async function runOn(stage: Stage, language: Language, run: CasesRun): Promise<s
     const signer = each.signs === true ? foreignSigner(run.folder) : {};
     const options = { protocol: protocolOf(language), ...each.client, ...signer };
     const client = stage.secured?.optionsOf(options) ?? options;
-    return { ...forRunner(each), endpoints: stage.urls, client };
+    const endpoints = each.wrong_scheme === true ? stage.urls.map(withOtherScheme) : stage.urls;
+    return { ...forRunner(each), endpoints, client };
   });
   writeFileSync(file, stringifyJson(sources));
   const results = resultsIn(await outputOf(language, [...language.runner, file]));
@@ -107,6 +108,10 @@ async function runOn(stage: Stage, language: Language, run: CasesRun): Promise<s
     const why = faultOf(each, results.get(each.id), seen, language, run);
     return why === undefined ? [] : [`${language.name}, ${each.id}: ${why}`];
   });
+}
+
+function withOtherScheme(url: string): string {
+  return url.replace(/^https?/, (scheme) => (scheme === 'http' ? 'https' : 'http'));
 }
 
 function protocolOf({ overFrames }: Language): string {

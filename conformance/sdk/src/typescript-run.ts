@@ -317,7 +317,11 @@ class Run {
   }
 }
 
+const cycle: unknown[] = [];
+cycle.push(cycle);
+
 const inexpressible: Readonly<Record<string, unknown>> = {
+  cycle,
   'not a number': NaN,
   infinity: Infinity,
   bytes: new Uint8Array([1, 2, 3]),
@@ -352,8 +356,8 @@ async function take(items: AsyncIterable<unknown>, count: number): Promise<unkno
   return taken;
 }
 
-function factsOf({ code, kind, retryable, position }: ThemisError): object {
-  return { code, kind, retryable, ...(position === undefined ? {} : { position }) };
+function factsOf({ code, kind, retryable, message, position }: ThemisError): object {
+  return { code, kind, retryable, message, ...(position === undefined ? {} : { position }) };
 }
 
 /** Does the steps of a case; returns the line of JSON that all runners print. */

@@ -21,3 +21,15 @@ test('what JSON can say is said', () => {
   const value = { a: null, b: {}, c: { 0: 'x' }, d: new Date(0), e: 'null', f: undefined };
   expect(bodyText(value)).toBe(JSON.stringify(value));
 });
+
+test.each([1, 1n])('a cycle beside %o is refused with its place', (n) => {
+  const parent = { n, children: [] as object[] };
+  parent.children.push({ parent });
+  expect(() => bodyText(parent)).toThrow('at "children[0].parent" contains itself');
+});
+
+test('an object that occurs twice is no cycle, nor is one that toJSON leaves out', () => {
+  const row = { self: {}, toJSON: () => ({ a: null }) };
+  row.self = row;
+  expect(bodyText([row, row])).toBe('[{"a":null},{"a":null}]');
+});

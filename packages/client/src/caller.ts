@@ -116,6 +116,11 @@ export class Caller {
     }
   }
 
+  /** The deadline of a call that names none. */
+  get timeoutMs(): number {
+    return this.#options.timeoutMs;
+  }
+
   close(): Promise<void> {
     this.#closed = true;
     return this.#options.transport.close();

@@ -1,5 +1,6 @@
 import { makeTransport } from '#transport';
 import { Caller, type Consistency } from './caller.ts';
+import { atLeast, members, must, ofType, oneOf, plainObject } from './check-options.ts';
 import { Authorization, type Credentials } from './credentials.ts';
 import { Endpoints, originOf } from './endpoints.ts';
 import type { LargeIntegers } from './json.ts';
@@ -65,7 +66,48 @@ export interface ClientOptions {
   readonly transport?: Transport | undefined;
 }
 
+const text = ofType('string');
+const flag = ofType('boolean');
+/** Node takes a Buffer as well. */
+const pem = ofType('string', 'object');
+const isTexts = (value: unknown): boolean =>
+  Array.isArray(value) && value.every((each) => typeof each === 'string');
+
+const checkOptions = members<ClientOptions>({
+  url: must('a string or an array of strings', (value) => isTexts([value].flat())),
+  urls: must('an array of strings', isTexts),
+  spreadReads: flag,
+  consistency: text,
+  session: flag,
+  namespace: text,
+  timeoutMs: atLeast(1),
+  retry: members<RetryOptions>({
+    attemptsMax: atLeast(1),
+    delayMsMin: atLeast(0),
+    delayMsMax: atLeast(0),
+  }),
+  connectionsMax: atLeast(1),
+  largeIntegers: oneOf('bigint', 'number'),
+  coalesceReads: flag,
+  coalesceWrites: flag,
+  auth: members({
+    token: ofType('string', 'function'),
+    renew: ofType('function'),
+    user: text,
+    password: text,
+  }),
+  certs: text,
+  tls: members<ClientTls>({ ca: pem, cert: pem, key: pem }),
+  operator: ofType('object', 'function'),
+  protocol: oneOf('auto', 'http', 'frames'),
+  tracer: ofType('object'),
+  headers: plainObject,
+  transport: ofType('object'),
+});
+
+/** INVALID_FIELD for an option that is unknown or has a wrong value. */
 export function sessionFrom(options: ClientOptions): Session {
+  checkOptions(options, '');
   const { spreadReads = false, consistency, session: readsOwnWrites = false } = options;
   const { auth, certs, tls, protocol, connectionsMax = 16 } = options;
   const caller = new Caller({

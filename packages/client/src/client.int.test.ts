@@ -170,6 +170,21 @@ describe('queries', () => {
     });
   });
 
+  test('calls of every model reject with the reason of their signal', async () => {
+    const options = { signal: AbortSignal.abort() };
+    const outcomes = await Promise.allSettled([
+      client.get('users/ada', options),
+      client.put('users/never', {}, options),
+      client.graphTraverse({ start: 'users/ada' }, options),
+      client.shortestPath({ start: 'users/ada', target: 'users/bob' }, options),
+      client.search('ada', options),
+      client.vectorSearch({ embedding: [1] }, options),
+      client.tsQuery({ collection: 'users' }, options),
+    ]);
+    for (const each of outcomes) expect(each).toHaveProperty('reason', options.signal.reason);
+    expect(await client.get('users/never')).toBeUndefined();
+  });
+
   test('the signal and the deadline stop a call', async () => {
     const controller = new AbortController();
     const slow = client

@@ -36,10 +36,10 @@ import type { CallOptions } from './caller.ts';
 import { sessionFrom, type ClientOptions } from './client-options.ts';
 import { followChanges, readChanges, type ChangesOptions } from './changes.ts';
 import { Collection } from './collection.ts';
+import { Commit } from './commit.ts';
 import { QueryCursor, type QueryOptions } from './cursor.ts';
 import { EntityCalls } from './entity-calls.ts';
 import type { OperatorKey, OrderSigner } from './order-signer.ts';
-import { isInDoubt } from './retry.ts';
 import { Session } from './session.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
 
@@ -123,30 +123,38 @@ export class Scope {
    * `TraverseRequest` for more options and the full answer.
    */
   graphTraverse(start: string, maxDepth?: number, edgeType?: string): Promise<readonly string[]>;
-  graphTraverse(request: TraverseRequest): Promise<TraverseAnswer>;
+  graphTraverse(request: TraverseRequest, options?: CallOptions): Promise<TraverseAnswer>;
   async graphTraverse(
     start: string | TraverseRequest,
-    maxDepth = 3,
+    second?: number | CallOptions,
     edgeType?: string,
   ): Promise<readonly string[] | TraverseAnswer> {
-    if (typeof start !== 'string') return this.#ask<TraverseAnswer>('/graph/traverse', start);
+    if (typeof start !== 'string')
+      return this.#ask<TraverseAnswer>('/graph/traverse', start, second as CallOptions);
+    const maxDepth = (second as number | undefined) ?? 3;
     const type = edgeType === undefined ? {} : { edge_type: edgeType };
     const answer = await this.graphTraverse({ start, max_depth: maxDepth, ...type });
     return answer.nodes;
   }
 
   /** The shortest paths between two nodes, by edges or by weight; empty if there is none. */
-  async shortestPath(request: ShortestPathRequest): Promise<ShortestPathAnswer['paths']> {
-    return (await this.#ask<ShortestPathAnswer>('/graph/shortest-path', request)).paths;
+  async shortestPath(
+    request: ShortestPathRequest,
+    options?: CallOptions,
+  ): Promise<ShortestPathAnswer['paths']> {
+    return (await this.#ask<ShortestPathAnswer>('/graph/shortest-path', request, options)).paths;
   }
 
   /**
    * The entities whose texts fit some words best, best first: `solar "flat roof" panel* -wind`. Pass a
    * `FulltextSearchRequest` for a collection, attributes, a filter and more.
    */
-  async search(given: string | FulltextSearchRequest): Promise<readonly FulltextHitBody[]> {
+  async search(
+    given: string | FulltextSearchRequest,
+    options?: CallOptions,
+  ): Promise<readonly FulltextHitBody[]> {
     const request = typeof given === 'string' ? { query: given } : given;
-    return (await this.#ask<FulltextSearchAnswer>('/search/fulltext', request)).results;
+    return (await this.#ask<FulltextSearchAnswer>('/search/fulltext', request, options)).results;
   }
 
   /**
@@ -154,41 +162,54 @@ export class Scope {
    * for a collection, a filter and more.
    */
   vectorSearch(embedding: Embedding, k?: number): Promise<readonly VectorHitBody[]>;
-  vectorSearch(request: VectorSearchRequest): Promise<readonly VectorHitBody[]>;
+  vectorSearch(
+    request: VectorSearchRequest,
+    options?: CallOptions,
+  ): Promise<readonly VectorHitBody[]>;
   async vectorSearch(
     given: Embedding | VectorSearchRequest,
-    k = 10,
+    second?: number | CallOptions,
   ): Promise<readonly VectorHitBody[]> {
+    const [k, options] = typeof second === 'number' ? [second, {}] : [10, second];
     const request = isEmbedding(given) ? { embedding: [...given], k } : given;
-    return (await this.#ask<VectorSearchAnswer>('/vector/search', request)).results;
+    return (await this.#ask<VectorSearchAnswer>('/vector/search', request, options)).results;
   }
 
   /** The entities that fit some words and a vector best together, best first. */
-  async hybridSearch(request: HybridSearchRequest): Promise<readonly VectorHitBody[]> {
-    return (await this.#ask<HybridSearchAnswer>('/search/hybrid', request)).results;
+  async hybridSearch(
+    request: HybridSearchRequest,
+    options?: CallOptions,
+  ): Promise<readonly VectorHitBody[]> {
+    return (await this.#ask<HybridSearchAnswer>('/search/hybrid', request, options)).results;
   }
 
   /** Writes points of time series; all or none. Sending it again has the same effect. */
-  tsPut(request: SeriesPutRequest): Promise<SeriesPutAnswer> {
-    return this.#ask<SeriesPutAnswer>('/ts/put', request, { isWrite: true });
+  tsPut(request: SeriesPutRequest, options?: CallOptions): Promise<SeriesPutAnswer> {
+    return this.#ask<SeriesPutAnswer>('/ts/put', request, { ...options, isWrite: true });
   }
 
   /** The points of each series that has the given tags. */
-  async tsQuery(request: SeriesQueryRequest): Promise<SeriesQueryAnswer['series']> {
-    return (await this.#ask<SeriesQueryAnswer>('/ts/query', request)).series;
+  async tsQuery(
+    request: SeriesQueryRequest,
+    options?: CallOptions,
+  ): Promise<SeriesQueryAnswer['series']> {
+    return (await this.#ask<SeriesQueryAnswer>('/ts/query', request, options)).series;
   }
 
   /** Aggregates by buckets of time: a column of numbers for each function. */
-  async tsAggregate(request: SeriesAggregateRequest): Promise<SeriesAggregateAnswer['series']> {
-    return (await this.#ask<SeriesAggregateAnswer>('/ts/aggregate', request)).series;
+  async tsAggregate(
+    request: SeriesAggregateRequest,
+    options?: CallOptions,
+  ): Promise<SeriesAggregateAnswer['series']> {
+    return (await this.#ask<SeriesAggregateAnswer>('/ts/aggregate', request, options)).series;
   }
 
   async #ask<Answer>(
     path: string,
     json: object,
-    { isWrite = false }: { readonly isWrite?: boolean } = {},
+    options?: CallOptions & { readonly isWrite?: boolean },
   ): Promise<Answer> {
-    const call = { method: 'POST', path, json, isWrite, isRepeatable: true };
+    const call = { ...options, method: 'POST', path, json, isRepeatable: true };
     const answer = await this.session.call(call);
     return answer.body as Answer;
   }
@@ -219,31 +240,25 @@ function isEmbedding(given: Embedding | VectorSearchRequest): given is Embedding
 /** Reads and writes of one open transaction. */
 export class Transaction extends Scope {
   readonly id: string;
+  #commit: Commit | undefined;
 
   constructor(session: Session, id: string) {
     super(session);
     this.id = id;
   }
 
-  /** UNKNOWN_OUTCOME if the answer is lost. */
-  async commit(): Promise<TransactionAnswer> {
-    try {
-      return await this.#end('commit');
-    } catch (cause) {
-      if (!isInDoubt(cause)) throw cause;
-      const message = `the transaction may or may not have committed; read before running it again (${cause.message})`;
-      throw themisError('UNKNOWN_OUTCOME', { message, cause });
-    }
+  /**
+   * If the answer is lost, the client asks again. UNKNOWN_OUTCOME if no node can tell in time; a later call
+   * asks once more.
+   */
+  commit(): Promise<TransactionAnswer> {
+    return (this.#commit ??= new Commit(this.session)).send();
   }
 
-  rollback(): Promise<TransactionAnswer> {
-    return this.#end('rollback');
-  }
-
-  async #end(how: 'commit' | 'rollback'): Promise<TransactionAnswer> {
+  async rollback(): Promise<TransactionAnswer> {
     const answer = await this.session.call({
       method: 'POST',
-      path: `/transaction/${how}`,
+      path: '/transaction/rollback',
       isWrite: true,
       isRepeatable: false,
     });

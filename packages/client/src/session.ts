@@ -27,6 +27,8 @@ export class Session {
   readonly transaction: string | undefined;
   readonly reads: ReadCoalescer | undefined;
   readonly writes: WriteCoalescer | undefined;
+  /** In a transaction on several shards: the entity that it named last. */
+  lastUuid: string | undefined;
   readonly #options: SessionOptions;
 
   constructor(options: SessionOptions) {
@@ -98,8 +100,11 @@ export class Session {
 
   /** What a call about this entity is routed by. A transaction stays on the node that holds it. */
   uuidOf(reference: string | undefined): string | undefined {
-    if (reference === undefined || this.transaction !== undefined) return undefined;
-    return this.caller.routes.uuidOf(this.namespace, reference);
+    if (reference === undefined) return undefined;
+    const uuid = this.caller.routes.uuidOf(this.namespace, reference);
+    if (this.transaction === undefined) return uuid;
+    this.lastUuid = uuid;
+    return undefined;
   }
 
   scoped(call: Omit<Call, 'namespace' | 'transaction'>): Call {

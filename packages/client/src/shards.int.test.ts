@@ -43,7 +43,10 @@ async function shardsOfRequests(): Promise<string[]> {
 
 const patiently = { timeout: 60_000, interval: 200 };
 
-test('a write and its idempotency key are committed by one shard', async () => {
+test.each([
+  ['write', (n: number) => client.patch('things/k0', { n })],
+  ['transaction', (n: number) => client.transaction((tx) => tx.patch('things/k0', { n }))],
+])('a %s and its idempotency key are committed by one shard', async (_, write) => {
   const applied = async (): Promise<number[]> => {
     type Nodes = { nodes: { shards: { applied_index: number }[] }[] };
     const { nodes } = await client.request<Nodes>('GET', '/api/admin/topology');
@@ -51,7 +54,7 @@ test('a write and its idempotency key are committed by one shard', async () => {
   };
   const before = await applied();
   const writes = 100;
-  for (let n = 0; n < writes; n++) await client.patch('things/k0', { n });
+  for (let n = 0; n < writes; n++) await write(n);
   const entries = (await applied()).map((index, n) => index - before[n]!);
   // Shards write a few entries of their own accord.
   expect(entries.filter((count) => count > writes / 4)).toHaveLength(1);

@@ -26,7 +26,7 @@ async function breakingAt(broken: string): Promise<string> {
 test.each([
   ['begin', 'begin begin put commit'],
   ['put', 'begin put rollback begin put commit'],
-  ['commit', 'begin put commit rollback error'],
+  ['commit', 'begin put commit commit'],
 ])(
   'a transaction whose node dies at %s runs again unless it may have committed',
   async (step, sent) => {

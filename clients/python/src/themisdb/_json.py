@@ -59,7 +59,9 @@ def _fault(value: object, error: Exception) -> ThemisError:
     try:
         found = _search(value, "")
     except RecursionError:
-        found = None
+        return InvalidField(
+            "a value contains itself or is nested too deep; send a key in place of the reference"
+        )
     return found or InvalidField(f"the value cannot be written as JSON: {error}")
 
 

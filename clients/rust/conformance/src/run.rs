@@ -16,6 +16,8 @@ pub struct Run {
     client: ThemisClient,
     saved: HashMap<String, Value>,
     open: HashMap<String, Transaction>,
+    /// A session of each transaction, which outlives it.
+    sessions: HashMap<String, Session>,
 }
 
 impl Run {
@@ -58,7 +60,12 @@ impl Run {
         if let Some(user) = options["user"].as_str() {
             builder = builder.login(user, &text(&options["password"]));
         }
-        Ok(Self { client: builder.build()?, saved: HashMap::new(), open: HashMap::new() })
+        Ok(Self {
+            client: builder.build()?,
+            saved: HashMap::new(),
+            open: HashMap::new(),
+            sessions: HashMap::new(),
+        })
     }
 
     /// The result of a step, or its error as a value.
@@ -70,8 +77,8 @@ impl Run {
             "repeat" => self.repeat(&step).await,
             "transaction" => self.transaction(&step).await,
             _ => {
-                let transaction = step.given("in").and_then(|name| self.open.get(name));
-                let scope: &Session = transaction.map_or(&*self.client, |each| each);
+                let transaction = step.given("in").and_then(|name| self.sessions.get(name));
+                let scope: &Session = transaction.unwrap_or(&self.client);
                 invoke(&self.client, scope, &step).await
             }
         };
@@ -87,7 +94,9 @@ impl Run {
             Some(isolation) => json!({ "isolation": isolation }),
             None => json!({}),
         };
-        self.open.insert(step.text("key").to_owned(), self.client.begin(&options).await?);
+        let transaction = self.client.begin(&options).await?;
+        self.sessions.insert(step.text("key").to_owned(), Session::clone(&transaction));
+        self.open.insert(step.text("key").to_owned(), transaction);
         Ok(Value::Null)
     }
 
@@ -186,6 +195,7 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
         "truncate" => json!(collection.truncate().await?),
         "drop" => json!(collection.drop().await?),
         "query" => json!(query(scope, step).all::<Value>().await?),
+        "send" => json!(query(scope, step).await?),
         "first" => json!(query(scope, step).first::<Value>().await?),
         "pages" => {
             let mut rows = query(scope, step).rows::<Value>();
@@ -276,6 +286,10 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
         "request" => {
             let json = Some(step.value("json")).filter(|json| !json.is_null());
             scope.request(step.text("method"), step.text("path"), json).await?
+        }
+        "close" => {
+            client.close();
+            Value::Null
         }
         other => panic!("unknown step {other}"),
     };
@@ -371,6 +385,7 @@ fn code(error: &Error) -> Value {
 
 fn facts(error: &Error) -> Value {
     let mut facts = code(error);
+    facts["message"] = json!(error.message());
     facts["kind"] = json!(error.kind().as_str());
     facts["retryable"] = json!(error.is_retryable());
     if let Some(position) = error.position() {

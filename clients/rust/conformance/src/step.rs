@@ -1,5 +1,6 @@
 use std::collections::HashMap;
 
+use chrono::{DateTime, Utc};
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
@@ -69,6 +70,12 @@ impl Serialize for Special<'_> {
             Value::Object(members) => match members.get("$value").and_then(Value::as_str) {
                 Some("not a number") => serializer.serialize_f64(f64::NAN),
                 Some("infinity") => serializer.serialize_f64(f64::INFINITY),
+                Some("bytes") => serializer.serialize_bytes(&[1, 2, 3]),
+                Some("cycle") => serializer.collect_seq([self]),
+                Some("time") => {
+                    let time: DateTime<Utc> = "2026-01-02T03:04:05.678Z".parse().expect("it is a time");
+                    time.serialize(serializer)
+                }
                 Some(other) => panic!("unknown value {other}"),
                 None => serializer.collect_map(members.iter().map(|(name, each)| (name, Special(each)))),
             },

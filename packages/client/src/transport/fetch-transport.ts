@@ -1,5 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 import { brokenOff } from './broken-off.ts';
+import { schemeAdvice } from './scheme-advice.ts';
 import type { MakeTransport, Transport, TransportRequest, TransportResponse } from './transport.ts';
 
 /**
@@ -27,7 +28,7 @@ class FetchTransport implements Transport {
     } catch (error) {
       if (request.signal?.aborted) throw request.signal.reason;
       throw themisError('CONNECTION_FAILED', {
-        message: `no answer from ${request.origin}; is the server running there?`,
+        message: `no answer from ${request.origin}; is the server running there?${schemeAdvice(request.origin)}`,
         // fetch does not report whether the request was sent, so assume that it was.
         details: { origin: request.origin, sent: true },
         cause: error,

@@ -1,6 +1,7 @@
 import { Pool, type Dispatcher } from 'undici';
 import { themisError } from '@themisdb/protocol';
 import { brokenOff } from './broken-off.ts';
+import { schemeAdvice } from './scheme-advice.ts';
 import type { ClientTls, Transport, TransportRequest, TransportResponse } from './transport.ts';
 
 export interface UndiciOptions {
@@ -116,9 +117,10 @@ function connectionFailed(request: TransportRequest, cause: unknown): Error {
     const message = `the request cannot be sent: ${(cause as Error).message}`;
     return themisError('INVALID_FIELD', { message, cause });
   }
+  const advice = neverSent.has(code) ? '' : schemeAdvice(request.origin);
   const why = distrust.test(code)
     ? `the certificate of ${request.origin} is not trusted (${code}): give its authority (option certs or tls.ca, or the folder THEMIS_CERTS)`
-    : `no answer from ${request.origin} (${code}); is the server running there?`;
+    : `no answer from ${request.origin} (${code}); is the server running there?${advice}`;
   return themisError('CONNECTION_FAILED', {
     message: why,
     details: { origin: request.origin, reason: code, sent: !neverSent.has(code) },

@@ -47,7 +47,7 @@ class AsyncCaller:
     ) -> None:
         self._endpoints = endpoints
         self._retry = retry
-        self._timeout = timeout
+        self.timeout = timeout
         self._consistency = consistency
         self._session = session
         self._transport = transport
@@ -71,7 +71,7 @@ class AsyncCaller:
             return await self._attempts(in_span)
 
     async def _attempts(self, call: Call) -> Any:
-        deadline = Deadline(self._timeout if call.timeout is None else call.timeout)
+        deadline = Deadline(self.timeout if call.timeout is None else call.timeout)
         content = encode(call.json) if call.json is not None else call.content
         if call.uuid is not None and len(self._endpoints.origins) > 1:
             await self._refresh_routes(call, deadline)

@@ -8,7 +8,7 @@ from .._call import Call
 from .caller import AsyncCaller
 
 
-@dataclass(frozen=True)
+@dataclass
 class AsyncSession:
     """The namespace and, if there is one, the transaction that calls belong to."""
 
@@ -16,6 +16,8 @@ class AsyncSession:
     namespace: str
     transaction: str | None = None
     others_wait: bool = False
+    #: In a transaction on several shards: the entity that it named last.
+    last_uuid: str | None = None
 
     async def call(self, call: Call) -> Any:
         return await self.caller.call(
@@ -29,7 +31,11 @@ class AsyncSession:
 
     def uuid_of(self, reference: str) -> str | None:
         """What a call about this entity is routed by. A transaction stays on its node."""
-        return None if self.transaction else self.caller.routes.uuid_of(self.namespace, reference)
+        found = self.caller.routes.uuid_of(self.namespace, reference)
+        if self.transaction is None:
+            return found
+        self.last_uuid = found
+        return None
 
     async def read(self, method: str, path: str, json: object = None, **more: Any) -> Any:
         call = Call(method=method, path=path, json=json, repeatable=True, **more)

@@ -48,7 +48,7 @@ class Caller:
     ) -> None:
         self._endpoints = endpoints
         self._retry = retry
-        self._timeout = timeout
+        self.timeout = timeout
         self._consistency = consistency
         self._session = session
         self._transport = transport
@@ -72,7 +72,7 @@ class Caller:
             return self._attempts(in_span)
 
     def _attempts(self, call: Call) -> Any:
-        deadline = Deadline(self._timeout if call.timeout is None else call.timeout)
+        deadline = Deadline(self.timeout if call.timeout is None else call.timeout)
         content = encode(call.json) if call.json is not None else call.content
         if call.uuid is not None and len(self._endpoints.origins) > 1:
             self._refresh_routes(call, deadline)

@@ -16,6 +16,7 @@ from typing_extensions import Self
 
 from .._call import Call, Protocol
 from .._certs import context_of_folder
+from .._deadline import Deadline
 from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._orders import OrderSigner
@@ -25,6 +26,7 @@ from ..errors import (
     ConnectionFailed,
     InvalidField,
     ShuttingDown,
+    TransactionEnded,
     TransactionLost,
     UnknownOutcome,
     WriteConflict,
@@ -54,24 +56,48 @@ class Transaction(Scope):
         self.id = id
         self._is_open = True
         self._process = os.getpid()
+        self._commit_key: str | None = None
+        #: A commit may have taken effect, so the failure of a later one proves nothing.
+        self._is_in_doubt = False
 
     def commit(self) -> dict[str, Any]:
-        """`UnknownOutcome` if the answer is lost."""
-        try:
-            return self._end("commit")
-        except ThemisError as error:
-            if not is_in_doubt(error):
+        """If the answer is lost, the client asks again.
+
+        `UnknownOutcome` if no node can tell in time; a later call asks once more.
+        """
+        self._is_open = False
+        # The answer is kept on a shard that takes part anyway.
+        place = f"@{self._session.last_uuid}" if self._session.last_uuid else ""
+        self._commit_key = self._commit_key or f"commit-{self.id}{place}"
+        deadline = Deadline(self._session.caller.timeout)
+        while True:
+            call = Call(
+                method="POST",
+                path="/transaction/commit",
+                headers={"idempotency-key": self._commit_key},
+                repeatable=self._is_in_doubt,
+                write=True,
+                timeout=deadline.remaining,
+            )
+            # It stays so if the task is cancelled.
+            self._is_in_doubt = True
+            try:
+                return cast("dict[str, Any]", self._session.call(call))
+            except (WriteConflict, TransactionLost, TransactionEnded):
                 raise
-            raise UnknownOutcome(
-                "the transaction may or may not have committed; read before running it again"
-            ) from error
+            except ThemisError as error:
+                self._is_in_doubt = call.repeatable or is_in_doubt(error)
+                if not self._is_in_doubt:
+                    raise
+                if call.repeatable or deadline.remaining <= 0:
+                    raise UnknownOutcome(
+                        "the transaction may or may not have committed; "
+                        "commit it again, or read before running it again"
+                    ) from error
 
     def rollback(self) -> dict[str, Any]:
-        return self._end("rollback")
-
-    def _end(self, how: str) -> dict[str, Any]:
         self._is_open = False
-        call = Call(method="POST", path=f"/transaction/{how}", repeatable=False, write=True)
+        call = Call(method="POST", path="/transaction/rollback", repeatable=False, write=True)
         return cast("dict[str, Any]", self._session.call(call))
 
     def __enter__(self) -> Self:

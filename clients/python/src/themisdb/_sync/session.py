@@ -9,7 +9,7 @@ from .._call import Call
 from .caller import Caller
 
 
-@dataclass(frozen=True)
+@dataclass
 class Session:
     """The namespace and, if there is one, the transaction that calls belong to."""
 
@@ -17,6 +17,8 @@ class Session:
     namespace: str
     transaction: str | None = None
     others_wait: bool = False
+    #: In a transaction on several shards: the entity that it named last.
+    last_uuid: str | None = None
 
     def call(self, call: Call) -> Any:
         return self.caller.call(
@@ -30,7 +32,11 @@ class Session:
 
     def uuid_of(self, reference: str) -> str | None:
         """What a call about this entity is routed by. A transaction stays on its node."""
-        return None if self.transaction else self.caller.routes.uuid_of(self.namespace, reference)
+        found = self.caller.routes.uuid_of(self.namespace, reference)
+        if self.transaction is None:
+            return found
+        self.last_uuid = found
+        return None
 
     def read(self, method: str, path: str, json: object = None, **more: Any) -> Any:
         call = Call(method=method, path=path, json=json, repeatable=True, **more)

@@ -158,16 +158,19 @@ def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
     ):
         return deadline.error()
     reason = str(error) or type(error).__name__
+    sent = not isinstance(error, (httpx.ConnectError, httpx.ConnectTimeout))
+    advice = _scheme_advice(origin) if sent or "SSL" in reason else ""
     message = (
         f"the certificate of {origin} is not trusted ({reason}): give its authority by `certs`"
         if "CERTIFICATE_VERIFY_FAILED" in reason
-        else f"no answer from {origin} ({reason}); is the server running there?"
+        else f"no answer from {origin} ({reason}); is the server running there?{advice}"
     )
-    return ConnectionFailed(
-        message,
-        details={
-            "origin": origin,
-            "reason": reason,
-            "sent": not isinstance(error, (httpx.ConnectError, httpx.ConnectTimeout)),
-        },
-    )
+    return ConnectionFailed(message, details={"origin": origin, "reason": reason, "sent": sent})
+
+
+def _scheme_advice(origin: str) -> str:
+    """For a port that takes connections and gives no answer, as when only one side speaks TLS."""
+    scheme, _, rest = origin.partition(":")
+    if scheme == "https":
+        return f" If it runs without TLS, use http:{rest}"
+    return f" If it runs with TLS, use https:{rest}"

@@ -40,6 +40,11 @@ final class Caller {
     this.token = options.token;
   }
 
+  /** The deadline of a call that names none. */
+  Duration timeout() {
+    return options.timeout;
+  }
+
   void close() {
     isClosed = true;
     transport.close();

@@ -57,15 +57,22 @@ final class Json {
 
   /** {@code value} as a tree. Refuses what JSON has no form for, with its place. */
   static JsonNode tree(Object value) {
-    JsonNode tree;
     try {
-      tree = mapper.valueToTree(value);
-    } catch (IllegalArgumentException error) {
+      JsonNode tree = mapper.valueToTree(value);
+      check(tree, "");
+      return tree;
+    } catch (IllegalArgumentException | StackOverflowError error) {
       throw new ThemisException(
-          ErrorCode.INVALID_FIELD, "a value has no form in JSON: " + error.getMessage());
+          ErrorCode.INVALID_FIELD,
+          isOverflow(error)
+              ? "a value contains itself or is nested too deep; send a key in place of the reference"
+              : "a value has no form in JSON: " + error.getMessage());
     }
-    check(tree, "");
-    return tree;
+  }
+
+  /** Jackson follows a cycle until the stack is full, and wraps that error for beans. */
+  private static boolean isOverflow(Throwable error) {
+    return error != null && (error instanceof StackOverflowError || isOverflow(error.getCause()));
   }
 
   static String text(JsonNode tree) {

@@ -2,9 +2,18 @@ package org.themisdb;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
 
-/** The namespace and, if there is one, the transaction that calls belong to. */
-record Session(Caller caller, String namespace, String transaction) {
+/**
+ * The namespace and, if there is one, the transaction that calls belong to. {@code lastUuid} is the
+ * entity that a transaction on several shards named last.
+ */
+record Session(
+    Caller caller, String namespace, String transaction, AtomicReference<String> lastUuid) {
+
+  Session(Caller caller, String namespace, String transaction) {
+    this(caller, namespace, transaction, new AtomicReference<>());
+  }
 
   JsonNode call(Call call) {
     return caller.call(call, this);
@@ -12,7 +21,10 @@ record Session(Caller caller, String namespace, String transaction) {
 
   /** What a call about this entity is routed by. A transaction stays on its node. */
   String uuidOf(String reference) {
-    return transaction == null ? caller.routes.uuidOf(namespace, reference) : null;
+    String uuid = caller.routes.uuidOf(namespace, reference);
+    if (transaction == null) return uuid;
+    lastUuid.set(uuid);
+    return null;
   }
 
   /**

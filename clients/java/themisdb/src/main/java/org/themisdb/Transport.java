@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
 
 /** Frames where the server takes them, and HTTP for all else. */
@@ -110,6 +111,14 @@ final class Transport {
         isDistrust
             ? "the certificate of " + origin + " is not trusted: give its authority by certs()"
             : "no answer from " + origin + " (" + reason + "); is the server running there?";
+    if (!isDistrust && (!isUnsent || cause instanceof SSLException)) message += schemeAdvice(origin);
     return new ThemisException(ErrorCode.CONNECTION_FAILED, message, details);
+  }
+
+  /** For a port that takes connections and gives no answer, as when only one side speaks TLS. */
+  private static String schemeAdvice(String origin) {
+    return origin.startsWith("https:")
+        ? " If it runs without TLS, use " + origin.replaceFirst("https:", "http:")
+        : " If it runs with TLS, use " + origin.replaceFirst("http:", "https:");
   }
 }

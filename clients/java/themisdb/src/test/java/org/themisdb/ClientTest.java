@@ -20,6 +20,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -160,6 +161,16 @@ class ClientTest {
     Cursor<Integer> rows = client.query("RETURN 1.9").as(Integer.class);
     assertTrue(assertThrows(ThemisException.class, rows::list).is(ErrorCode.INVALID_FIELD));
     assertThrows(ThemisException.class, () -> things.put(null, Map.of()));
+  }
+
+  record Person(List<Person> friends) {}
+
+  @Test
+  void recordsThatContainEachOtherAreRefused() {
+    Person ada = new Person(new ArrayList<>());
+    ada.friends().add(new Person(List.of(ada)));
+    ThemisException error = assertThrows(ThemisException.class, () -> client.put("c/ada", ada));
+    assertTrue(error.getMessage().startsWith("a value contains itself"));
   }
 
   @Test

@@ -71,6 +71,7 @@ final class Results {
         mapper
             .createObjectNode()
             .put("code", error.code())
+            .put("message", error.getMessage())
             .put("kind", error.kind().toString())
             .put("retryable", error.isRetryable());
     error.position().ifPresent(position -> facts.set("position", mapper.valueToTree(position)));

@@ -34,6 +34,7 @@ final class Run implements AutoCloseable {
       Map.of(
           "not a number", Double.NaN,
           "infinity", Double.POSITIVE_INFINITY,
+          "cycle", cycle(),
           "bytes", new byte[] {1, 2, 3},
           "half a surrogate pair", "a\ud800",
           "whole second", Instant.parse("2026-01-02T03:04:05Z"),
@@ -86,6 +87,12 @@ final class Run implements AutoCloseable {
     JsonNode result = Results.json(invoke(new Step(step, this::value), scope));
     if (step.has("save")) saved.put(step.path("save").asText(), result);
     return result;
+  }
+
+  private static Object cycle() {
+    List<Object> list = new ArrayList<>();
+    list.add(list);
+    return list;
   }
 
   /** Resolves references to saved results, and what JSON cannot express. */

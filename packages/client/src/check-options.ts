@@ -1,0 +1,59 @@
+import { suggest } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+
+/** Throws INVALID_FIELD if the value does not suit the option of this name. */
+export type Check = (value: unknown, name: string) => void;
+
+export function must(wanted: string, suits: (value: unknown) => boolean): Check {
+  return (value, name) => {
+    if (suits(value)) return;
+    const subject = name === '' ? 'the options' : `the option ${name}`;
+    // A text is not repeated, as it may be a secret in the wrong place.
+    const given =
+      typeof value === 'number' || value === null
+        ? String(value)
+        : `this ${(value as object).constructor?.name ?? 'object'}`;
+    throw themisError('INVALID_FIELD', { message: `${subject} must be ${wanted}, not ${given}` });
+  };
+}
+
+export function ofType(...types: readonly string[]): Check {
+  return must(
+    `of type ${types.join(' or ')}`,
+    (value) => value !== null && types.includes(typeof value),
+  );
+}
+
+export function oneOf(...allowed: readonly string[]): Check {
+  return must(`one of ${allowed.join(', ')}`, (value) => allowed.includes(value as string));
+}
+
+export function atLeast(min: number): Check {
+  return must(`a number of at least ${min}`, (value) => typeof value === 'number' && value >= min);
+}
+
+/** An array, a URL or a Map has no members that would be read. */
+export const plainObject: Check = must(
+  'a plain object',
+  (value) => Object.prototype.toString.call(value) === '[object Object]',
+);
+
+/** An object with no other members than these. One that is undefined counts as absent. */
+export function members<Options>(checks: Readonly<Record<keyof Options, Check>>): Check {
+  const known = Object.keys(checks);
+  return (value, name) => {
+    plainObject(value, name);
+    const prefix = name === '' ? '' : `${name}.`;
+    for (const [member, each] of Object.entries(value as object)) {
+      if (!known.includes(member)) {
+        const near = suggest(member, known);
+        const way =
+          near === undefined ? `there are: ${known.join(', ')}` : `did you mean ${prefix}${near}?`;
+        throw themisError('INVALID_FIELD', {
+          message: `the client has no option ${prefix}${member}; ${way}`,
+        });
+      }
+      if (each !== undefined) checks[member as keyof Options](each, prefix + member);
+    }
+  };
+}

@@ -101,6 +101,11 @@ test.each([1, 2])(
       }
       for (const mail of ['m0', 'm1', 'm2'])
         await expect(people.insert({ mail })).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
+      await expect(
+        database
+          .query('FOR p IN people FILTER p.n == 3 UPDATE p WITH { mail: "m0" } IN people')
+          .all(),
+      ).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
     };
     await expectAll();
     await expect(index(['pin'], true)).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
@@ -112,5 +117,52 @@ test.each([1, 2])(
       await open.env.timers.sleep(50);
     await expectAll();
     expect(new Set([...before, ...(await tokens())]).size).toBe(120);
+  },
+);
+
+test.each([1, 2])(
+  'a transaction from before a change of keys or schema does not undo it for others; %i shards',
+  async (shards) => {
+    const open = embedded(
+      await openData('unused', {
+        engine: 'memory',
+        log: silentLog,
+        rootKeys: () => rootsOf(1),
+        shards,
+      }),
+    );
+    const changes = new KeyChanges(open, () => false);
+    onTestFinished(() => {
+      changes.close();
+      return open.close();
+    });
+    const people = await makeDatabase(open, 'default').createCollection({
+      name: 'people',
+      encryption: { fields: { mail: ['equality'] } },
+    });
+    await people.createIndex({ type: 'persistent', fields: ['mail'], unique: true });
+    const writeAcross = async (change: () => Promise<unknown>): Promise<void> => {
+      await open.store.refresh();
+      const early = open.store.begin();
+      await change();
+      await open.store.refresh();
+      await early.insert(changes.collections()[0]!, { mail: 'early' });
+      await expect(early.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+    };
+    const tokenOfNew = async (): Promise<unknown> => {
+      const writing = open.store.begin();
+      const { after } = await writing.insert(changes.collections()[0]!, { mail: 'a' });
+      writing.rollback();
+      return after!.read({ steps: ['mail', '$eq'] });
+    };
+
+    await open.store.refresh();
+    const oldToken = await tokenOfNew();
+    await writeAcross(() => changes.rotate('default'));
+    expect.soft(await tokenOfNew()).not.toBe(oldToken);
+
+    const schema = { rule: { required: ['name'] }, level: 'strict' } as const;
+    await writeAcross(() => open.store.alterCollection(changes.collections()[0]!, { schema }));
+    await expect(people.insert({ mail: 'b' })).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
   },
 );

@@ -52,7 +52,7 @@ export class DocumentCipher {
         return { ...given, encrypt: (document) => mustBeEncrypted(collection, document) };
       }
       const afterWrite: CollectionRules['afterWrite'] = async (transaction, write) => {
-        if (write.after) await mustBeFreeUnderOldKeys(this, transaction, collection, write.after);
+        await mustBeFreeUnderOldKeys(this, transaction, collection, write);
         await given?.afterWrite?.(transaction, write);
       };
       return {

@@ -57,12 +57,20 @@ export async function mustBeFreeUnderOldKeys(
   cipher: DocumentCipher,
   transaction: Transaction,
   collection: CollectionInfo,
-  record: StoredRecord,
+  {
+    before,
+    after: record,
+  }: { readonly before?: StoredRecord | undefined; readonly after?: StoredRecord | undefined },
 ): Promise<void> {
+  if (record === undefined) return;
   for (const index of collection.indexes) {
     if (!isUniqueByTokens(collection, index) || index.state !== 'ready') continue;
     const plain = cipher.decrypt(collection, record.uuid, record.document());
-    const stretches = tuplesOf(collection, index, plain).flatMap((equal) =>
+    const tuples = tuplesOf(collection, index, plain);
+    // Nobody else has the values that the entity had before; the rotation itself writes only such.
+    const old = before && cipher.decrypt(collection, before.uuid, before.document());
+    if (old && compareValues(tuples, tuplesOf(collection, index, old)) === 0) continue;
+    const stretches = tuples.flatMap((equal) =>
       tokenKeysOf(collection)
         .slice(0, -1)
         .flatMap((key) => tokenRanges(cipher, collection, index, { range: { equal }, key })),

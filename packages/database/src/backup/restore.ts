@@ -180,7 +180,14 @@ export class Restore implements NdjsonSink {
     const collection = declared && this.#find(declared.namespace, declared.spec.name);
     if (collection === undefined)
       throw damaged(`it refers to collection ${n}, which does not exist`);
-    this.#importer = new Importer({ store, env, collection, onDuplicate: 'error', errorsMax: 1 });
+    this.#importer = new Importer({
+      store,
+      env,
+      collection,
+      gate: (transaction) => transaction,
+      onDuplicate: 'error',
+      errorsMax: 1,
+    });
   }
 
   #endCollection(): void {

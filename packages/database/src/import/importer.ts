@@ -15,7 +15,6 @@ import {
 } from '@themisdb/protocol';
 import {
   runTransaction,
-  type Catalog,
   type CollectionInfo,
   type EncodedRows,
   type RowEncoder,
@@ -23,7 +22,6 @@ import {
   type Store,
   type Transaction,
 } from '@themisdb/storage';
-import { withoutHiddenNames } from '../access/hidden-names.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustCollection } from '../collections/must-collection.ts';
 import { answerName } from '../idempotency/idempotency.ts';
@@ -42,8 +40,8 @@ export interface ImporterOptions {
   readonly store: Store;
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly collection: CollectionInfo;
-  /** What the caller sees of the catalog. Errors name no other collection. */
-  readonly visible?: Catalog | undefined;
+  /** Makes a transaction check what the caller may do. */
+  readonly gate: Session['gate'];
   readonly onDuplicate: OnDuplicate;
   /** The attribute whose value becomes the `_key`. */
   readonly keyFrom?: string | undefined;
@@ -86,7 +84,7 @@ export async function beginImport(
     env,
     collection,
     ledger,
-    visible: session.catalog,
+    gate: session.gate,
   });
   await importer.skipCommitted();
   return importer;
@@ -296,8 +294,9 @@ export class Importer implements NdjsonSink {
     }
   }
 
-  async #write(transaction: Transaction, piece: Piece): Promise<CommittedPiece> {
-    const { onDuplicate, ledger } = this.#options;
+  async #write(ungated: Transaction, piece: Piece): Promise<CommittedPiece> {
+    const { onDuplicate, ledger, gate, collection } = this.#options;
+    const transaction = gate(ungated);
     const results = await this.#insert(transaction, piece);
     const outcomes: Outcome[] = [];
     for (let i = 0; i < piece.lines.length; i++) {
@@ -309,7 +308,9 @@ export class Importer implements NdjsonSink {
       else outcomes.push(await this.#overwrite(transaction, documentOf(piece, i)));
     }
     const done = this.#summary(piece, outcomes);
-    ledger?.remember(transaction, piece.firstLine, done);
+    // An error may quote its line, which must not reach the disk unencrypted. A repetition still counts it.
+    const errors = collection.encryption === undefined ? done.errors : [];
+    ledger?.remember(transaction, piece.firstLine, { ...done, errors });
     return done;
   }
 
@@ -365,10 +366,7 @@ export class Importer implements NdjsonSink {
   }
 
   #describe(errors: LineError[], line: number, error: unknown): void {
-    const { collection, visible } = this.#options;
-    const body = itemErrorToBody(
-      visible?.isPartial === true ? withoutHiddenNames(error, collection, visible) : error,
-    );
+    const body = itemErrorToBody(error);
     if (errors.length < this.#options.errorsMax) errors.push({ line, error: body });
   }
 }

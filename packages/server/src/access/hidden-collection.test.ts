@@ -21,6 +21,18 @@ test('what is granted works', async () => {
   expect((await aql('FOR o IN open FOR s IN shown RETURN s._key')).status).toBe(200);
 });
 
+test('an import needs the right to write in its own collection', async () => {
+  const sent = {
+    body: '{"_key":"imported"}',
+    headers: { ...carla, 'content-type': 'application/x-ndjson' },
+  };
+  expect((await server.send('POST', '/collections/open/import', sent)).json.created).toBe(1);
+  expect((await server.send('POST', '/collections/shown/import', sent)).code).toBe(
+    'PERMISSION_DENIED',
+  );
+  expect((await server.send('GET', '/entity/shown/imported', { headers: root })).status).toBe(404);
+});
+
 test('a hidden collection is not there, whichever way one asks', async () => {
   await expectHidden(server);
 });

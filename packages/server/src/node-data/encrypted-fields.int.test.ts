@@ -51,8 +51,15 @@ test('what is encrypted is found by index and stands in no file', async () => {
   expect((await server.send('GET', '/changefeed')).text).not.toMatch(/secret-\d/);
   const token = 'FOR u IN users FILTER u.email == @email RETURN u.email["$eq"]';
   expect((await server.aql(token, { email: secrets[7] })).json.results).toEqual([null]);
+  const tooLong = '41526374859607182930415';
+  const imported = await server.send('POST', '/collections/users/import', {
+    body: `{"card":${tooLong}}\n{"email":"${secrets[7]}"}`,
+    headers: { 'content-type': 'application/x-ndjson', 'idempotency-key': 'import' },
+  });
+  expect(imported.text).toContain(tooLong);
 
   await server.stop();
+  expect(filesWith(join(folder, 'data'), tooLong)).toEqual([]);
   expect(filesWith(join(folder, 'data'), 'secret-')).toEqual([]);
   expect(filesWith(join(folder, 'data'), '$encrypted')).not.toEqual([]);
   server = await start();

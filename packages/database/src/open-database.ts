@@ -87,8 +87,8 @@ export class OpenDatabase {
       makeId,
       onFailure,
     });
-    this.idempotency = new Idempotency(store, cipher);
     this.isAllowed = options.isAllowed ?? isAllowed;
+    this.idempotency = new Idempotency(store, cipher, this.isAllowed);
   }
 
   checkSpec(namespace: string, spec: CollectionSpec): void {

@@ -5,11 +5,13 @@ import {
   tokensAt,
   type Catalog,
   type CollectionInfo,
+  type EncodedRows,
   type IndexEntry,
   type IndexInfo,
   type IndexRange,
   type InsertOptions,
   type PutOptions,
+  type RefusedRow,
   type ScanRequest,
   type SearchHit,
   type SearchRequest,
@@ -107,6 +109,7 @@ export class DecryptingTransaction extends GatedTransaction {
     document: ValueObject,
     options?: InsertOptions,
   ): Promise<WriteResult> {
+    this.#mustDecrypt(collection);
     return this.#result(collection, await super.insert(collection, document, options));
   }
 
@@ -114,8 +117,14 @@ export class DecryptingTransaction extends GatedTransaction {
     collection: CollectionInfo,
     documents: readonly ValueObject[],
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
+    this.#mustDecrypt(collection);
     const results = await super.insertMany(collection, documents);
     return results.map((one) => ('error' in one ? one : this.#result(collection, one)));
+  }
+
+  override async insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
+    this.#mustDecrypt(rows.collection);
+    return super.insertRows(rows);
   }
 
   override async put(
@@ -182,7 +191,10 @@ export class DecryptingTransaction extends GatedTransaction {
     });
   }
 
-  /** Tokens would tell of values, and a document that was read encrypted would be written back encrypted twice. */
+  /**
+   * Whoever searches or writes a value of their choice learns which entities have its tokens. And a document that
+   * was read encrypted would be written back encrypted twice.
+   */
   #mustDecrypt(collection: CollectionInfo): void {
     if (!hasServerKeys(collection)) return;
     const { principal } = this.#owner;

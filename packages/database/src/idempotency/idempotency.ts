@@ -8,7 +8,9 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { ungated } from '../access/gated-transaction.ts';
+import type { Decide } from '../access/permission.ts';
 import { nameOf, type Owner } from '../access/principal.ts';
+import { hasReadRights, readRightsOf, type ReadRights } from '../access/read-rights.ts';
 import type { Caller } from '../caller.ts';
 import { encryptedNamespaces } from '../encryption/decrypting-transaction.ts';
 import type { DocumentCipher } from '../encryption/document-cipher.ts';
@@ -35,12 +37,14 @@ export interface KeptAnswer {
 export class Idempotency {
   readonly #store: Store;
   readonly #cipher: DocumentCipher;
+  readonly #decide: Decide;
   /** Keys of running requests: a repetition waits until the first request has ended. */
   readonly #busy = new ShortLivedMap<string, Promise<unknown>>();
 
-  constructor(store: Store, cipher: DocumentCipher) {
+  constructor(store: Store, cipher: DocumentCipher, decide: Decide) {
     this.#store = store;
     this.#cipher = cipher;
+    this.#decide = decide;
   }
 
   /**
@@ -62,7 +66,8 @@ export class Idempotency {
     }
     const turn = work(
       new KeyedWrite(this.#store, this.#cipher, {
-        namespace: caller.namespace,
+        owner: caller,
+        decide: this.#decide,
         name,
         fingerprint: idempotency.fingerprint,
       }),
@@ -83,7 +88,8 @@ export class Idempotency {
 export class KeyedWrite {
   readonly #store: Store;
   readonly #cipher: DocumentCipher;
-  readonly #namespace: string;
+  readonly #owner: Owner;
+  readonly #decide: Decide;
   readonly #name: string;
   readonly #fingerprint: string;
 
@@ -91,14 +97,16 @@ export class KeyedWrite {
     store: Store,
     cipher: DocumentCipher,
     {
-      namespace,
+      owner,
+      decide,
       name,
       fingerprint,
-    }: Readonly<Record<'namespace' | 'name' | 'fingerprint', string>>,
+    }: Readonly<{ owner: Owner; decide: Decide; name: string; fingerprint: string }>,
   ) {
     this.#store = store;
     this.#cipher = cipher;
-    this.#namespace = namespace;
+    this.#owner = owner;
+    this.#decide = decide;
     this.#name = name;
     this.#fingerprint = fingerprint;
   }
@@ -127,7 +135,8 @@ export class KeyedWrite {
             provisional: formatTimestamp(transaction.provisionalVersion),
             ...this.#stored(text, transaction),
           };
-    const body = { ...kept } as ValueObject;
+    const rights = readRightsOf(ungated(transaction).catalog, this.#owner, this.#decide);
+    const body = { ...kept, ...(rights && { rights }) } as ValueObject;
     transaction.rememberAnswer(this.#name, { fingerprint: this.#fingerprint, body });
   }
 
@@ -152,18 +161,21 @@ export class KeyedWrite {
 
   /** The answer may repeat what is encrypted in the documents. */
   #stored(text: string, transaction: Transaction): Pick<StoredAnswer, 'body' | 'encrypted'> {
-    if (!encryptedNamespaces(ungated(transaction).catalog).has(this.#namespace))
+    if (!encryptedNamespaces(ungated(transaction).catalog).has(this.#owner.namespace))
       return { body: text };
-    return { encrypted: this.#cipher.keyrings.encryptText(this.#namespace, this.#name, text) };
+    return {
+      encrypted: this.#cipher.keyrings.encryptText(this.#owner.namespace, this.#name, text),
+    };
   }
 
   #endIfKnown(known: RememberedAnswer | undefined): void {
     if (known === undefined) return;
     if (known.fingerprint === fencedPrefix + this.#fingerprint) throw fencedOff();
     if (known.fingerprint === this.#fingerprint) {
-      const { encrypted, ...body } = known.body as StoredAnswer;
+      const { encrypted, rights, ...body } = known.body as StoredAnswer;
+      if (!hasReadRights(this.#owner, this.#decide, rights)) throw answerWithheld();
       if (encrypted === undefined) throw new CarriedOut(keptOf(known));
-      const text = this.#cipher.keyrings.decryptText(this.#namespace, this.#name, encrypted);
+      const text = this.#cipher.keyrings.decryptText(this.#owner.namespace, this.#name, encrypted);
       throw new CarriedOut(keptOf({ ...known, body: objectFrom({ ...body, body: text }) }));
     }
     throw themisError('IDEMPOTENCY_MISMATCH', {
@@ -200,6 +212,15 @@ function fencedOff(): Error {
   });
 }
 
+/** The user has lost rights since the first request, or repeats it with an API key that has fewer. */
+function answerWithheld(): Error {
+  return themisError('PERMISSION_DENIED', {
+    message:
+      'the request with this Idempotency-Key was carried out before; its answer needs all the rights to read that it was sent with then',
+    details: { header: 'Idempotency-Key' },
+  });
+}
+
 /** The longest answer that is stored, in characters. */
 const keptMax = 1024 * 1024;
 
@@ -209,6 +230,8 @@ interface StoredAnswer {
   /** In the place of `body` where the namespace has encrypted attributes. */
   readonly encrypted?: string;
   readonly oversize?: number;
+  /** What the first request could read, unless that was everything. */
+  readonly rights?: ReadRights;
 }
 
 function keptOf({ body, timestamp }: RememberedAnswer): KeptAnswer {

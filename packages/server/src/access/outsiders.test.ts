@@ -155,3 +155,55 @@ test('a role of your own acts at once when it changes, and stays while it is use
     'INVALID_FIELD',
   );
 });
+
+describe('a writer who may not decrypt', () => {
+  const keyFor = async (grants: object[]): Promise<Record<string, string>> => {
+    const { key } = (await asRoot('POST', '/api/admin/api-keys', { user: 'root', grants })).json;
+    return { authorization: `Bearer ${key}` };
+  };
+  let headers: Record<string, string>;
+  beforeAll(async () => {
+    await asRoot('PUT', '/api/admin/roles/clerk', {
+      permissions: ['entity:read', 'entity:write', 'query:run'],
+    });
+    await asRoot('POST', '/collections', { name: 'notes' });
+    headers = await keyFor(everywhere('clerk'));
+  });
+
+  test('gets no tokens for values of their choice', async () => {
+    const entity = { pin: 'secret-1' };
+    for (const [path, json] of [
+      ['/entity/cards', entity],
+      ['/query/aql', { query: 'INSERT { pin: "secret-1" } INTO cards RETURN NEW' }],
+      ['/query/aql', { query: 'FOR pin IN 1..500 INSERT { pin } INTO cards' }],
+      ['/batch/put', { items: [{ collection: 'cards', entity }] }],
+    ] as const)
+      expect((await server.send('POST', path, { json, headers })).text).toContain('encrypted:read');
+    const imported = await server.send('POST', '/collections/cards/import', {
+      body: JSON.stringify(entity),
+      headers: { ...headers, 'content-type': 'application/x-ndjson' },
+    });
+    expect(imported.text).toContain('encrypted:read');
+  });
+
+  test('gets a kept answer only if it was made with no more rights', async () => {
+    const json = {
+      query: 'LET c = DOCUMENT("cards/1") INSERT {} INTO notes RETURN [c.pin, NEW._key]',
+    };
+    const send = (who: object, key: string): Promise<TestAnswer> =>
+      server.send('POST', '/query/aql', { json, headers: { ...who, 'idempotency-key': key } });
+    const only = (...collections: string[]): Promise<object> =>
+      keyFor([{ role: 'editor', namespaces: ['*'], collections }]);
+    const narrow = [headers, await only('notes')];
+    for (const [n, wide] of [root, await only('notes', 'cards')].entries()) {
+      expect((await send(wide, `wide-${n}`)).text).toContain('secret-1');
+      for (const who of narrow)
+        expect((await send(who, `wide-${n}`)).code).toBe('PERMISSION_DENIED');
+    }
+    for (const [n, who] of narrow.entries()) {
+      const [row] = (await send(who, `narrow-${n}`)).json.results;
+      for (const again of [who, root])
+        expect((await send(again, `narrow-${n}`)).json.results).toEqual([row]);
+    }
+  });
+});

@@ -81,8 +81,8 @@ export class Access {
   #nextCatchUp: Promise<void> | undefined;
   #lastCatchUp: Promise<void> = Promise.resolve();
   #caughtUpMs = -Infinity;
-  /** Passwords that were right, by the header they came in, with the stored hash they matched. */
-  readonly #basic = new Map<string, { readonly user: string; readonly password: string }>();
+  /** The password that was right last, by address and user: its header, and the stored hash it matched. */
+  readonly #basic = new Map<string, { readonly value: string; readonly password: string }>();
   /** Tokens that `#book` has, by the header they came in, so that few requests need a hash. */
   readonly #bearers = new Map<string, { readonly principal: Principal; readonly endsMs: number }>();
   readonly #checking = new Map<string, Promise<Principal>>();
@@ -249,34 +249,43 @@ export class Access {
   }
 
   #ofBasic(value: string, address: string): Principal | Promise<Principal> {
-    const known = this.#basic.get(value);
-    if (
-      known !== undefined &&
-      this.#book.user(known.user)?.password === known.password &&
-      !this.#hasExpired(known.user)
-    ) {
-      return { type: 'user', name: known.user };
-    }
-    const checking = this.#checking.get(value);
-    if (checking !== undefined) return checking;
-    const check = this.#checkBasic(value, address).finally(() => this.#checking.delete(value));
-    this.#checking.set(value, check);
-    return check;
-  }
-
-  async #checkBasic(value: string, address: string): Promise<Principal> {
     const text = Buffer.from(value, 'base64').toString();
     const colon = text.indexOf(':');
     if (colon === -1) throw unauthenticated('the header Authorization holds no user and password');
     const name = text.slice(0, colon);
+    const pair = `${address} ${name}`;
+    const known = this.#basic.get(pair);
+    if (
+      known?.value === value &&
+      this.#book.user(name)?.password === known.password &&
+      !this.#hasExpired(name)
+    ) {
+      return { type: 'user', name };
+    }
+    // After one guess the right password has to pass the guard too, or a blocked sender could go on guessing.
+    this.#basic.delete(pair);
+    const attempt = `${address} ${value}`;
+    const checking = this.#checking.get(attempt);
+    if (checking !== undefined) return checking;
+    const check = this.#checkBasic(name, text.slice(colon + 1), address)
+      .then((password): Principal => {
+        if (password !== undefined) this.#basic.set(pair, { value, password });
+        if (this.#basic.size > basicMax) this.#basic.delete([...this.#basic.keys()][0]!);
+        return { type: 'user', name };
+      })
+      .finally(() => this.#checking.delete(attempt));
+    this.#checking.set(attempt, check);
+    return check;
+  }
+
+  /** Resolves to the stored hash that the password matches. */
+  async #checkBasic(name: string, given: string, address: string): Promise<string | undefined> {
     // The user may have been created, or the password changed, on another node a moment ago.
     await this.catchUp();
     // Read before the check: if the password is changed meanwhile, the old one must not be remembered as right.
     const password = this.#book.user(name)?.password;
-    const principal = await this.logIn(name, text.slice(colon + 1), address);
-    if (password !== undefined) this.#basic.set(value, { user: name, password });
-    if (this.#basic.size > basicMax) this.#basic.delete([...this.#basic.keys()][0]!);
-    return principal;
+    await this.logIn(name, given, address);
+    return password;
   }
 
   get #hasJustCaughtUp(): boolean {

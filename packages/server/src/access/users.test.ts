@@ -1,6 +1,8 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { themisError } from '@themisdb/protocol';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { routes } from '../http/routes/index.ts';
 import { startTestServer, type TestAnswer, type TestServer } from '../testing/test-server.ts';
+import { LoginGuard } from './login-guard.ts';
 
 const everywhere = ['*'];
 const admin = { authorization: `Basic ${btoa('root:correct horse')}` };
@@ -263,4 +265,24 @@ test('guessing gets slow, for the one who guesses', async () => {
   expect(codes.filter((code) => code === 'UNAUTHENTICATED')).toHaveLength(6);
   expect(codes.filter((code) => code === 'TOO_MANY_REQUESTS')).toHaveLength(6);
   expect((await server.send('GET', '/entity/c/a', { headers: admin })).status).toBe(200);
+});
+
+test('a blocked guesser cannot tell the right password, even if its user has just sent it', async () => {
+  const json = {
+    name: 'greta',
+    password: 'the right one',
+    grants: [{ role: 'viewer', namespaces: ['*'] }],
+  };
+  await server.send('POST', '/api/admin/users', { json, headers: admin });
+  const guess = async (password: string): Promise<number> => {
+    const headers = { authorization: `Basic ${btoa(`greta:${password}`)}` };
+    return (await server.send('GET', '/auth/whoami', { headers })).status;
+  };
+  expect(await guess(json.password)).toBe(200);
+  // A real block lasts a second, which may be over too soon on a busy machine.
+  const block = vi
+    .spyOn(LoginGuard.prototype, 'attempt')
+    .mockRejectedValue(themisError('TOO_MANY_REQUESTS', { message: 'blocked' }));
+  onTestFinished(() => block.mockRestore());
+  expect([await guess('one more'), await guess(json.password)]).toEqual([429, 429]);
 });

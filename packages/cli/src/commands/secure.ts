@@ -3,7 +3,7 @@ import { isIdentityName, type Profile } from '@themisdb/pki';
 import { capabilities } from '@themisdb/protocol';
 import { makePassword } from '@themisdb/server';
 import { ask } from '../ask.ts';
-import { placeOf, type NodePlace } from '../secure/addresses.ts';
+import { placeOf, type NodePlace, withPort } from '../secure/addresses.ts';
 import { ClusterFolder } from '../secure/cluster-folder.ts';
 import { profileOf, type LimitFlags } from '../secure/node-profile.ts';
 import type { Terminal } from '../terminal.ts';
@@ -127,11 +127,12 @@ function extend(folder: ClusterFolder, flags: Flags, profile: Profile, { stdout 
     );
   }
   if (flags.add !== undefined) {
-    const node = folder.addNode(placeOf(flags.add), profile);
+    const place = placeOf(flags.add);
+    const node = folder.addNode(place, profile);
     stdout.write(
       profile.role === 'router'
         ? `${path}/node${node}: start it on ${flags.add}; a router need not be added\n`
-        : `${path}/node${node}: start it on ${flags.add}, then run: themisdb node add ${node} --endpoint ${flags.add}\n(With a single shard, add it to cluster.peers of the others instead of giving --endpoint.)\n`,
+        : `${path}/node${node}: start it on ${flags.add}, then run: themisdb node add ${node} --endpoint ${withPort(place.host, place.port)}\n(With a single shard, add it to cluster.peers of the others instead of giving --endpoint.)\n`,
     );
   }
   for (const kind of ['user', 'operator'] as const) {

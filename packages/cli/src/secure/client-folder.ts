@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClientTls } from '@themisdb/client';
+import { readCertificates } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 
 /** What `themisdb secure` made for a person: a certificate, and where the nodes are. */
@@ -10,7 +11,7 @@ export interface ClientFolder {
   readonly url: string | undefined;
 }
 
-/** Somebody with a password or an API key needs only `root.crt`. CONFIG_INVALID if a file is missing. */
+/** Somebody with a password or an API key needs only `root.crt`. CONFIG_INVALID if a file is missing or unusable. */
 export function clientFolder(folder: string): ClientFolder {
   const read = (name: string): string => {
     const path = join(folder, name);
@@ -19,12 +20,28 @@ export function clientFolder(folder: string): ClientFolder {
       message: `THEMIS_CERTS: there is no ${path}; themisdb secure makes such a folder, as shop/admin`,
     });
   };
+  const readCertificate = (name: string): string => {
+    const text = read(name);
+    const fault = faultOf(text);
+    if (fault === undefined) return text;
+    throw themisError('CONFIG_INVALID', {
+      message: `THEMIS_CERTS: ${join(folder, name)} ${fault}`,
+    });
+  };
   const hasOwn = ['client.crt', 'client.key'].some((name) => existsSync(join(folder, name)));
   return {
     tls: {
       ca: read('root.crt'),
-      ...(hasOwn && { cert: read('client.crt'), key: read('client.key') }),
+      ...(hasOwn && { cert: readCertificate('client.crt'), key: read('client.key') }),
     },
     url: existsSync(join(folder, 'url')) ? read('url').trim() : undefined,
   };
+}
+
+/** A server hangs up on such a certificate without saying why. */
+function faultOf(text: string): string | undefined {
+  const validTo = readCertificates(text)?.[0]?.validTo;
+  if (validTo === undefined) return 'is not a certificate in PEM form, or it is cut short';
+  if (Date.parse(validTo) > Date.now()) return undefined;
+  return `expired on ${validTo}; make a new one with: themisdb secure --in FOLDER --renew`;
 }

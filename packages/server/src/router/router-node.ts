@@ -107,7 +107,7 @@ export class RouterNode {
       await env.timers.sleep(retryMs);
     } while (env.clock.monotonicMs() < endMs && !carrier.isGone);
     throw themisError('NO_LEADER', {
-      message: `this router reaches no node of the cluster ${config.cluster.id}: are those in cluster.peers running?`,
+      message: `this router reaches no node of the cluster ${config.cluster.id}: are those in cluster.peers running, and do they accept this router?`,
     });
   }
 

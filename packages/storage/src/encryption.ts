@@ -1,5 +1,5 @@
 import { searchesOf, tokenNames, type EncryptedSearch } from '@themisdb/protocol';
-import type { AttributePath, CollectionSpec } from './contract/catalog.ts';
+import type { AttributePath, CollectionSpec, IndexInfo } from './contract/catalog.ts';
 
 type Declared = Pick<CollectionSpec, 'encryption'>;
 
@@ -30,4 +30,15 @@ export function tokensAt(
   const [attribute, last] = path.steps as [string, string];
   const search = encryptionOf(collection, attribute)?.find((one) => tokenNames[one] === last);
   return search && { attribute, search };
+}
+
+/** The fields of an index as they were declared: an encrypted attribute stands for its tokens. */
+export function declaredFields(
+  collection: Declared,
+  { fields, paths }: IndexInfo,
+): readonly string[] {
+  return fields.map((field, n) => {
+    const attribute = paths[n]?.steps[0];
+    return attribute !== undefined && encryptionOf(collection, attribute) ? attribute : field;
+  });
 }

@@ -10,7 +10,13 @@ export type * from './contract/series.ts';
 export type * from './contract/store.ts';
 export type * from './contract/transaction.ts';
 export { openValue, sealValue } from './catalog/catalog-codec.ts';
-export { encryptionOf, hasServerKeys, tokensAt, type IndexedTokens } from './encryption.ts';
+export {
+  declaredFields,
+  encryptionOf,
+  hasServerKeys,
+  tokensAt,
+  type IndexedTokens,
+} from './encryption.ts';
 export { vectorSpecOf } from './catalog/definition.ts';
 export { parseAttributePath } from './index/attribute-path.ts';
 export { isPersistent, persistentIndex } from './index/persistent.ts';

@@ -36,7 +36,11 @@ test('with keys at the client, the server finds and guards values that it never 
   await users.put('ben', { email: 'secret-b' });
   await users.patch('anna', { note: 'secret-note' });
   expect(await users.find('email', 'secret-a')).toMatchObject([{ ...anna, note: 'secret-note' }]);
-  await expect(users.put('eve', anna)).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
+  await expect(users.put('eve', anna)).rejects.toMatchObject({
+    code: 'UNIQUE_VIOLATION',
+    message: expect.stringContaining('cannot have this email:'),
+    details: { fields: ['email'] },
+  });
   expect(sent.join()).toContain('$encrypted');
   expect(sent.join()).not.toContain('secret-');
 

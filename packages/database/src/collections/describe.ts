@@ -1,6 +1,6 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
-import { declaredFields } from '../encryption/encrypted-index.ts';
 import {
+  declaredFields,
   vectorSpecOf,
   type Catalog,
   type CollectionInfo,

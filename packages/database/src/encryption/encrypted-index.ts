@@ -35,11 +35,6 @@ export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): Ind
   return { ...spec, fields };
 }
 
-/** The fields of an index as they were declared. */
-export function declaredFields(collection: CollectionInfo, index: IndexInfo): readonly string[] {
-  return index.fields.map((field, n) => tokensAt(collection, index.paths[n])?.attribute ?? field);
-}
-
 /** The stretches of an index of tokens that hold all values of a range, and perhaps more, under one key. */
 export function tokenRanges(
   cipher: DocumentCipher,

@@ -2,6 +2,7 @@
 import { compareValues, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
+  declaredFields,
   mergeSorted,
   tokensAt,
   valueOfPath,
@@ -78,7 +79,7 @@ export async function mustBeFreeUnderOldKeys(
     for (const stretch of stretches)
       for await (const [holder] of transaction.scanIndex(collection, index, stretch))
         if (holder !== undefined && holder.uuid !== record.uuid)
-          throw valueTaken(index, plain['_key'] as string);
+          throw valueTaken(index.name, declaredFields(collection, index), plain['_key'] as string);
   }
 }
 
@@ -102,7 +103,7 @@ function tuplesOf(collection: CollectionInfo, { paths }: IndexInfo, plain: Value
   );
 }
 
-function valueTaken({ name, fields }: IndexInfo, key: string): Error {
+function valueTaken(name: string, fields: readonly string[], key: string): Error {
   return themisError('UNIQUE_VIOLATION', {
     message: `the entity with the key ${JSON.stringify(key)} cannot have these values: another one has them already, and index "${name}" is unique`,
     details: { index: name, fields, key },

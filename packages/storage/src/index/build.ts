@@ -3,8 +3,9 @@ import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import type { KvEntry } from '@themisdb/kv';
 import { decodeValue } from '../codec/decode.ts';
 import { valueAt } from '../codec/path-reader.ts';
-import type { IndexInfo } from '../contract/catalog.ts';
+import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { TransactionContext } from '../context.ts';
+import { declaredFields, encryptionOf } from '../encryption.ts';
 import { checkEnvelope, envelopeBytes } from '../envelope.ts';
 import { keyText, rangeOf, space } from '../keys.ts';
 import { PendingEntry } from '../transaction/overlay.ts';
@@ -130,7 +131,7 @@ async function bufferEntries(
     const text = keyText(key);
     const there = stored[i] ?? state.overlay.entries.get(text)?.value;
     if (claimant !== undefined && there !== undefined && !equalBytes(there, value))
-      throw notUnique(index, claimant);
+      throw notUnique(state.view.catalog.byId(index.collectionId)!, index, claimant);
     if (stored[i] !== undefined) return;
     state.overlay.entries.set(new PendingEntry(key, { index, existed: false, value }));
     state.overlay.bytes += key.length + value.length + 8;
@@ -149,10 +150,13 @@ function mustFit({ check }: EntryEncoder, document: Value): void {
   }
 }
 
-function notUnique({ name, fields, paths }: IndexInfo, document: Value): Error {
-  const values = paths.map(({ steps, expandAfter }) =>
-    shown(document, steps.slice(0, expandAfter)),
-  );
+function notUnique(collection: CollectionInfo, index: IndexInfo, document: Value): Error {
+  const { name, paths } = index;
+  const fields = declaredFields(collection, index);
+  const values = paths.map(({ steps, expandAfter }) => {
+    const text = shown(document, steps.slice(0, expandAfter));
+    return text !== 'null' && encryptionOf(collection, steps[0]!) ? 'encrypted' : text;
+  });
   const hint = values.includes('null')
     ? '; a sparse index leaves out entities without a value'
     : '';

@@ -107,7 +107,7 @@ export function checkOwners(
     if (!isFree && !isOwn) {
       state.noteRead(text);
       const holderKey = holderOf(state, draft.collection, holder, stored);
-      throw valueTaken(change, draft.key, holderKey);
+      throw valueTaken(change, draft, holderKey);
     }
     return true;
   });

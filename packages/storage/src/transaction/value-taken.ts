@@ -2,6 +2,7 @@ import { concatBytes, type Value } from '@themisdb/base';
 import { TupleReader } from '@themisdb/kv';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import { declaredFields, encryptionOf } from '../encryption.ts';
 import { claimPrefixBytes, keyText, space, type KeyText } from '../keys.ts';
 import { CommittedRecord } from '../record.ts';
 import type { TransactionState } from './state.ts';
@@ -35,12 +36,17 @@ export function holderOf(
 /** UNIQUE_VIOLATION that names the refused entity, the values of the claim, and the entity that has them. */
 export function valueTaken(
   claim: { readonly index: IndexInfo; readonly key: Uint8Array },
-  key: string,
+  { collection, key }: { readonly collection: CollectionInfo; readonly key: string },
   holder: string | undefined,
 ): Error {
-  const { name, fields } = claim.index;
+  const { name } = claim.index;
+  const fields = declaredFields(collection, claim.index);
   const values = valuesOfClaim(claim.key);
-  const shown = fields.map((field, i) => `${field} ${show(values[i] ?? null)}`).join(', ');
+  const shown = fields
+    .map((field, i) =>
+      encryptionOf(collection, field) ? `this ${field}` : `${field} ${show(values[i] ?? null)}`,
+    )
+    .join(', ');
   const other = holder === undefined ? 'another one' : `the one with the key ${show(holder)}`;
   return themisError('UNIQUE_VIOLATION', {
     message: `the entity with the key ${show(key)} cannot have ${shown}: ${other} has it already, and index "${name}" is unique`,

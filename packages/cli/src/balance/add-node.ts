@@ -89,6 +89,11 @@ export function topologyOf(client: ThemisClient): Promise<Topology> {
 async function askNode(url: string, terminal: Terminal): Promise<Topology['nodes'][number]> {
   const client = new ThemisClient({ url, tls: tlsOf(terminal) });
   try {
+    // A router would pass the next question on, and be taken for the node that answers.
+    if ((await client.request<{ is_router?: boolean }>('GET', '/livez')).is_router === true)
+      throw themisError('MEMBER_CHANGE_REFUSED', {
+        message: `${url} is a router: it stores nothing, and serves without being added`,
+      });
     const { node, nodes } = await topologyOf(client);
     return nodes.find(({ id }) => id === node)!;
   } finally {

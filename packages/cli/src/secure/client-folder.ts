@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { ClientTls } from '@themisdb/client';
 import { readCertificates } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
+import { mustBePrivate } from './private-key-file.ts';
 
 /** What `themisdb secure` made for a person: a certificate, and where the nodes are. */
 export interface ClientFolder {
@@ -28,6 +29,8 @@ export function clientFolder(folder: string): ClientFolder {
       message: `THEMIS_CERTS: ${join(folder, name)} ${fault}`,
     });
   };
+  const keyPath = join(folder, 'client.key');
+  if (existsSync(keyPath)) mustBePrivate('THEMIS_CERTS', keyPath);
   const hasOwn = ['client.crt', 'client.key'].some((name) => existsSync(join(folder, name)));
   return {
     tls: {

@@ -5,6 +5,7 @@ import type { ClientTls, OperatorKey } from '@themisdb/client';
 import { keyText } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import type { Terminal } from '../terminal.ts';
+import { mustBePrivate } from './private-key-file.ts';
 
 /** What the flags of the running command gave. Every connection that it opens signs with it. */
 const given = new WeakMap<Terminal, OperatorKey>();
@@ -27,6 +28,7 @@ export function withOperator(command: Command, terminal: Terminal): Command {
         cert: read('--operator-cert', cert),
         key: read('--operator-key', key),
       });
+      mustBePrivate('--operator-key', key);
     });
 }
 

@@ -50,6 +50,7 @@ test('flag and variable names follow from the key', () => {
 
 describe('refused', () => {
   test.each([
+    [{ flags: { 'limits-login-idle-ms': '6s' } }, 'allowed: milliseconds from 120000, as'],
     [{ flags: { prot: 1 } }, 'flag --prot is not a setting; did you mean --port?'],
     [
       { variables: { THEMIS_HOTS: 'x' } },

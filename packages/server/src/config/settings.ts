@@ -73,13 +73,14 @@ function isWithin(key: ConfigKey, value: Setting): boolean {
 
 function allowed(key: ConfigKey): string {
   if (key.choices !== undefined) return key.choices.join(', ');
+  const range = `from ${key.min ?? 0}${key.max === undefined ? '' : ` to ${key.max}`}`;
   switch (key.type) {
     case 'integer':
-      return `an integer from ${key.min} to ${key.max}${key.word === undefined ? '' : `, or ${key.word}`}`;
+      return `an integer ${range}${key.word === undefined ? '' : `, or ${key.word}`}`;
     case 'bytes':
-      return `bytes from ${key.min} to ${key.max}, as 65536, 64KiB, 16MiB or 1GiB`;
+      return `bytes ${range}, as 65536, 64KiB, 16MiB or 1GiB`;
     case 'duration':
-      return `milliseconds from ${key.min} to ${key.max}, as 500, 500ms, 30s, 5m or 1h`;
+      return `milliseconds ${range}, as 500, 500ms, 30s, 5m or 1h`;
     case 'switch':
       return 'true, false';
     case 'texts':

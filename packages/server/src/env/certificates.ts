@@ -1,5 +1,5 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import {
@@ -11,6 +11,7 @@ import {
   type Identity,
 } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
+import { isPrivateFile } from './private-file.ts';
 
 /** Which authority has to have issued the certificates of each kind. */
 const authorityFiles: Readonly<Record<Identity['kind'], string>> = {
@@ -167,13 +168,9 @@ function parse(folder: string, name: string, text: string): X509Certificate[] {
   throw invalid(folder, name, 'it is not a certificate in PEM form, or it is cut short');
 }
 
-/** Windows has no such modes. */
 function mustBePrivate(folder: string, name: string): void {
-  if (process.platform === 'win32') return;
   const path = join(folder, name);
-  const { mode, uid } = statSync(path);
-  // Kubernetes mounts secrets as files of root that the group of the process can read.
-  if ((mode & (uid === 0 ? 0o037 : 0o077)) === 0) return;
+  if (isPrivateFile(path)) return;
   throw invalid(folder, name, `others can read it; run: chmod 600 ${path}`);
 }
 

@@ -9,6 +9,7 @@ export { makeNodeDisk } from './node-disk.ts';
 export { makeJsonLog, type JsonLogOptions } from './node-log.ts';
 export { nodeNetwork } from './node-network.ts';
 export { channelPort } from './node-port.ts';
+export { isPrivateFile } from './private-file.ts';
 
 export interface NodeEnvOptions {
   /** The folder to which `Env.disk` is confined. It is created if missing. */

@@ -166,7 +166,7 @@ function uuidOfPath(path: string, namespace: string): string | undefined {
 }
 
 function sendHealth(carrier: Carrier, isWell: boolean): void {
-  const body = `${JSON.stringify({ status: isWell ? 'ok' : 'no-leader' })}\n`;
+  const body = `${JSON.stringify({ status: isWell ? 'ok' : 'no-leader', is_router: true })}\n`;
   carrier.send(
     isWell ? 200 : 503,
     ['content-type', jsonType, 'content-length', String(body.length)],

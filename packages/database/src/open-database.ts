@@ -2,6 +2,7 @@ import type { Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { QueryEngine } from '@themisdb/query';
 import type { CollectionSpec, Store } from '@themisdb/storage';
+import { takeOverRule } from './access/may-take-over.ts';
 import { isAllowed, type Decide } from './access/permission.ts';
 import { DocumentCipher } from './encryption/document-cipher.ts';
 import { Idempotency } from './idempotency/idempotency.ts';
@@ -72,22 +73,25 @@ export class OpenDatabase {
     this.queries = queries;
     this.cipher = cipher;
     this.limits = limits;
+    this.isAllowed = options.isAllowed ?? isAllowed;
+    const mayTakeOver = takeOverRule(() => store.catalog(), this.isAllowed);
     this.transactions = new OpenTransactions({
       env,
       store,
       openMax: limits.transactionsMax,
       idleMs: limits.transactionIdleMs,
       lifeMs: limits.transactionLifeMs,
+      mayTakeOver,
       makeId,
     });
     this.cursors = new Cursors({
       env,
       openMax: limits.cursorsMax,
       idleMs: limits.cursorIdleMs,
+      mayTakeOver,
       makeId,
       onFailure,
     });
-    this.isAllowed = options.isAllowed ?? isAllowed;
     this.idempotency = new Idempotency(store, cipher, this.isAllowed);
   }
 

@@ -17,6 +17,8 @@ export type Principal =
       readonly name: string;
       readonly token?: string;
       readonly certificate?: string;
+      /** Tells the password that proved it from the user's later ones. */
+      readonly passwordId?: string;
       /** The capabilities of the router that the request came through, if they limit it. */
       readonly via?: readonly string[];
     }

@@ -23,12 +23,14 @@ export async function readChanges(
   return onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
 }
 
-/** Leaves out collections that the caller may not read, also those dropped meanwhile. */
+/** Leaves out collections that the caller may not read or follow, also those dropped meanwhile. */
 function onlyVisible({ database, caller }: Session, page: ChangesPage): ChangesPage {
   const { principal, namespace } = caller;
   if (principal.type === 'anyone') return page;
-  const changes = page.changes.filter(({ collection }) =>
-    database.isAllowed(principal, { permission: 'entity:read', namespace, collection }),
+  const changes = page.changes.filter(
+    ({ collection }) =>
+      database.isAllowed(principal, { permission: 'entity:read', namespace, collection }) &&
+      database.isAllowed(principal, { permission: 'changes:read', namespace, collection }),
   );
   return { ...page, changes };
 }

@@ -22,6 +22,7 @@ import {
   type Store,
   type Transaction,
 } from '@themisdb/storage';
+import { mustBeAllowed } from '../access/permission.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustCollection } from '../collections/must-collection.ts';
 import { answerName } from '../idempotency/idempotency.ts';
@@ -69,9 +70,12 @@ export async function beginImport(
   options: ImportOptions,
 ): Promise<Importer> {
   refuseTransaction(session);
-  const { store, env } = session.database;
+  const { store, env, isAllowed } = session.database;
   const collection = mustCollection(session.catalog, session.namespace, collectionName);
-  const { idempotency } = session.caller;
+  const { idempotency, principal } = session.caller;
+  // A repeated import may write nothing, and so pass no gate, but it gets the errors of the first.
+  if (principal.type !== 'anyone')
+    mustBeAllowed(session.caller, 'entity:write', isAllowed, collection.name);
   // Everything except the lines that affects the result of the import.
   const fingerprint = JSON.stringify([collection.id, options.onDuplicate, options.keyFrom ?? null]);
   const ledger =

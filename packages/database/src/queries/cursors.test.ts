@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Value } from '@themisdb/base';
 import type { QueryRun } from '@themisdb/query';
 import { makeSimEnv } from '@themisdb/testing';
-import { anyone } from '../access/principal.ts';
+import { anyone, isOwner } from '../access/principal.ts';
 import { Cursors } from './cursors.ts';
 
 function makeCursors(): Cursors {
@@ -10,6 +10,7 @@ function makeCursors(): Cursors {
     env: makeSimEnv(1),
     openMax: 2,
     idleMs: 60_000,
+    mayTakeOver: isOwner,
     makeId: () => 'id',
     onFailure: () => undefined,
   });

@@ -1,12 +1,14 @@
 import type { Env, TimerHandle, Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
-import { isOwner, type Owner } from '../access/principal.ts';
+import type { MayTakeOver } from '../access/may-take-over.ts';
+import type { Owner } from '../access/principal.ts';
 
 export interface CursorsOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>;
   readonly openMax: number;
   readonly idleMs: number;
+  readonly mayTakeOver: MayTakeOver;
   readonly makeId: () => string;
   /** Called when closing an idle cursor fails, since no request is there to receive the error. */
   readonly onFailure: (error: unknown) => void;
@@ -148,7 +150,7 @@ export class Cursors {
   #find(id: string, owner: Owner): Cursor {
     const cursor = this.#open.get(id);
     // A caller must not learn that another one has this cursor.
-    if (cursor !== undefined && isOwner(cursor.owner, owner)) return cursor;
+    if (cursor !== undefined && this.#options.mayTakeOver(cursor.owner, owner)) return cursor;
     throw this.#notFound(id);
   }
 

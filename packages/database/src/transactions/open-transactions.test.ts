@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
-import { anyone } from '../access/principal.ts';
+import { anyone, isOwner } from '../access/principal.ts';
 import { OpenTransactions, type TransactionUser } from './open-transactions.ts';
 
 const user: TransactionUser = {
@@ -22,6 +22,7 @@ function begin(end: Error): { transactions: OpenTransactions; id: string } {
     openMax: 1,
     idleMs: 1000,
     lifeMs: 1000,
+    mayTakeOver: isOwner,
     makeId: () => 'one',
   });
   return { transactions, id: transactions.begin(user, {}, undefined).id };

@@ -1,6 +1,7 @@
 import { hasCode, isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Store, Timestamp, Transaction, TransactionOptions, Turn } from '@themisdb/storage';
+import type { MayTakeOver } from '../access/may-take-over.ts';
 import { isOwner, type Owner } from '../access/principal.ts';
 import type { Caller } from '../caller.ts';
 import type { Waiter } from './keyed-lock.ts';
@@ -11,6 +12,7 @@ export interface OpenTransactionsOptions {
   readonly openMax: number;
   readonly idleMs: number;
   readonly lifeMs: number;
+  readonly mayTakeOver: MayTakeOver;
   readonly makeId: () => string;
 }
 
@@ -238,7 +240,10 @@ export class OpenTransactions {
     const entry = this.#open.get(id) ?? this.#ended.get(id);
     const { namespace, principal } = user;
     // Another user must not learn that there is one.
-    if (entry === undefined || !isOwner({ ...entry.owner, namespace }, { namespace, principal })) {
+    if (
+      entry === undefined ||
+      !this.#options.mayTakeOver(entry.owner, { ...entry.owner, principal })
+    ) {
       throw themisError('TRANSACTION_NOT_FOUND', {
         message: `there is no open transaction ${JSON.stringify(id.slice(0, 100))}: it ended, expired or never existed`,
       });

@@ -27,6 +27,7 @@ export interface AccessChange {
   users(): readonly UserRecord[];
   tokens(): readonly TokenRecord[];
   roles(): readonly RoleRecord[];
+  isRevoked(serial: string): boolean;
   readonly hasSecret: boolean;
   put(record: AccessRecord): Promise<void>;
   remove(record: AccessRecord): Promise<void>;
@@ -106,6 +107,7 @@ export class AccessStore {
         users: () => records.filter(isUser),
         tokens: () => records.filter(isToken),
         roles: () => records.filter(isRole),
+        isRevoked: (serial) => records.some((one) => isRevocation(one) && one.serial === serial),
         hasSecret: after.has('secret'),
         async put(record) {
           after.set(keyOf(record), record);

@@ -4,7 +4,9 @@ import {
   anyone,
   stranger,
   type Decide,
+  type Need,
   type OpenDatabase,
+  type Permission,
   type Principal,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
@@ -56,6 +58,11 @@ const pollMs = 250;
 const catchUpMs = 100;
 /** A node that is cut off serves users for this long by the rights it knows. */
 const staleMs = 15 * 60_000;
+/** A query holds rows, and a transaction writes, that are not checked again. */
+const reliedOn: Partial<Record<Permission, readonly Permission[]>> = {
+  'query:run': ['entity:read', 'encrypted:read'],
+  'transaction:use': ['entity:write'],
+};
 
 /**
  * Finds out who sends a request, and decides what they may do. Users and tokens are kept in memory, and
@@ -82,7 +89,10 @@ export class Access {
   #lastCatchUp: Promise<void> = Promise.resolve();
   #caughtUpMs = -Infinity;
   /** The password that was right last, by address and user: its header, and the stored hash it matched. */
-  readonly #basic = new Map<string, { readonly value: string; readonly password: string }>();
+  readonly #basic = new Map<
+    string,
+    { readonly value: string; readonly password: string; readonly principal: Principal }
+  >();
   /** Tokens that `#book` has, by the header they came in, so that few requests need a hash. */
   readonly #bearers = new Map<string, { readonly principal: Principal; readonly endsMs: number }>();
   readonly #checking = new Map<string, Promise<Principal>>();
@@ -156,19 +166,21 @@ export class Access {
       if (scheme!.toLowerCase() === 'bearer') return this.#ofToken(value);
       if (scheme!.toLowerCase() === 'basic') return this.#ofBasic(value, asker.address);
     }
-    throw unauthenticated('the header Authorization must be Bearer <token> or Basic <credentials>');
+    throw unauthenticated(
+      'the header Authorization must be given once, as Bearer <token> or Basic <credentials>',
+    );
   }
 
   /** The user if the password is right. UNAUTHENTICATED, TOO_MANY_REQUESTS. */
   async logIn(name: string, password: string, address: string): Promise<Principal> {
     const found = await this.#guard.attempt({ address, user: name }, async () => {
       const stored = this.#book.user(name)?.password;
-      return (await isPassword(password, stored, this.#options.passwordCost)) ? name : undefined;
+      return (await isPassword(password, stored, this.#options.passwordCost)) ? stored : undefined;
     });
     const hasExpired = this.#hasExpired(name);
     this.#options.onLogin({ user: name, address, isRight: found !== undefined && !hasExpired });
     if (found === undefined) throw unauthenticated('the user name or the password is wrong');
-    if (!hasExpired) return { type: 'user', name };
+    if (!hasExpired) return { type: 'user', name, passwordId: hashToken(found) };
     throw unauthenticated(
       `this first password has expired; an administrator sets another with: themisdb user password ${name}`,
     );
@@ -260,7 +272,7 @@ export class Access {
       this.#book.user(name)?.password === known.password &&
       !this.#hasExpired(name)
     ) {
-      return { type: 'user', name };
+      return known.principal;
     }
     // After one guess the right password has to pass the guard too, or a blocked sender could go on guessing.
     this.#basic.delete(pair);
@@ -268,24 +280,27 @@ export class Access {
     const checking = this.#checking.get(attempt);
     if (checking !== undefined) return checking;
     const check = this.#checkBasic(name, text.slice(colon + 1), address)
-      .then((password): Principal => {
-        if (password !== undefined) this.#basic.set(pair, { value, password });
+      .then(({ password, principal }) => {
+        if (password !== undefined) this.#basic.set(pair, { value, password, principal });
         if (this.#basic.size > basicMax) this.#basic.delete([...this.#basic.keys()][0]!);
-        return { type: 'user', name };
+        return principal;
       })
       .finally(() => this.#checking.delete(attempt));
     this.#checking.set(attempt, check);
     return check;
   }
 
-  /** Resolves to the stored hash that the password matches. */
-  async #checkBasic(name: string, given: string, address: string): Promise<string | undefined> {
+  /** Resolves to the user, and the stored hash that the password matches. */
+  async #checkBasic(
+    name: string,
+    given: string,
+    address: string,
+  ): Promise<{ principal: Principal; password: string | undefined }> {
     // The user may have been created, or the password changed, on another node a moment ago.
     await this.catchUp();
     // Read before the check: if the password is changed meanwhile, the old one must not be remembered as right.
     const password = this.#book.user(name)?.password;
-    await this.logIn(name, given, address);
-    return password;
+    return { principal: await this.logIn(name, given, address), password };
   }
 
   get #hasJustCaughtUp(): boolean {
@@ -329,17 +344,17 @@ export class Access {
       const isNew = one.createdMs >= this.#startedMs && !before.isRevoked(one.serial);
       if (isNew) this.#options.onRevoked(one);
     }
-    this.onChange(
-      (principal, need) =>
-        need.permission !== 'query:run' || !this.#readsLess(before, principal, need.namespace),
-    );
+    this.onChange((principal, need) => !this.#hasLost(before, principal, need));
   }
 
-  /** A query under way may hold rows of any collection, so it ends when one of them is taken away. */
-  #readsLess(before: AccessBook, principal: Principal, namespace: string): boolean {
+  /** Whether something that work under way relies on was taken away in any collection. */
+  #hasLost(before: AccessBook, principal: Principal, work: Need): boolean {
+    const { namespace } = work;
+    const permissions = reliedOn[work.permission];
+    if (permissions === undefined) return false;
     const collections = this.#options.database.store.catalog().collections(namespace);
     return collections.some(({ name: collection }) =>
-      (['entity:read', 'encrypted:read'] as const).some((permission) => {
+      permissions.some((permission) => {
         const need = { permission, namespace, collection };
         return before.decide(principal, need) && !this.#book.decide(principal, need);
       }),

@@ -64,3 +64,33 @@ test('a right taken away is gone on every node, also for what is under way there
     while ((await node.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
   }
 });
+
+test('credentials that have just ended get no login from a node that has not heard of it', async () => {
+  const leader = await cluster.leader(admin);
+  const follower = cluster.nodes.find((node) => node !== leader);
+  const asAdmin = (method: string, path: string, json?: object): Promise<TestAnswer> =>
+    insist(leader, method, `/api/admin/${path}`, { json, headers: admin });
+  const grants = [{ role: 'viewer', namespaces: everywhere }];
+  const { id, key } = (await asAdmin('POST', 'api-keys', { user: 'root', grants })).json;
+  await asAdmin('POST', 'users', { name: 'paul', password: 'a stolen one', grants });
+  for (const [authorization, end] of [
+    [`Bearer ${key}`, () => asAdmin('DELETE', `api-keys/${id}`)],
+    [
+      `Basic ${btoa('paul:a stolen one')}`,
+      () => asAdmin('PATCH', 'users/paul', { password: 'a secret one' }),
+    ],
+  ] as const) {
+    const ask = (): Promise<TestAnswer> =>
+      insist(follower!, 'POST', '/auth/codes', { headers: { authorization } });
+    expect((await ask()).status).toBe(201);
+    await end();
+    expect.soft((await ask()).code, authorization).toBe('UNAUTHENTICATED');
+  }
+});
+
+test('only those who are let in are told who leads', async () => {
+  for (const path of ['/collections', '/livez']) {
+    const { headers } = await cluster.nodes[0]!.send('GET', path);
+    expect(headers).not.toHaveProperty('x-themis-leader');
+  }
+});

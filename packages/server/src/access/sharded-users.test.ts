@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { sleep, TestCluster } from '../testing/test-cluster.ts';
 
-test('with several shards, the first user closes an idle node, and a new key is good at once', async () => {
+test('with several shards, the first user closes an idle node, and a new key or password is good at once', async () => {
   const flags = {
     'limits-password-cost': 10,
     'cluster-shards': 2,
@@ -14,8 +14,8 @@ test('with several shards, the first user closes an idle node, and a new key is 
     password: 'correct horse',
     grants: [{ role: 'admin', namespaces: ['*'] }],
   };
-  await (await cluster.leader()).send('POST', '/api/admin/users', { json: root });
   const [follower] = await cluster.followers();
+  await (await cluster.leader()).send('POST', '/api/admin/users', { json: root });
   // This route reads no data, so it does not make the node look at the shards.
   while ((await follower!.send('GET', '/metrics')).status !== 401) await sleep(10);
   const basic = { authorization: `Basic ${btoa('root:correct horse')}` };
@@ -30,4 +30,16 @@ test('with several shards, the first user closes an idle node, and a new key is 
     const answer = await follower!.send('POST', '/collections', { json: { name }, headers });
     expect(answer.status, answer.text).toBe(201);
   }
+  const logIn = async (password: string): Promise<number> =>
+    (await follower!.send('POST', '/auth/login', { json: { user: 'anna', password } })).status;
+  await follower!.send('POST', '/api/admin/users', {
+    json: { ...root, name: 'anna' },
+    headers: basic,
+  });
+  expect(await logIn(root.password)).toBe(200);
+  await follower!.send('PATCH', '/api/admin/users/anna', {
+    json: { password: 'another horse' },
+    headers: basic,
+  });
+  expect(await logIn(root.password)).toBe(401);
 });

@@ -38,6 +38,8 @@ export interface MadeToken {
   readonly record: TokenRecord;
 }
 
+type TokenFacts = Omit<TokenRecord, 'type' | 'id' | 'hash' | 'createdMs'>;
+
 const loginLifeMs = 12 * 3_600_000;
 const codeLifeMs = 60_000;
 
@@ -98,11 +100,19 @@ export class Users {
     return { user, password };
   }
 
-  /** A new password ends all logins of the user; API keys stay. USER_NOT_FOUND, LAST_ADMIN. */
-  async alter(name: string, { password, grants }: UserChange): Promise<UserRecord> {
+  /**
+   * A new password ends all logins of the user; API keys stay. `self` is given when users change their own.
+   * USER_NOT_FOUND, LAST_ADMIN.
+   */
+  async alter(
+    name: string,
+    { password, grants }: UserChange,
+    self?: Principal,
+  ): Promise<UserRecord> {
     if (password !== undefined) await mustBeUncommon(password, name);
     const hash = password === undefined ? undefined : await this.#access.hashPassword(password);
     return this.#change(async (change) => {
+      if (self !== undefined) mustStillHold(change, self);
       const user = mustUser(change, name);
       mustKnowRoles(change, grants);
       const next = {
@@ -155,13 +165,13 @@ export class Users {
 
   /** USER_NOT_FOUND. */
   addKey({ user, label, grants, lifeMs }: NewKey): Promise<MadeToken> {
-    return this.#addToken({
+    return this.#addToken(() => ({
       kind: 'key',
       user,
       ...(label === undefined ? {} : { label }),
       ...(grants === undefined ? {} : { grants }),
       ...(lifeMs === undefined ? {} : { expiresMs: this.#clock.nowMs() + lifeMs }),
-    });
+    }));
   }
 
   async removeKey(id: string): Promise<void> {
@@ -179,12 +189,17 @@ export class Users {
 
   /** UNAUTHENTICATED, TOO_MANY_REQUESTS. */
   async logIn(name: string, password: string, address: string): Promise<MadeToken> {
-    await this.#access.logIn(name, password, address);
-    return this.#addToken({
-      kind: 'login',
-      user: name,
-      expiresMs: this.#clock.nowMs() + loginLifeMs,
+    const principal = await this.#checkPassword(name, password, address);
+    return this.#addToken((change) => {
+      mustStillHold(change, principal);
+      return { kind: 'login', user: name, expiresMs: this.#clock.nowMs() + loginLifeMs };
     });
+  }
+
+  async #checkPassword(name: string, password: string, address: string): Promise<Principal> {
+    // It may have been set on another node a moment ago.
+    await this.#access.refresh();
+    return this.#access.logIn(name, password, address);
   }
 
   /** Makes a code by which whoever opens it in a browser is logged in as the caller. */
@@ -195,37 +210,37 @@ export class Users {
       throw unauthenticated(
         'a router without the capability admin cannot ask for a code: ask a node',
       );
-    const { book } = this.#access;
-    const token = book.token(principal.token ?? '');
-    const parent = token?.kind === 'key' ? token.id : (token?.parent ?? principal.certificate);
-    // A code made with a token must not prolong it.
-    const endsMs = token?.expiresMs;
-    return this.#addToken({
-      kind: 'code',
-      user: principal.name,
-      ...limitsOf(principal.type === 'operator' ? principal : { grants: token?.grants, parent }),
-      ...(endsMs === undefined ? {} : { endsMs }),
-      expiresMs: this.#clock.nowMs() + codeLifeMs,
+    return this.#addToken((change) => {
+      const token = mustStillHold(change, principal);
+      const parent = token?.kind === 'key' ? token.id : (token?.parent ?? principal.certificate);
+      // A code made with a token must not prolong it.
+      const endsMs = token?.expiresMs;
+      return {
+        kind: 'code',
+        user: principal.name,
+        ...limitsOf(principal.type === 'operator' ? principal : { grants: token?.grants, parent }),
+        ...(endsMs === undefined ? {} : { endsMs }),
+        expiresMs: this.#clock.nowMs() + codeLifeMs,
+      };
     });
   }
 
   /** Uses up the code. UNAUTHENTICATED if it was used, is too old or never existed. */
-  async logInByCode(code: string): Promise<MadeToken> {
+  logInByCode(code: string): Promise<MadeToken> {
     const now = this.#clock.nowMs();
-    const used = await this.#change(async (change) => {
+    return this.#addToken(async (change) => {
       const hash = hashToken(code);
       const found = change.tokens().find((one) => one.kind === 'code' && one.hash === hash);
       if (found === undefined || found.expiresMs! <= now) {
         throw unauthenticated('the code is not valid: it was used, or is older than a minute');
       }
       await change.remove(found);
-      return found;
-    });
-    return this.#addToken({
-      kind: 'login',
-      user: used.user,
-      ...limitsOf(used),
-      expiresMs: Math.min(now + loginLifeMs, used.endsMs ?? Infinity),
+      return {
+        kind: 'login',
+        user: found.user,
+        ...limitsOf(found),
+        expiresMs: Math.min(now + loginLifeMs, found.endsMs ?? Infinity),
+      };
     });
   }
 
@@ -268,30 +283,32 @@ export class Users {
     { old, next }: { readonly old: string; readonly next: string },
   ): Promise<void> {
     if (principal.type !== 'user') throw unauthenticated('log in first');
-    await this.#access.logIn(principal.name, old, address);
+    const self = await this.#checkPassword(principal.name, old, address);
     if (next === old)
       throw themisError('INVALID_FIELD', {
         message: 'the new password is the old one',
         details: { path: ['new'] },
       });
-    await this.alter(principal.name, { password: next });
+    await this.alter(principal.name, { password: next }, self);
   }
 
-  async #addToken(
-    facts: Omit<TokenRecord, 'type' | 'id' | 'hash' | 'createdMs'>,
+  /** `describe` runs in the transaction that stores the token. */
+  #addToken(
+    describe: (change: AccessChange) => TokenFacts | Promise<TokenFacts>,
   ): Promise<MadeToken> {
-    const { id, text } = makeToken(facts.kind);
-    const createdMs = this.#clock.nowMs();
-    const record: TokenRecord = { type: 'token', id, hash: hashToken(text), createdMs, ...facts };
-    await this.#change(async (change) => {
+    return this.#change(async (change) => {
+      const facts = await describe(change);
+      const { id, text } = makeToken(facts.kind);
+      const createdMs = this.#clock.nowMs();
+      const record: TokenRecord = { type: 'token', id, hash: hashToken(text), createdMs, ...facts };
       mustKnowRoles(change, facts.grants);
       if (facts.certificate === undefined) mustUser(change, facts.user);
       await removeTokens(change, ({ expiresMs = Infinity }) => expiresMs <= createdMs);
       await change.put(record);
       if (!change.hasSecret)
         await change.put({ type: 'secret', secret: randomBytes(32).toString('base64') });
+      return { text, record };
     });
-    return { text, record };
   }
 
   async #change<Result>(work: (change: AccessChange) => Promise<Result>): Promise<Result> {
@@ -312,6 +329,24 @@ function limitsOf(from: { readonly [Name in keyof Limits]?: Limits[Name] | undef
     ...(capabilities === undefined ? {} : { capabilities }),
     ...(grants === undefined ? {} : { grants }),
   };
+}
+
+/**
+ * Credentials are checked when a request arrives, perhaps by a node that has not heard of their end. What outlasts
+ * the request checks them again in its transaction. Returns their token, if any. UNAUTHENTICATED.
+ */
+function mustStillHold(change: AccessChange, principal: Principal): TokenRecord | undefined {
+  if (!('name' in principal)) throw unauthenticated('log in first');
+  const { name, certificate, token: id } = principal;
+  const token = change.tokens().find((one) => one.id === id);
+  const hasEnded =
+    (id !== undefined && token === undefined) ||
+    (certificate !== undefined && change.isRevoked(certificate)) ||
+    ('passwordId' in principal &&
+      principal.passwordId !== hashToken(change.user(name)?.password ?? ''));
+  if (hasEnded)
+    throw unauthenticated('the credentials of this request have just ended: log in again');
+  return token;
 }
 
 function mustUser(change: AccessChange, name: string): UserRecord {

@@ -67,7 +67,7 @@ integers that would be rounded are refused). Errors are problem documents (RFC 9
 Headers common to all routes: \`X-Themis-Namespace\` (default \`default\`), \`X-Request-Id\` (comes back and
 stands in the log), \`X-Request-Timeout\` (milliseconds the client is willing to wait).
 
-In a cluster every answer names the leader's address in \`X-Themis-Leader\`, and what was written or read at least
+In a cluster every answer to somebody who is let in names the leader's address in \`X-Themis-Leader\`, and what was written or read at least
 in \`X-Themis-Token\`: [three nodes](../how-to/three-nodes.md).
 `;
 

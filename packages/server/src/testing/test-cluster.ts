@@ -162,12 +162,12 @@ export class TestCluster {
     await running?.stop({ graceMs: 1000 });
   }
 
-  /** The node that leads, as the others see it too. */
-  async leader(): Promise<TestNode> {
+  /** The node that leads, as the others see it too. A cluster with users wants `credentials`. */
+  async leader(credentials: Record<string, string> = {}): Promise<TestNode> {
     for (;;) {
       for (const node of this.nodes) {
         if (node.running === undefined) continue;
-        const { headers } = await node.send('GET', '/livez');
+        const { headers } = await node.send('GET', '/livez', { headers: credentials });
         const leader = this.nodes.find(({ url }) => url === headers['x-themis-leader']);
         if (leader?.running !== undefined) return leader;
       }

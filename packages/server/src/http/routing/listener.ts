@@ -179,12 +179,13 @@ export class Listener {
       await answer.stream?.[Symbol.asyncIterator]().return?.();
       return answer.status;
     }
-    const { env, config, stopping, cluster } = this.#services;
+    const { env, config, stopping, cluster, access } = this.#services;
     const isDirect = carrier.forwardedBy === undefined && carrier.isRouted !== true;
+    const isLetIn = exchange.principal.type !== 'stranger' || access.book.isOpen;
     const options = {
       requestId: exchange.requestId,
       closeConnection: stopping.aborted || carrier.isMuchLeft(config.limits.bodyBytesMax),
-      leaderUrl: isDirect ? cluster.leaderUrl : undefined,
+      leaderUrl: isDirect && isLetIn ? cluster.leaderUrl : undefined,
       shardMap: isDirect && cluster.shards.size > 1 ? clientMap(this.#services).version : undefined,
     };
     if (answer.stream === undefined) sendWhole(carrier, answer, options);

@@ -45,6 +45,8 @@ export async function runRoute(
       // Without a body there is nothing to await, which keeps point reads fast.
       input = reading instanceof Promise ? await reading : reading;
     }
+    // The right may have been taken away while the body arrived.
+    if (exchange.denied !== undefined) throw exchange.denied;
     if (isOrder(route)) await mustBeSigned(route, exchange, input.body);
     const run = (): Promise<Answer> | Answer => route.handle(exchange, input as never);
     if (route.audit === undefined) return exchange.inTime(run());

@@ -55,6 +55,8 @@ export class HttpFront {
   ): Promise<HttpFront> {
     const principals = new WeakMap<Socket, Principal>();
     const server = makeServer(certificates, principals, {
+      // Node would keep the first of two Authorization headers, and a proxy may have checked the second.
+      joinDuplicateHeaders: true,
       headersTimeout: headersTimeoutMs,
       // Bodies have a time limit of their own (`body.ts`), because an import may take hours.
       requestTimeout: 0,

@@ -101,7 +101,7 @@ test('a defect in a handler is answered, logged under its request id, and surviv
       },
     },
     metrics: new ServerMetrics(),
-    access: { identify: () => anyone },
+    access: { book: { isOpen: true }, identify: () => anyone },
     isAllowed,
     cluster: { shards: new Map() },
     data: { replica: { isAlone: true }, shards: new Map() },

@@ -32,6 +32,8 @@ export class AuditCheck {
   readonly #known = new Map<number, string>();
   #first: number | undefined;
   #last: AuditHead | undefined;
+  /** Whether an entry is as others know it, which shows that this is the log they saw. */
+  #isRecognised = false;
 
   /** `known` says how far the log had got at some moments, according to others. */
   constructor(known: readonly AuditHead[] = []) {
@@ -59,15 +61,23 @@ export class AuditCheck {
     if (last !== undefined && entry.previous !== last.hash) return `entry ${last.n} was changed`;
     this.#first ??= entry.n;
     this.#last = { n: entry.n, hash: hashOfLine(line) };
-    if ((this.#known.get(entry.n) ?? this.#last.hash) === this.#last.hash) return undefined;
-    return `entry ${entry.n} or one before it was changed, and all after it were written anew`;
+    const known = this.#known.get(entry.n);
+    if (known === undefined) return undefined;
+    if (known !== this.#last.hash)
+      return `entry ${entry.n} or one before it was changed, and all after it were written anew${this.#otherCause}`;
+    this.#isRecognised = true;
+    return undefined;
   }
 
   /** Returns what is wrong with the end, after all lines. */
   end(): string | undefined {
     const last = Math.max(0, ...this.#known.keys());
     if (last <= this.entries) return undefined;
-    return `the end is missing: there were ${last} entries, and ${this.entries} are left`;
+    return `the end is missing: there were ${last} entries, and ${this.entries} are left; the log was cut${this.#otherCause}`;
+  }
+
+  get #otherCause(): string {
+    return this.#isRecognised ? '' : ', or else the node was wiped or replaced and began a new log';
   }
 }
 

@@ -60,6 +60,17 @@ test('a line changed, removed or moved is named, and so are an end cut off or wr
   expect(faultOf(anew, [head, headAnew])).toMatch(/^entry 10 or one before it was changed/);
 });
 
+test('a new log fails, and may be that of a wiped node unless a part of it is known', async () => {
+  const { lines, head } = await tenEntries();
+  const fresh = await openLog(new MemoryFile());
+  for (let n = 0; n < 12; n++) await fresh.record('LOGIN', { user: 'anna' });
+  const { lines: others } = await fresh.read(0);
+  expect(faultOf(others, [head])).toMatch(/was changed.*wiped or replaced/);
+  expect(faultOf(others.slice(0, 2), [head])).toMatch(/was cut.*wiped or replaced/);
+  const early = { n: 1, hash: hashOfLine(lines[0]!) };
+  expect(faultOf(lines.slice(0, 8), [early, head])).toMatch(/the log was cut$/);
+});
+
 test('the chain goes on after a restart, without an entry that a crash has cut short', async () => {
   const file = new MemoryFile();
   const first = await openLog(file);

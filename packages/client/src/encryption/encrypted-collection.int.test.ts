@@ -94,4 +94,15 @@ test('prefixes and ranges find by index what they would find in plaintext', asyn
   expect(await byIndex('_key', people.find('name', names[3]))).toEqual(['k3']);
   expect(sent.join()).not.toMatch(/secret-|1970-/);
   await expect(people.findByPrefix('n', '4')).rejects.toThrow(/not encrypted with "prefix"/);
+  for (const [range, named] of [
+    [{ from: 1, to: 2 }, '"from"'],
+    [{ min: 1, lt: 2 }, '"lt"'],
+    [{ max: new Date('soon') }, 'max is Invalid Date'],
+    [[1, 2], 'Array'],
+    [1, 'Number'],
+  ] as const)
+    await expect(people.findInRange('n', range as never)).rejects.toMatchObject({
+      code: 'INVALID_FIELD',
+      message: expect.stringContaining(named),
+    });
 });

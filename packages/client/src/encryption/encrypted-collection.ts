@@ -86,9 +86,10 @@ export class EncryptedCollection<T extends object = Attributes> {
   }
 
   /** The documents in which an attribute with "range" is not null and within the bounds, sorted by it as in AQL. */
-  findInRange(field: keyof T & string, { min, max }: ValueRange): Promise<Entity<T>[]> {
-    const lower = valueOf(min);
-    const upper = valueOf(max) ?? undefined;
+  async findInRange(field: keyof T & string, range: ValueRange): Promise<Entity<T>[]> {
+    mustBeRange(range);
+    const lower = valueOf(range.min);
+    const upper = valueOf(range.max) ?? undefined;
     return this.#search(field, 'range', {
       cover: (mac) => rangeCover(mac, lower, upper),
       fits: (value) =>
@@ -181,6 +182,23 @@ export class EncryptedCollection<T extends object = Attributes> {
       return [field, isPlain ? value : await change(field, value)] as const;
     });
     return Object.fromEntries(await Promise.all(entries));
+  }
+}
+
+/** A bound that is not understood would count as left out, and everything would be found. INVALID_FIELD. */
+function mustBeRange(range: unknown): void {
+  const refusal = (fault: string): Error =>
+    themisError('INVALID_FIELD', {
+      message: `findInRange takes the bounds { min, max }, but ${fault}`,
+    });
+  if (typeof range !== 'object' || range === null || range instanceof Date || Array.isArray(range))
+    throw refusal(
+      `was given a value of type ${Object.prototype.toString.call(range).slice(8, -1)}`,
+    );
+  for (const [name, bound] of Object.entries(range)) {
+    if (name !== 'min' && name !== 'max') throw refusal(`was given ${JSON.stringify(name)}`);
+    if (Number.isNaN(bound instanceof Date ? bound.getTime() : bound))
+      throw refusal(`${name} is ${String(bound)}`);
   }
 }
 

@@ -17,7 +17,7 @@ export type Principal =
       readonly name: string;
       readonly token?: string;
       readonly certificate?: string;
-      /** Tells the password that proved it from the user's later ones. */
+      /** Tells the password that proved it, or having none for single sign-on, from the user's later ones. */
       readonly passwordId?: string;
       /** The capabilities of the router that the request came through, if they limit it. */
       readonly via?: readonly string[];

@@ -11,10 +11,12 @@ import {
 } from '@themisdb/database';
 import type { RevocationRecord, RoleRecord, TokenRecord, UserRecord } from './access-records.ts';
 import { passes } from './router-limits.ts';
+import { passwordIdOf } from './token.ts';
 
 interface KnownUser {
   readonly record: UserRecord;
   readonly rights: Rights;
+  readonly passwordId: string;
 }
 
 interface KnownToken {
@@ -78,7 +80,11 @@ export class AccessBook {
     ]);
     for (const record of revocations) this.#revocations.set(record.serial, record);
     for (const record of users) {
-      this.#users.set(record.name, { record, rights: new Rights(record.grants, this.roles) });
+      this.#users.set(record.name, {
+        record,
+        rights: new Rights(record.grants, this.roles),
+        passwordId: passwordIdOf(record.password),
+      });
     }
     for (const record of tokens) {
       const rights =
@@ -130,7 +136,9 @@ export class AccessBook {
       const hasEnded = principal.token !== undefined && !this.#tokens.has(principal.token);
       return !hasEnded && roleOf(principal.capabilities).rights.allow(need);
     }
-    if (this.#users.get(principal.name)?.rights.allow(need) !== true) return false;
+    const user = this.#users.get(principal.name);
+    if (user?.rights.allow(need) !== true) return false;
+    if (principal.passwordId !== undefined) return principal.passwordId === user.passwordId;
     if (principal.token === undefined) return true;
     const token = this.#tokens.get(principal.token);
     return token !== undefined && (token.rights === undefined || token.rights.allow(need));

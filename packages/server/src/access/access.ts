@@ -20,7 +20,7 @@ import { LoginUses } from './login-uses.ts';
 import { OidcTokens } from './oidc.ts';
 import { tokenOfSession } from './session-cookie.ts';
 import { hashPassword, isPassword } from './password.ts';
-import { hashToken, idOfToken } from './token.ts';
+import { hashToken, idOfToken, passwordIdOf } from './token.ts';
 
 export interface AccessOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -180,7 +180,7 @@ export class Access {
     const hasExpired = this.#hasExpired(name);
     this.#options.onLogin({ user: name, address, isRight: found !== undefined && !hasExpired });
     if (found === undefined) throw unauthenticated('the user name or the password is wrong');
-    if (!hasExpired) return { type: 'user', name, passwordId: hashToken(found) };
+    if (!hasExpired) return { type: 'user', name, passwordId: passwordIdOf(found) };
     throw unauthenticated(
       `this first password has expired; an administrator sets another with: themisdb user password ${name}`,
     );
@@ -232,7 +232,8 @@ export class Access {
   /** The issuer cannot speak for a user who has a password here, whatever names it gives out. */
   #ofIssuer(name: string, hasCaughtUp = false): Principal | Promise<Principal> {
     const user = this.#book.user(name);
-    if (user !== undefined && user.password === undefined) return { type: 'user', name };
+    if (user !== undefined && user.password === undefined)
+      return { type: 'user', name, passwordId: noPasswordId };
     if (!hasCaughtUp) return this.catchUp().then(() => this.#ofIssuer(name, true));
     throw unauthenticated(
       `the token is valid, but ${JSON.stringify(name.slice(0, 128))} has no access by single sign-on; an administrator gives it with: themisdb user add --oidc`,
@@ -389,6 +390,7 @@ function bearerOfSession(asker: Asker): string | undefined {
   return token === undefined ? undefined : `Bearer ${token}`;
 }
 
+const noPasswordId = passwordIdOf(undefined);
 const headerLengthMax = 8192;
 /** A token is looked up again after this time, which notes its use. */
 const bearerMs = 1000;

@@ -1,7 +1,8 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { makeConfig } from '../config/config.ts';
 import { startTestIssuer } from '../testing/test-issuer.ts';
 import { startTestServer, type TestAnswer, type TestServer } from '../testing/test-server.ts';
+import { Users } from './users.ts';
 
 const { issuer, tokenWith, wrongTokens, close } = await startTestIssuer();
 const origin = 'https://app.example';
@@ -65,6 +66,20 @@ describe('tokens of an issuer', () => {
     expect(
       (await server.send('POST', '/auth/login', { json: { user: 'anna', password: 'x' } })).status,
     ).toBe(401);
+  });
+
+  test('give no login as a later user of the name who has a password', async () => {
+    const name = 'olga';
+    await asRoot('POST', '/api/admin/users', { name, oidc: true, grants: everywhere('viewer') });
+    const late = vi.spyOn(Users.prototype, 'addCode');
+    onTestFinished(() => late.mockRestore());
+    late.mockImplementationOnce(async function (this: Users, principal) {
+      await asRoot('DELETE', `/api/admin/users/${name}`);
+      await asRoot('POST', '/api/admin/users', { name, grants: everywhere('admin') });
+      return this.addCode(principal);
+    });
+    const answer = await withToken(await tokenWith({ sub: name }), 'POST', '/auth/codes');
+    expect(answer.text).toContain('have just ended');
   });
 
   test('are refused if anything is wrong with them', async () => {
@@ -154,6 +169,25 @@ test('a role of your own acts at once when it changes, and stays while it is use
   expect((await asRoot('PUT', '/api/admin/roles/admin', { permissions })).code).toBe(
     'INVALID_FIELD',
   );
+});
+
+test('query:run and collection:read for one collection hold for all that may be read, and no others', async () => {
+  await asRoot('PUT', '/api/admin/roles/asker', { permissions: ['query:run', 'collection:read'] });
+  await asRoot('PUT', '/api/admin/roles/reader', { permissions: ['entity:read'] });
+  for (const name of ['asked', 'readable']) await asRoot('POST', '/collections', { name });
+  const grants = [
+    { role: 'asker', namespaces: ['default'], collections: ['asked'] },
+    { role: 'reader', namespaces: ['default'], collections: ['readable'] },
+  ];
+  const { key } = (await asRoot('POST', '/api/admin/api-keys', { user: 'root', grants })).json;
+  for (const name of ['readable', 'asked', 'cards']) {
+    const asked = await withToken(key, 'POST', '/query/aql', {
+      query: `FOR d IN ${name} RETURN d`,
+    });
+    const seen = await withToken(key, 'GET', `/collections/${name}`);
+    const code = name === 'readable' ? undefined : 'COLLECTION_NOT_FOUND';
+    expect([name, asked.code, seen.code]).toEqual([name, code, code]);
+  }
 });
 
 describe('a writer who may not decrypt', () => {

@@ -29,3 +29,8 @@ export function idOfToken(text: string): string | undefined {
 export function hashToken(text: string): string {
   return createHash('sha256').update(text).digest('base64url');
 }
+
+/** Tells a stored password from every other, and from having none, as a user of the OIDC issuer. */
+export function passwordIdOf(stored: string | undefined): string {
+  return hashToken(stored ?? '');
+}

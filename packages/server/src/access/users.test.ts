@@ -225,6 +225,28 @@ test('a new password ends logins, and logging out ends one', async () => {
   );
 });
 
+test('a new password ends a change feed that was opened with the old one', async () => {
+  const json = {
+    name: 'tom',
+    password: 'a stolen one',
+    grants: [{ role: 'viewer', namespaces: everywhere }],
+  };
+  await server.send('POST', '/api/admin/users', { json, headers: admin });
+  const headers = { authorization: `Basic ${btoa('tom:a stolen one')}` };
+  const stream = await server.open('GET', '/changefeed/stream', { headers });
+  onTestFinished(() => void stream.destroy());
+  const outcome = new Promise((resolve) => {
+    stream.on('error', () => resolve('ended'));
+    stream.on('data', (piece) => String(piece).includes('afterwards') && resolve('read on'));
+  });
+  await server.send('PATCH', '/api/admin/users/tom', {
+    json: { password: 'kettle moss' },
+    headers: admin,
+  });
+  await server.send('PUT', '/entity/c/afterwards', { json: {}, headers: admin });
+  expect(await outcome).toBe('ended');
+});
+
 test('the last administrator stays', async () => {
   const gone = await server.send('DELETE', '/api/admin/users/root', { headers: admin });
   expect([gone.status, gone.code]).toEqual([409, 'LAST_ADMIN']);

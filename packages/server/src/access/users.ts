@@ -8,7 +8,7 @@ import type { AccessChange } from './access-store.ts';
 import type { RoleRecord, TokenRecord, UserRecord } from './access-records.ts';
 import { mustKnowRoles, putRole, removeRole } from './own-roles.ts';
 import { makePassword, mustBeUncommon } from './password.ts';
-import { hashToken, makeToken } from './token.ts';
+import { hashToken, makeToken, passwordIdOf } from './token.ts';
 
 export interface NewUser {
   readonly name: string;
@@ -343,7 +343,7 @@ function mustStillHold(change: AccessChange, principal: Principal): TokenRecord 
     (id !== undefined && token === undefined) ||
     (certificate !== undefined && change.isRevoked(certificate)) ||
     ('passwordId' in principal &&
-      principal.passwordId !== hashToken(change.user(name)?.password ?? ''));
+      principal.passwordId !== passwordIdOf(change.user(name)?.password));
   if (hasEnded)
     throw unauthenticated('the credentials of this request have just ended: log in again');
   return token;

@@ -34,23 +34,29 @@ export async function openNative(
 /** What one key of a read came to: its value, undefined when it has none, or why it failed. */
 export type ReadResult = Uint8Array | undefined | Error;
 
-/** One native call for all keys. Each key fails on its own. */
-export async function readAll(
+/**
+ * One native call for all keys. Each key fails on its own. The batch is filled and answered past its own `get`, which
+ * would make a promise and a Buffer for every key.
+ */
+export function readAll(
   session: NativeSession,
   keys: readonly Uint8Array[],
 ): Promise<ReadResult[]> {
-  const batch = session.read({ capacity: keys.length, autoDestroy: true });
-  const results = keys.map((key) => batch.get(key));
-  batch.tryFlush();
-  return (await Promise.allSettled(results)).map((result) =>
-    result.status === 'fulfilled' ? plain(result.value) : (result.reason as Error),
-  );
+  return new Promise((resolve) => {
+    const batch = session.read({ capacity: keys.length, autoDestroy: true });
+    const columnFamily = session._columnFamily._handle;
+    batch._operations = keys.map((key) => ({ type: getOperation, key, columnFamily }));
+    batch._resize();
+    batch._onread = (errors, values) => {
+      resolve(keys.map((_, i) => errors[i] ?? (values[i] ? new Uint8Array(values[i]) : undefined)));
+      batch._onfinished(null);
+    };
+    batch.tryFlush();
+  });
 }
 
-/** The binding hands out Buffers, whose methods differ from those of a Uint8Array. */
-function plain(bytes: Uint8Array | null): Uint8Array | undefined {
-  return bytes === null ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-}
+/** `rocksdb_get` of librocksdb. */
+const getOperation = 1;
 
 /** Larger batches than this are not kept. */
 const operationsKept = 65_536;

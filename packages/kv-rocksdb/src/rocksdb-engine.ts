@@ -25,6 +25,8 @@ export interface RocksDBOptions {
    * `withReadCache`). Default 128 MiB; 0: none.
    */
   readonly cacheBytes?: number;
+  /** See `ReadCacheOptions`. */
+  readonly regionPrefixBytes?: number;
   /** Bytes collected in memory before they become a file. Default 64 MiB. */
   readonly writeBufferBytes?: number;
   /** Bytes of a data block. Default 8 KiB. */
@@ -51,7 +53,10 @@ export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
   );
   const engine = new Engine(session);
   const cacheBytes = options.cacheBytes ?? 128 * 1024 * 1024;
-  return cacheBytes > 0 ? withReadCache(engine, { bytesMax: cacheBytes, pause }) : engine;
+  const { regionPrefixBytes } = options;
+  return cacheBytes > 0
+    ? withReadCache(engine, { bytesMax: cacheBytes, pause, regionPrefixBytes })
+    : engine;
 }
 
 function pause(): Promise<void> {
@@ -99,13 +104,15 @@ class Engine implements KvEngine {
   }
 
   async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return (await this.multiGet([key], options))[0];
+    const session = this.#view(options);
+    this.#gets++;
+    return (await this.#reader.read(session, [key]))[0];
   }
 
   async multiGet(keys: readonly Uint8Array[], options?: ReadOptions): Promise<Values> {
     const session = this.#view(options);
     this.#gets += keys.length;
-    return keys.length === 0 ? [] : this.#reader.read(session, keys);
+    return keys.length === 0 ? [] : await this.#reader.read(session, keys);
   }
 
   async *scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {

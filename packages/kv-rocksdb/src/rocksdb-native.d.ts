@@ -46,7 +46,10 @@ declare module 'rocksdb-native' {
   }
 
   interface NativeReadBatch {
-    get(key: Uint8Array): Promise<Uint8Array | null>;
+    _operations: { type: number; key: Uint8Array; columnFamily: unknown }[];
+    _resize(): void;
+    _onread(errors: (Error | undefined)[], values: (ArrayBuffer | null | undefined)[]): void;
+    _onfinished(error: null): void;
     tryFlush(): void;
   }
 
@@ -69,6 +72,7 @@ declare module 'rocksdb-native' {
 
   export default class RocksDB {
     constructor(path: string, options?: NativeOptions);
+    _columnFamily: { _handle: unknown };
     ready(): Promise<void>;
     close(options?: { force?: boolean }): Promise<void>;
     snapshot(): RocksDB;

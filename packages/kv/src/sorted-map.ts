@@ -1,4 +1,5 @@
 import { compareBytes } from '@themisdb/base';
+import { KeySearch } from './key-search.ts';
 
 const chunkEntriesMax = 128;
 
@@ -11,7 +12,12 @@ interface Chunk<V> {
   /** The edition that may change this chunk in place; every other one copies it first. */
   readonly owner: Edition;
   readonly entries: MapEntry<V>[];
+  /** Dropped when the entries change. */
+  search?: KeySearch<MapEntry<V>> | undefined;
 }
+
+const keyOf = (entry: MapEntry<unknown>): Uint8Array => entry.key;
+const lastKeyOf = <V>({ entries }: Chunk<V>): Uint8Array => entries[entries.length - 1]!.key;
 
 /** Identity of the one holder that may write in place. */
 type Edition = object;
@@ -33,6 +39,8 @@ export class SortedMap<V> {
   #edition: Edition = {};
   #ownsList = true;
   #chunks: Chunk<V>[] = [];
+  /** Dropped when any chunk changes. */
+  #search: KeySearch<Chunk<V>> | undefined;
 
   fork(): SortedMap<V> {
     const copy = new SortedMap<V>();
@@ -65,12 +73,12 @@ export class SortedMap<V> {
   }
 
   put(key: Uint8Array, value: V): void {
+    const place = this.#seek(key);
     this.#ownList();
     if (this.#chunks.length === 0) {
       this.#chunks.push({ owner: this.#edition, entries: [{ key, value }] });
       return;
     }
-    const place = this.#seek(key);
     if (place.chunk === this.#chunks.length) this.#toEndOfPrevious(place);
     const entries = this.#ownChunk(place.chunk);
     const found = entries[place.at];
@@ -152,21 +160,10 @@ export class SortedMap<V> {
   /** Place of the first key not below `key`; one past the last chunk when there is none. */
   #seek(key: Uint8Array): Position {
     const chunks = this.#chunks;
-    let chunk = 0;
-    for (let high = chunks.length; chunk < high;) {
-      const middle = (chunk + high) >>> 1;
-      const { entries } = chunks[middle]!;
-      if (compareBytes(entries[entries.length - 1]!.key, key) >= 0) high = middle;
-      else chunk = middle + 1;
-    }
+    const chunk = (this.#search ??= new KeySearch(chunks, lastKeyOf)).lowerBound(key);
     if (chunk === chunks.length) return { chunk, at: 0 };
-    const { entries } = chunks[chunk]!;
-    let at = 0;
-    for (let high = entries.length; at < high;) {
-      const middle = (at + high) >>> 1;
-      if (compareBytes(entries[middle]!.key, key) >= 0) high = middle;
-      else at = middle + 1;
-    }
+    const found = chunks[chunk]!;
+    const at = (found.search ??= new KeySearch<MapEntry<V>>(found.entries, keyOf)).lowerBound(key);
     return { chunk, at };
   }
 
@@ -181,6 +178,7 @@ export class SortedMap<V> {
   }
 
   #ownList(): void {
+    this.#search = undefined;
     if (this.#ownsList) return;
     this.#chunks = this.#chunks.slice();
     this.#ownsList = true;
@@ -188,6 +186,7 @@ export class SortedMap<V> {
 
   #ownChunk(index: number): MapEntry<V>[] {
     const chunk = this.#chunks[index]!;
+    chunk.search = undefined;
     if (chunk.owner === this.#edition) return chunk.entries;
     const entries = chunk.entries.slice();
     this.#chunks[index] = { owner: this.#edition, entries };

@@ -66,3 +66,4 @@ export {
   type VerifyReport,
 } from './verify.ts';
 export { entryForm } from './log/entries.ts';
+export { ownedPrefixBytes } from './keys.ts';

@@ -147,10 +147,10 @@ export class PointMap {
   }
 }
 
-/** FNV-1a with a last mix, 32 bits. */
-export function hashKey(key: Uint8Array): number {
+/** FNV-1a of the first `length` bytes with a last mix, 32 bits. */
+export function hashKey(key: Uint8Array, length: number = key.length): number {
   let hash = 0x811c9dc5;
-  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key[i]!, 0x01000193);
+  for (let i = 0; i < length; i++) hash = Math.imul(hash ^ key[i]!, 0x01000193);
   hash ^= hash >>> 15;
   return Math.imul(hash, 0x2c1b3c6d) >>> 0;
 }

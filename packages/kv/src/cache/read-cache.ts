@@ -11,6 +11,7 @@ import type {
 } from '../engine.ts';
 import { putCount, putKey } from '../puts.ts';
 import { hashKey, PointMap } from './point-map.ts';
+import { Prewarmer } from './prewarmer.ts';
 import { Remainder, type RunSource, type View } from './remainder.ts';
 import { Run } from './run.ts';
 import { RunMap } from './run-map.ts';
@@ -25,6 +26,8 @@ export interface ReadCacheOptions {
    * gets its turn. Without it such a scan waits for nothing.
    */
   readonly pause?: (() => Promise<void>) | undefined;
+  /** Keys that share so many leading bytes may be read ahead together; see `Prewarmer`. Default: none are. */
+  readonly regionPrefixBytes?: number | undefined;
 }
 
 /**
@@ -68,6 +71,8 @@ const pointsShare = 0.4;
 /** Runs with fewer entries are not worth ending a native scan for. */
 const resumeEntriesMin = 32;
 const resumeRunsTried = 4;
+/** Longer scans fill the cache well enough by themselves. */
+const lookUpEntriesMax = 256;
 const pauseEntries = 4096;
 
 class CachedEngine implements KvEngine {
@@ -75,6 +80,7 @@ class CachedEngine implements KvEngine {
   readonly #options: ReadCacheOptions;
   readonly #runs: RunMap;
   readonly #points: PointMap;
+  readonly #prewarmer: Prewarmer | undefined;
   readonly #log = new WriteLog();
   #writesCalled = 0;
   #writesResolved = 0;
@@ -91,6 +97,10 @@ class CachedEngine implements KvEngine {
     this.#options = options;
     this.#runs = new RunMap(options.bytesMax * (1 - pointsShare));
     this.#points = new PointMap(options.bytesMax * pointsShare);
+    const { regionPrefixBytes: prefixBytes, pause } = options;
+    const freeBytes = (): number => (this.#isOff ? 0 : this.#runs.freeBytes);
+    if (prefixBytes !== undefined)
+      this.#prewarmer = new Prewarmer({ engine: this, prefixBytes, freeBytes, pause });
   }
 
   async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
@@ -304,11 +314,13 @@ class CachedEngine implements KvEngine {
     });
     const isFilling = !rest.keysOnly;
     let isStopped = true;
+    let entries = 0;
     try {
       const below = { ...options, limit: rest.left, snapshot: view.snapshot };
       for await (const batch of this.#engine.scan({ gte, lt }, below)) {
         this.#misses++;
         rest.left -= batch.length;
+        entries += batch.length;
         if (isFilling) filler.add(batch);
         yield batch;
       }
@@ -317,6 +329,7 @@ class CachedEngine implements KvEngine {
       if (isFilling && isStopped) filler.stop();
       else if (isFilling) filler.finish();
     }
+    if (!isStopped && entries <= lookUpEntriesMax) this.#prewarmer?.missed(gte, entries);
     if (resume === undefined) rest.finish();
     else if (rest.reverse) rest.hi = resume;
     else rest.lo = resume;
@@ -343,11 +356,13 @@ class CachedEngine implements KvEngine {
   }
 
   #dropKey(key: Uint8Array): void {
+    this.#prewarmer?.written(key);
     if (!this.#runs.isEmpty) this.#runs.dropKey(key);
     if (this.#points.bytes > 0) this.#points.drop(key, hashKey(key));
   }
 
   #admitKey(key: Uint8Array, hash: number, value: Uint8Array | undefined, since: number): void {
+    if (value !== undefined) this.#prewarmer?.missed(key, 1);
     if (this.#isOff || !this.#points.isWanted(hash)) return;
     if (!this.#log.keyTouchedSince(since, key)) this.#points.add(key, hash, value, since);
   }

@@ -24,6 +24,10 @@ export class RunMap {
     return this.#bytes;
   }
 
+  get freeBytes(): number {
+    return this.#bytesMax - this.#bytes;
+  }
+
   get isEmpty(): boolean {
     return this.#newest === undefined;
   }

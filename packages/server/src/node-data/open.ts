@@ -19,6 +19,7 @@ import { NodeReplicas, type NodeReplicasOptions, type Replica } from '@themisdb/
 import type { RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import {
+  ownedPrefixBytes,
   participantOf,
   SpanningStore,
   type Retention,
@@ -254,6 +255,7 @@ function openRocks(env: Env, cacheBytes: number): Promise<KvEngine> {
   return openRocksDB({
     path: env.disk.nativePath('state'),
     cacheBytes: cacheBytes > 0 ? cacheBytes : defaultCacheBytes(),
+    regionPrefixBytes: ownedPrefixBytes,
   });
 }
 

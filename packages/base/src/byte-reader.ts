@@ -1,3 +1,5 @@
+import { latin1Slice } from './bytes.ts';
+
 /** Thrown when the bytes end before the value does. */
 export class ShortBytes extends Error {}
 
@@ -49,6 +51,11 @@ export class ByteReader {
     const out = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return out;
+  }
+
+  latin1(length: number): string {
+    if (length > this.left) throw new ShortBytes();
+    return latin1Slice(this.#bytes, this.#at, (this.#at += length));
   }
 
   sized(): Uint8Array {

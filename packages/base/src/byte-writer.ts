@@ -6,13 +6,17 @@ import { assert } from './assert.ts';
  */
 export class ByteWriter {
   bytes: Uint8Array;
-  view: DataView;
   length = 0;
+  #view: DataView | undefined;
 
   /** `room` is the capacity at first, or the zeroed bytes to write into. */
   constructor(room: number | Uint8Array = 256) {
-    const bytes = (this.bytes = typeof room === 'number' ? new Uint8Array(room) : room);
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.bytes = typeof room === 'number' ? new Uint8Array(room) : room;
+  }
+
+  get view(): DataView {
+    const { bytes } = this;
+    return (this.#view ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
   }
 
   /** Makes room for `extra` more bytes. */
@@ -22,7 +26,7 @@ export class ByteWriter {
     const grown = new Uint8Array(Math.max(needed, this.bytes.length * 2));
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
-    this.view = new DataView(grown.buffer);
+    this.#view = undefined;
   }
 
   u8(value: number): void {
@@ -32,14 +36,13 @@ export class ByteWriter {
 
   u16(value: number): void {
     this.reserve(2);
-    this.view.setUint16(this.length, value);
-    this.length += 2;
+    this.bytes[this.length++] = value >>> 8;
+    this.bytes[this.length++] = value;
   }
 
   u32(value: number): void {
-    this.reserve(4);
-    this.view.setUint32(this.length, value);
-    this.length += 4;
+    this.u16(value >>> 16);
+    this.u16(value);
   }
 
   /** The low 64 bits, two's complement. */

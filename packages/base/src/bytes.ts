@@ -41,9 +41,21 @@ export function utf8Decode(bytes: Uint8Array): string {
 }
 
 const argumentsMax = 4096;
+/** By length. V8 passes the items of an array as arguments much faster than those of a Uint8Array. */
+const codeLists = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
 
-/** One character for each byte. Such strings compare like their bytes. */
+/** One character for each byte from `start` to `end`. Such strings compare like their bytes. */
+export function latin1Slice(bytes: Uint8Array, start: number, end: number): string {
+  const length = end - start;
+  if (length >= codeLists.length) return latin1Decode(bytes.subarray(start, end));
+  const codes = codeLists[length]!;
+  for (let i = 0; i < length; i++) codes[i] = bytes[start + i]!;
+  return String.fromCharCode.apply(null, codes);
+}
+
+/** `latin1Slice` of all bytes. */
 export function latin1Decode(bytes: Uint8Array): string {
+  if (bytes.length < codeLists.length) return latin1Slice(bytes, 0, bytes.length);
   if (bytes.length <= argumentsMax)
     return String.fromCharCode.apply(null, bytes as unknown as number[]);
   let text = '';

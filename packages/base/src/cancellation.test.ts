@@ -38,3 +38,15 @@ test('time aborts it, and after the end nothing does', () => {
   new Cancellation().after(timers, Infinity, () => reason('never'));
   expect(due).toHaveLength(2);
 });
+
+test('its own listeners hear the first abort, and a signal made later has its reason', () => {
+  const cancellation = new Cancellation();
+  const heard: unknown[] = [];
+  const removed = (): void => void heard.push('removed');
+  cancellation.addEventListener('abort', removed);
+  cancellation.addEventListener('abort', () => heard.push(cancellation.reason));
+  cancellation.removeEventListener('abort', removed);
+  cancellation.abort('first');
+  cancellation.abort('second');
+  expect([...heard, cancellation.signal.reason]).toEqual(['first', 'first']);
+});

@@ -1,20 +1,52 @@
 import type { Timers } from './env.ts';
 
+/** The part of an AbortSignal that is needed to follow it. */
+export interface Abortable {
+  readonly aborted: boolean;
+  readonly reason: unknown;
+  addEventListener(type: 'abort', listener: () => void): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+}
+
+export function throwIfAborted(signal: Abortable | undefined): void {
+  if (signal?.aborted === true) throw signal.reason;
+}
+
 /**
  * A signal that aborts when the first of several things happens: another signal aborts, time runs out, or
  * whatever else `abort` is subscribed to. The first reason counts. `end` gives all listeners and timers
  * back; call it when the work that the signal guards is over.
  */
-export class Cancellation {
-  readonly #controller = new AbortController();
+export class Cancellation implements Abortable {
+  #controller: AbortController | undefined;
+  #listeners: readonly (() => void)[] = [];
   #undo: (() => void)[] = [];
 
+  /** Made on first use, as it is costly. Whoever takes an `Abortable` can be given the cancellation itself. */
   get signal(): AbortSignal {
-    return this.#controller.signal;
+    return (this.#controller ??= new AbortController()).signal;
+  }
+
+  get aborted(): boolean {
+    return this.#controller?.signal.aborted ?? false;
+  }
+
+  get reason(): unknown {
+    return this.#controller?.signal.reason;
+  }
+
+  addEventListener(_type: 'abort', listener: () => void): void {
+    this.#listeners = [...this.#listeners, listener];
+  }
+
+  removeEventListener(_type: 'abort', listener: () => void): void {
+    this.#listeners = this.#listeners.filter((other) => other !== listener);
   }
 
   abort(reason?: unknown): void {
-    this.#controller.abort(reason);
+    if (this.aborted) return;
+    (this.#controller ??= new AbortController()).abort(reason);
+    for (const listener of this.#listeners) listener();
   }
 
   /** Aborts with the reason of `source`, at once if that has aborted already. */

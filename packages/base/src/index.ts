@@ -1,4 +1,5 @@
 export * from './assert.ts';
+export * from './awaitable.ts';
 export * from './byte-reader.ts';
 export * from './byte-writer.ts';
 export * from './bytes.ts';
@@ -8,6 +9,7 @@ export * from './disk-path.ts';
 export * from './env.ts';
 export * from './error.ts';
 export * from './integer.ts';
+export * from './lazy-timers.ts';
 export * from './memory-budget.ts';
 export type * from './network.ts';
 export * from './prng.ts';

@@ -72,7 +72,14 @@ export class ChannelEnd implements ShardChannel, FrameSink {
       defect: (operation: string, error: unknown) => this.#defect(operation, error),
     };
     this.#host = { ...base, over: (id) => this.#calls.delete(id) };
-    this.#servedHost = { ...base, over: (id) => this.#servedIsOver(id) };
+    this.#servedHost = {
+      ...base,
+      send: (...frame) => {
+        if (this.#served.size === 1) this.#hurry();
+        link.send(...frame);
+      },
+      over: (id) => this.#servedIsOver(id),
+    };
   }
 
   get isOpen(): boolean {
@@ -229,9 +236,9 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   ): void {
     const deadlineMs = Math.min(Math.ceil(options.deadlineMs ?? 0), deadlineMaxMs);
     this.#calls.set(call.id, call);
+    if (this.#calls.size === 1) this.#hurry();
     this.#link.send(frameTypes.request, flags, call.id, operation, deadlineMs, body);
     call.watch(options);
-    if (this.#calls.size === 1) this.#hurry();
   }
 
   /** No other frame is likely to join that of the only call. Between nodes, the messages of Raft may. */
@@ -299,7 +306,6 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   #servedIsOver(callId: number): void {
     this.#servedBytes -= this.#served.get(callId)?.requestBytes ?? 0;
     this.#served.delete(callId);
-    if (this.#served.size === 0) this.#hurry();
     this.#dropSlowPeer();
   }
 

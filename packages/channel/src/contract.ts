@@ -1,4 +1,4 @@
-import type { ThemisError } from '@themisdb/base';
+import { type Abortable, type ThemisError } from '@themisdb/base';
 
 /**
  * A connection between two parts of the system that call each other: threads of one process, or nodes.
@@ -72,7 +72,7 @@ export interface ShardChannel {
 export interface CallOptions {
   /** Time allowed for the call, from now on. Default: no deadline. */
   readonly deadlineMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: Abortable | undefined;
 }
 
 export interface DuplexAnswer {

@@ -1,4 +1,11 @@
-import type { Env, Network, NetworkConnection, ThemisError, TimerHandle } from '@themisdb/base';
+import {
+  throwIfAborted,
+  type Env,
+  type Network,
+  type NetworkConnection,
+  type ThemisError,
+  type TimerHandle,
+} from '@themisdb/base';
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CallOptions, DuplexAnswer, ShardChannel } from './contract.ts';
@@ -140,11 +147,11 @@ export class ConnectingPeer implements Peer {
   }
 
   async #waitForAttempt({ deadlineMs, signal }: CallOptions): Promise<ShardChannel | undefined> {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const ended = new AbortController();
     const isOver = new Promise<undefined>((_, reject) => {
       const onAbort = (): void => reject(signal!.reason);
-      signal?.addEventListener('abort', onAbort, { once: true });
+      signal?.addEventListener('abort', onAbort);
       ended.signal.addEventListener('abort', () => signal?.removeEventListener('abort', onAbort));
       if (deadlineMs === undefined) return;
       const message = `no connection to ${this.address} within the deadline`;

@@ -133,3 +133,21 @@ test('an order that a former leader has used up is signed again, but not for eve
   ]);
   await expect(order(new Script(...answers))).rejects.toMatchObject({ code: 'ORDER_REPEATED' });
 });
+
+test.each([
+  ['FOR d IN c RETURN d.updated', false],
+  ['FOR d IN c LIMIT 1 remove d IN c', true],
+  ['LET n=1/**/INSERT{n}INTO c', true],
+])('%s is repeated, with an idempotency key: %s', async (text, hasKey) => {
+  const script: Transport = new Script(brokenBody, body({ results: [1], has_more: false }));
+  const send = vi.spyOn(script, 'send');
+  expect(
+    await clientOf(script as Script)
+      .query(text)
+      .all(),
+  ).toEqual([1]);
+  expect(send.mock.calls.map(([{ headers }]) => 'idempotency-key' in headers)).toEqual([
+    hasKey,
+    hasKey,
+  ]);
+});

@@ -181,46 +181,42 @@ export class Caller {
     if (this.#closed) {
       throw themisError('BAD_REQUEST', { message: 'the client was closed; make a new one' });
     }
-    const { endpoints, largeIntegers } = this.#options;
-    let sent: { readonly response: TransportResponse; readonly text: string };
-    try {
-      sent = await this.#send(call, deadline, { origin, read });
-    } catch (error) {
-      endpoints.failed(origin);
-      throw error;
-    }
-    const { response, text } = sent;
-    if (isSuccess(response)) return { response, body: parseAnswer(text, response, largeIntegers) };
-    if (response.status === 503) endpoints.failed(origin);
-    throw errorFromAnswer(response.status, text);
-  }
-
-  async #send(
-    call: Call,
-    deadline: Deadline,
-    { origin, read }: Attempt,
-  ): Promise<{ readonly response: TransportResponse; readonly text: string }> {
-    const { endpoints, transport, authorization } = this.#options;
+    const { endpoints, transport, authorization, largeIntegers } = this.#options;
     const headers = this.#headers(call, deadline);
     if (call.sign !== undefined) Object.assign(headers, await call.sign());
     if (authorization !== undefined) headers['authorization'] ??= await authorization.header();
-    const response = await transport.send({
+    const request = {
       method: call.method,
       origin,
       path: call.path,
       headers,
       body: call.json === undefined ? call.body : bodyText(call.json),
-      signal: deadline.signal,
       othersWait: call.othersWait,
       isStream: read === readNothing,
-    });
-    const text = await (isSuccess(response) ? read : readText)(response);
+    };
+    let response: TransportResponse;
+    let text: string;
+    try {
+      response = await (transport.trySend?.(request, deadline) ??
+        transport.send({ ...request, signal: deadline.signal }));
+      text = await (isSuccess(response) ? read : readText)(response);
+    } catch (error) {
+      endpoints.failed(origin);
+      throw error;
+    }
+    this.#learnFrom(response, origin);
+    if (isSuccess(response)) return { response, body: parseAnswer(text, response, largeIntegers) };
+    if (response.status === 503) endpoints.failed(origin);
+    throw errorFromAnswer(response.status, text);
+  }
+
+  #learnFrom(response: TransportResponse, origin: string): void {
+    const { endpoints } = this.#options;
     endpoints.answered(origin);
     this.routes.heard(origin, response.header('x-themis-shard-map'));
     endpoints.heard(response.header('x-themis-leader'));
     const token = response.header('x-themis-token');
     if (token !== undefined && token > this.#token) this.#token = token;
-    return { response, text };
   }
 
   #consistency(call: Call): Consistency | undefined {

@@ -114,7 +114,10 @@ export function sessionFrom(options: ClientOptions): Session {
     endpoints: new Endpoints(originsOf(options), { spreadReads }),
     consistency,
     readsOwnWrites,
-    transport: options.transport ?? makeTransport({ connectionsMax, certs, tls, protocol }),
+    transport:
+      options.transport === undefined
+        ? makeTransport({ connectionsMax, certs, tls, protocol })
+        : bySendAlone(options.transport),
     retry: new RetryPolicy(options.retry, Math.random),
     timeoutMs: options.timeoutMs ?? 30_000,
     largeIntegers: options.largeIntegers ?? 'bigint',
@@ -136,4 +139,9 @@ function originsOf({ url, urls = [] }: ClientOptions): string[] {
   const all = [...(typeof url === 'string' ? [url] : (url ?? [])), ...urls];
   const given = all.length === 0 ? ['http://127.0.0.1:8080'] : all;
   return [...new Set(given.map(originOf))];
+}
+
+/** A program that brings its own transport sees every request in `send`. */
+function bySendAlone(transport: Transport): Transport {
+  return { send: (request) => transport.send(request), close: () => transport.close() };
 }

@@ -11,8 +11,8 @@ import type { Session } from './session.ts';
 
 export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, CallOptions {}
 
-/** A false match is harmless: the read then goes to the leader. */
-const modifyingWords = /\b(insert|update|replace|remove|upsert)\b/i;
+/** A false match is harmless: the read then goes to the leader, with an idempotency key. */
+const modifyingWords = /(?<![a-z])(insert|update|replace|remove|upsert)\b/i;
 
 /** A cursor whose query has run. */
 export type StartedCursor<T = unknown> = Omit<QueryCursor<T>, 'then'>;
@@ -68,12 +68,20 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   }
 
   async *pages(): AsyncIterableIterator<readonly T[]> {
+    yield* this.#pagesFrom(await this.#beginReading());
+  }
+
+  #beginReading(): Promise<QueryAnswer> {
     if (this.#isRead) {
       const message = 'the rows of a cursor can be read once; keep them, or run the query again';
       throw themisError('BAD_REQUEST', { message });
     }
     this.#isRead = true;
-    let answer = await (this.#started ??= this.#start());
+    return (this.#started ??= this.#start());
+  }
+
+  async *#pagesFrom(first: QueryAnswer): AsyncIterableIterator<readonly T[]> {
+    let answer = first;
     try {
       for (;;) {
         if (answer.results.length > 0) yield answer.results as readonly T[];
@@ -90,8 +98,10 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   }
 
   async all(): Promise<T[]> {
+    const first = await this.#beginReading();
+    if (!first.has_more) return first.results as T[];
     const rows: T[] = [];
-    for await (const page of this.pages()) rows.push(...page);
+    for await (const page of this.#pagesFrom(first)) rows.push(...page);
     return rows;
   }
 
@@ -103,15 +113,18 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
 
   async #start(): Promise<QueryAnswer> {
     const { timeoutMs, signal, consistency, ...options } = this.#options;
-    const answer = await this.#session.write({
+    const isWrite = modifyingWords.test(this.#text);
+    const call = {
       method: 'POST',
       path: '/query/aql',
       json: { query: this.#text, params: unlessEmpty(this.#params), options: unlessEmpty(options) },
-      isWrite: modifyingWords.test(this.#text),
+      isWrite,
+      isRepeatable: this.#session.transaction === undefined,
       consistency,
       timeoutMs,
       signal,
-    });
+    };
+    const answer = await (isWrite ? this.#session.write(call) : this.#session.call(call));
     return this.#keep(answer.body);
   }
 

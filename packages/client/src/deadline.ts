@@ -1,37 +1,33 @@
+import { Cancellation, lazyTimers } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
 /** Timers hold no more than 24 days. */
 const timeoutMsMax = 24 * 86_400_000;
 
+/** These keep the process alive. */
+const timers = lazyTimers({ monotonicMs: () => performance.now() }, (delayMs, run) => {
+  const timer = setTimeout(run, Math.ceil(delayMs));
+  return { cancel: () => clearTimeout(timer) };
+});
+
 /**
  * The deadline of a whole call, including retries and pauses. Its signal also aborts when the caller's
  * does.
  */
-export class Deadline {
-  readonly #controller = new AbortController();
-  readonly #timer: ReturnType<typeof setTimeout>;
+export class Deadline extends Cancellation {
   readonly #endsMs: number;
-  readonly #outer: AbortSignal | undefined;
-  readonly #onOuter = (): void => this.#controller.abort(this.#outer?.reason);
 
   constructor(wantedMs: number, outer?: AbortSignal) {
-    const timeoutMs = Math.min(wantedMs, timeoutMsMax);
+    super();
+    const timeoutMs = Math.min(wantedMs, timeoutMsMax) || 0;
     this.#endsMs = performance.now() + timeoutMs;
-    this.#outer = outer;
-    this.#timer = setTimeout(() => {
-      this.#controller.abort(
-        themisError('REQUEST_TIMEOUT', {
-          message: `no answer within the deadline of ${timeoutMs} ms`,
-          details: { timeoutMs },
-        }),
-      );
-    }, timeoutMs);
-    if (outer?.aborted) this.#onOuter();
-    else outer?.addEventListener('abort', this.#onOuter, { once: true });
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal;
+    this.after(timers, timeoutMs, () =>
+      themisError('REQUEST_TIMEOUT', {
+        message: `no answer within the deadline of ${timeoutMs} ms`,
+        details: { timeoutMs },
+      }),
+    );
+    if (outer !== undefined) this.follow(outer);
   }
 
   get remainingMs(): number {
@@ -53,11 +49,6 @@ export class Deadline {
       }, delayMs);
       signal.addEventListener('abort', onAbort, { once: true });
     });
-  }
-
-  end(): void {
-    clearTimeout(this.#timer);
-    this.#outer?.removeEventListener('abort', this.#onOuter);
   }
 }
 

@@ -187,3 +187,18 @@ function statusOf({ port }: RunningServer, { body, ...options }: RawRequest): Pr
       .end(body);
   });
 }
+
+test('requests of a burst that are cancelled while they wait at the server never begin', async () => {
+  const client = framesOf(server.url, 'burst');
+  const things = await client.createCollection({ name: 'things' });
+  const controllers = Array.from({ length: 200 }, () => new AbortController());
+  const puts = controllers.map(({ signal }, n) => things.put(`${n}`, {}, { signal }));
+  controllers.at(-1)!.abort();
+  await Promise.allSettled(puts);
+  await things.put('later', {});
+  expect([await things.get('198'), await things.get('199')]).toMatchObject([
+    { _key: '198' },
+    undefined,
+  ]);
+  await client.close();
+});

@@ -43,3 +43,13 @@ test('indented text looks as that of JSON.stringify', () => {
     JSON.stringify({ ...value, id: 0 }, undefined, 2).replace(/0(?=\n}$)/, '1234567890123456789'),
   );
 });
+
+test('a large integer is found at every offset, also behind other digits', () => {
+  for (const large of [9007199254740993n, -9007199254740993n]) {
+    expect(parseJson(String(large))).toBe(large);
+    for (let length = 0; length < 40; length++) {
+      const digits = '7'.repeat(length);
+      expect(parseJson(`["${digits}",1,${large}]`)).toEqual([digits, 1, large]);
+    }
+  }
+});

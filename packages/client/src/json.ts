@@ -9,7 +9,26 @@ export type LargeIntegers = 'bigint' | 'number';
 
 // Text without a number of sixteen digits, which is nearly all text, is handled by the built-in JSON
 // functions. A false match only costs time.
-const maybeLarge = /(?:^|[[:,\s])-?\d{16}/;
+function maybeLarge(text: string): boolean {
+  // Such a number includes one of every sixteen characters.
+  for (let at = digitsMin - 1; at < text.length; at += digitsMin) {
+    if (!isDigit(text, at)) continue;
+    let start = at;
+    while (start > 0 && isDigit(text, start - 1)) start--;
+    while (at < text.length && isDigit(text, at)) at++;
+    if (at - start >= digitsMin && beforeNumber.test(text.slice(Math.max(0, start - 2), start)))
+      return true;
+  }
+  return false;
+}
+
+const digitsMin = 16;
+const beforeNumber = /(?:^|[[:,\s])-?$/;
+
+function isDigit(text: string, at: number): boolean {
+  const code = text.charCodeAt(at);
+  return code >= 0x30 && code <= 0x39;
+}
 
 /**
  * Like JSON.stringify, but accepts bigints and writes all their digits. `indent`, such as two spaces,
@@ -18,7 +37,7 @@ const maybeLarge = /(?:^|[[:,\s])-?\d{16}/;
 export function stringifyJson(value: unknown, indent = ''): string {
   try {
     const text = JSON.stringify(value, undefined, indent);
-    return maybeLarge.test(text) ? stringifyExactly(value, indent) : text;
+    return text !== undefined && maybeLarge(text) ? stringifyExactly(value, indent) : text;
   } catch (error) {
     if (!(error instanceof TypeError && error.message.includes('BigInt'))) throw error;
     return stringifyExactly(value, indent);
@@ -27,7 +46,7 @@ export function stringifyJson(value: unknown, indent = ''): string {
 
 /** Like JSON.parse, but integers beyond Number.MAX_SAFE_INTEGER keep all digits, as `bigint`. */
 export function parseJson(text: string, largeIntegers: LargeIntegers = 'bigint'): unknown {
-  if (largeIntegers === 'number' || !maybeLarge.test(text)) return JSON.parse(text);
+  if (largeIntegers === 'number' || !maybeLarge(text)) return JSON.parse(text);
   parser ??= new JsonParser({ depthMax: 1000, attributesMax: Infinity });
   return plain(parser.parse(text, 0, text.length));
 }

@@ -1,3 +1,4 @@
+import { type Abortable } from '@themisdb/base';
 import type { Principal } from './access/principal.ts';
 
 /**
@@ -15,6 +16,8 @@ export interface Caller {
   readonly arrivedMs?: number | undefined;
   /** Aborts when the caller no longer waits for the result. */
   readonly signal: AbortSignal;
+  /** The same as `signal`, where the caller has a form of it that costs less. */
+  readonly cancellation?: Abortable;
   /** Called before anything that cannot be undone; throws once the deadline has passed. */
   checkDeadline(): void;
   /** Waits for other requests; rejects if the deadline passes first. */

@@ -191,7 +191,7 @@ export class Session {
         release();
       }
     };
-    return idempotency.once(this.caller, run, ({ text, commit }) =>
+    return await idempotency.once(this.caller, run, ({ text, commit }) =>
       replayed(parseJson(text) as Result, commit),
     );
   }
@@ -248,10 +248,14 @@ async function unlessCarriedOut<Result>(
   work: Promise<Result>,
 ): Promise<Result> {
   if (key === undefined) return work;
-  const [checked, done] = await Promise.allSettled([key.check(transaction), work]);
-  if (checked.status === 'rejected') throw checked.reason;
-  if (done.status === 'rejected') throw done.reason;
-  return done.value;
+  const settled = work.catch(() => undefined);
+  try {
+    await key.check(transaction);
+  } catch (error) {
+    await settled;
+    throw error;
+  }
+  return await work;
 }
 
 /** Inside a transaction only the commit may have an idempotency key. BAD_REQUEST. */

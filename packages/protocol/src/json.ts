@@ -44,7 +44,7 @@ export function parseJson(input: string | Uint8Array, limits?: Partial<JsonLimit
 }
 
 /** Below this length, in UTF-16 units, a text is parsed in a few milliseconds. */
-const longText = 256 * 1024;
+export const longJsonText: number = 256 * 1024;
 
 /**
  * As `parseJson`, with a pause wherever it yields, so that a text of many megabytes keeps nobody waiting.
@@ -53,7 +53,7 @@ export function* parseJsonInSteps(
   input: string | Uint8Array,
   limits?: Partial<JsonLimits>,
 ): Generator<void, Value, void> {
-  if (input.length <= longText) return parseJson(input, limits);
+  if (input.length <= longJsonText) return parseJson(input, limits);
   const text = typeof input === 'string' ? input : decodeUtf8(input);
   if (typeof input === 'string') checkSurrogates(input);
   yield;

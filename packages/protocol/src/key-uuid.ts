@@ -1,5 +1,6 @@
+import { utf8Encode } from '@themisdb/base';
 import { sha1InPlace } from './sha1.ts';
-import { tryUuid, tryWriteUuid, uuidBytes, uuidV5, type Uuid } from './uuid.ts';
+import { tryUuid, tryWriteUuid, uuidBytes, uuidFromBytes, uuidV5, type Uuid } from './uuid.ts';
 
 // The root namespace for uuids computed from keys: uuidV5(DNS namespace, 'themisdb.org').
 const rootNamespace: Uint8Array = uuidBytes(
@@ -17,10 +18,19 @@ export function collectionUuidNamespace(namespace: string, collection: string): 
  */
 export function uuidOfKey(uuidNamespace: Uint8Array, key: string): Uuid {
   if (last?.key === key && last.uuidNamespace === uuidNamespace) return last.uuid;
-  const uuid = tryUuid(key) ?? uuidV5(uuidNamespace, key);
+  const uuid = tryUuid(key) ?? uuidOfName(uuidNamespace, key);
   last = { uuidNamespace, key, uuid };
   return uuid;
 }
+
+function uuidOfName(uuidNamespace: Uint8Array, key: string): Uuid {
+  const name = utf8Encode(key);
+  if (name.length > 254) return uuidV5(uuidNamespace, key);
+  writeUuidOfKey(uuidNamespace, name, 0, name.length, made, 0);
+  return uuidFromBytes(made);
+}
+
+const made = new Uint8Array(16);
 
 /** Each layer that a write passes asks for the uuid of its key. */
 let last: { uuidNamespace: Uint8Array; key: string; uuid: Uuid } | undefined;

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, latin1Decode, pooledBytes, ShortBytes } from '@themisdb/base';
+import { ByteReader, ByteWriter, pooledBytes, ShortBytes } from '@themisdb/base';
 import { themisError } from './errors.ts';
 
 // HTTP requests and answers inside the frames between clients and servers. docs/internals/frames.md describes
@@ -140,6 +140,5 @@ function writeText(out: ByteWriter, text: string): boolean {
 }
 
 function readText(input: ByteReader): string {
-  const bytes = input.raw(input.u8() * 256 + input.u8());
-  return latin1Decode(bytes);
+  return input.latin1(input.u8() * 256 + input.u8());
 }

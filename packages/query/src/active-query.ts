@@ -8,7 +8,7 @@ import {
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
-import { openChain } from './exec/chain.ts';
+import { openResults } from './exec/chain.ts';
 import { Profiler, profileOf } from './exec/profile.ts';
 import { Execution } from './exec/run.ts';
 import { HeldMemory, type MemoryPool } from './exec/memory.ts';
@@ -91,7 +91,7 @@ export class ActiveQuery implements QueryRun {
     this.modifies = parts.prepared.plan.modifies;
     this.#parts = parts;
     this.#startedWallMs = parts.settings.env.clock.nowMs();
-    parts.request.signal?.addEventListener('abort', this.#onAbort, { once: true });
+    parts.request.signal?.addEventListener('abort', this.#onAbort);
   }
 
   /** Begins a query that reads, runs one that modifies to its end. */
@@ -109,13 +109,13 @@ export class ActiveQuery implements QueryRun {
     }
   }
 
-  async *batches(): AsyncIterableIterator<Value[]> {
+  batches(): AsyncIterableIterator<Value[]> {
     const stream = this.#stream;
     if (stream === undefined) {
       throw themisError('BAD_REQUEST', { message: 'The batches of a query can be read once.' });
     }
     this.#stream = undefined;
-    yield* stream;
+    return stream;
   }
 
   async all(): Promise<Value[]> {
@@ -183,7 +183,7 @@ export class ActiveQuery implements QueryRun {
   async close(): Promise<void> {
     const stream = this.#stream;
     this.#stream = undefined;
-    await stream?.return?.();
+    if (stream !== undefined) await stream.return?.();
     this.#end('finished');
   }
 
@@ -231,15 +231,11 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** The values of the query's result, in batches as the operators make them. */
-  async *#values(execution: Execution): AsyncGenerator<Value[], void> {
+  #values(execution: Execution): AsyncGenerator<Value[], void> {
     const { program, params } = this.#prepared;
     const row = program.layout.emptyRow();
     for (const { name, register } of program.parameters) row[register] = params[name]!;
-    const { result } = program.chain;
-    for await (const batch of openChain(program.chain, row, execution)) {
-      if (result === undefined) continue;
-      yield batch.map((inner) => inner[result]!);
-    }
+    return openResults(program.chain, row, execution);
   }
 
   async #runModification(): Promise<readonly Value[]> {
@@ -335,11 +331,15 @@ export class ActiveQuery implements QueryRun {
         while (pending.length >= batchSize) {
           const ready = pending.length === batchSize ? pending : pending.slice(0, batchSize);
           pending = ready === pending ? [] : pending.slice(batchSize);
-          yield* this.#handOver(ready);
+          yield this.#handOver(ready);
+          this.#resume();
           if (pending.length === 0) held.release();
         }
       }
-      if (pending.length > 0) yield* this.#handOver(pending);
+      if (pending.length > 0) {
+        yield this.#handOver(pending);
+        this.#resume();
+      }
       this.#end('finished');
     } catch (error) {
       this.#end('failed');
@@ -354,7 +354,8 @@ export class ActiveQuery implements QueryRun {
     const { batchSize } = this.#parts.settings;
     try {
       for (let i = 0; i < values.length; i += batchSize) {
-        yield* this.#handOver(values.slice(i, i + batchSize));
+        yield this.#handOver(values.slice(i, i + batchSize));
+        this.#resume();
       }
     } finally {
       this.#end('finished');
@@ -362,17 +363,22 @@ export class ActiveQuery implements QueryRun {
   }
 
   async *#deliverExplanation(): AsyncIterableIterator<Value[]> {
-    yield* this.#handOver([explanationValue(this.#parts.explain(this.#prepared))]);
+    yield this.#handOver([explanationValue(this.#parts.explain(this.#prepared))]);
+    this.#resume();
     this.#end('finished');
   }
 
   /** While the consumer has a batch nobody works on the query, so that `kill` must end it itself. */
-  *#handOver(batch: Value[]): Generator<Value[], void> {
+  #handOver(batch: Value[]): Value[] {
     this.#rows += batch.length;
-    const { turns, name } = this.#parts.settings;
     this.#busy = false;
-    turns.end();
-    yield batch;
+    this.#parts.settings.turns.end();
+    return batch;
+  }
+
+  /** The consumer asks for the next batch. */
+  #resume(): void {
+    const { turns, name } = this.#parts.settings;
     turns.begin(name);
     this.#busy = true;
     if (this.#killed) throw killed();

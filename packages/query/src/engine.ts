@@ -1,4 +1,10 @@
-import { isThemisError, ShortLivedMap, ThemisError, type Value } from '@themisdb/base';
+import {
+  isThemisError,
+  ShortLivedMap,
+  ThemisError,
+  throwIfAborted,
+  type Value,
+} from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
@@ -93,7 +99,7 @@ class Engine implements QueryEngine {
   }
 
   async execute(request: QueryRequest): Promise<QueryRun> {
-    request.signal?.throwIfAborted();
+    throwIfAborted(request.signal);
     const { clock } = this.#options.env;
     const startMs = clock.monotonicMs();
     const settings = this.#settings(request, startMs);
@@ -103,7 +109,9 @@ class Engine implements QueryEngine {
     if (moment !== undefined) await moment;
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
-    const prepared = await this.#prepare(request, settings);
+    const prepared = this.#planner.known(request) ?? (await this.#prepare(request, settings));
+    // Nobody has listened to the signal while the query waited.
+    throwIfAborted(request.signal);
     const query = new ActiveQuery({
       request,
       prepared,
@@ -200,7 +208,7 @@ class Engine implements QueryEngine {
     const { clock } = this.#options.env;
     const check = (): void => {
       if (clock.monotonicMs() >= settings.deadlineMs) throw pastDeadline(settings.maxRuntimeMs);
-      request.signal?.throwIfAborted();
+      throwIfAborted(request.signal);
     };
     try {
       return await this.#withPauses(this.#planner.prepare(request), settings.name, check);

@@ -198,6 +198,15 @@ describe('a runaway query fails alone and the engine lives on', () => {
     });
   });
 
+  test('by a signal that aborts before it has begun to run', async () => {
+    await TestDatabase.with(async (database) => {
+      const controller = new AbortController();
+      const starting = database.start('RETURN 1', {}, {}, { signal: controller.signal });
+      controller.abort(new Error('left'));
+      await expect(starting).rejects.toThrow('left');
+    });
+  });
+
   test('by its abort signal', async () => {
     await TestDatabase.with(async (database) => {
       const controller = new AbortController();

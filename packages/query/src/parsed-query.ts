@@ -1,4 +1,5 @@
 import { parse, parseInPieces, visit, type Query } from '@themisdb/aql';
+import { ClockCache } from './clock-cache.ts';
 import { queryAccess } from './query-access.ts';
 import type { ParsedQuery } from './query-engine.ts';
 
@@ -19,8 +20,7 @@ export function parsedQuery(ast: Query): ParsedQuery {
 /** The trees of the texts asked for last, so that all who look at one query parse it once. */
 export class SyntaxTrees {
   readonly #textLengthMax: number;
-  readonly #trees = new Map<string, Query>();
-  #length = 0;
+  readonly #trees = new ClockCache<Query>(keptLengthMax);
 
   constructor(textLengthMax: number) {
     this.#textLengthMax = textLengthMax;
@@ -29,13 +29,13 @@ export class SyntaxTrees {
   /** Errors: those of `parse`. */
   of(text: string): Query {
     return (
-      this.#find(text) ?? this.#keep(text, parse(text, { textLengthMax: this.#textLengthMax }))
+      this.#trees.get(text) ?? this.#keep(text, parse(text, { textLengthMax: this.#textLengthMax }))
     );
   }
 
   /** Whether `of` is quick. */
   isQuick(text: string): boolean {
-    return text.length < longTextMin || this.#trees.has(text);
+    return text.length < longTextMin || this.#trees.get(text) !== undefined;
   }
 
   /** As `of`; others may have their turn whenever it yields. */
@@ -45,22 +45,8 @@ export class SyntaxTrees {
     return this.#keep(text, tree);
   }
 
-  #find(text: string): Query | undefined {
-    const known = this.#trees.get(text);
-    if (known === undefined) return undefined;
-    this.#trees.delete(text);
-    this.#trees.set(text, known);
-    return known;
-  }
-
   #keep(text: string, tree: Query): Query {
-    if (!this.#trees.has(text)) this.#length += text.length;
-    this.#trees.set(text, tree);
-    for (const oldest of this.#trees.keys()) {
-      if (this.#length <= keptLengthMax || oldest === text) break;
-      this.#trees.delete(oldest);
-      this.#length -= oldest.length;
-    }
+    this.#trees.set(text, tree, text.length);
     return tree;
   }
 }

@@ -3,6 +3,7 @@ import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import type { Catalog, Store } from '@themisdb/storage';
+import { ClockCache } from './clock-cache.ts';
 import { lowerPlan, type Program } from './exec/lower.ts';
 import { engineValue } from './params.ts';
 import type { SyntaxTrees } from './parsed-query.ts';
@@ -55,8 +56,8 @@ export class Planner {
   readonly #store: Store;
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTrees;
-  /** By text and options, oldest use first. */
-  readonly #cache = new Map<string, CachedPlan[]>();
+  /** By text and options. */
+  readonly #cache: ClockCache<CachedPlan[]>;
 
   constructor(
     store: Store,
@@ -69,6 +70,7 @@ export class Planner {
     this.#store = store;
     this.#limits = limits;
     this.#trees = trees;
+    this.#cache = new ClockCache(limits.cachedPlansMax);
     this.statistics = {
       shards: store.fragments?.shards ?? 1,
       approximateCount: (collection) => store.approximateCount(collection),
@@ -78,23 +80,32 @@ export class Planner {
     };
   }
 
+  /** The plan that was kept for this query, if there is one that still fits. */
+  known(request: QueryRequest): Prepared | undefined {
+    const catalog = this.#catalogOf(request);
+    const variants = catalog.isPartial === true ? undefined : this.#cache.get(planKey(request));
+    if (variants === undefined) return undefined;
+    const params = engineParams(request.params);
+    const hit = variants.find((entry) => this.#fits(entry, catalog, params));
+    return hit && { ...hit, params: withLiterals(params, hit), cached: true };
+  }
+
   /** Others may have their turn whenever it yields. */
   *prepare(request: QueryRequest): Generator<void, Prepared, void> {
+    const known = this.known(request);
+    if (known !== undefined) return known;
     const params = engineParams(request.params);
-    const all = this.#store.catalog();
-    const catalog = request.transaction?.catalog ?? request.see?.(all) ?? all;
-    const key = planKey(request);
-    const variants = catalog.isPartial === true ? undefined : this.#cache.get(key);
-    const hit = variants?.find((entry) => this.#fits(entry, catalog, params));
-    if (hit !== undefined) {
-      this.#touch(key, variants!);
-      return { ...hit, params: withLiterals(params, hit), cached: true };
-    }
+    const catalog = this.#catalogOf(request);
     const tree = yield* this.#trees.read(request.text);
     yield;
     const made = yield* this.#plan(tree, catalog, request, params);
-    if (catalog.isPartial !== true) this.#remember(key, made);
+    if (catalog.isPartial !== true) this.#remember(planKey(request), made);
     return { ...made, params: withLiterals(params, made), cached: false };
+  }
+
+  #catalogOf({ transaction, see }: QueryRequest): Catalog {
+    const all = this.#store.catalog();
+    return transaction?.catalog ?? see?.(all) ?? all;
   }
 
   *#plan(
@@ -146,10 +157,8 @@ export class Planner {
 
   #fits(entry: CachedPlan, catalog: Catalog, params: Params): boolean {
     if (entry.catalogVersion !== catalog.version) return false;
-    const names = Object.keys(params);
-    if (names.length !== new Set([...entry.types.keys(), ...entry.structural.keys()]).size) {
-      return false;
-    }
+    for (const name of Object.keys(params))
+      if (!entry.types.has(name) && !entry.structural.has(name)) return false;
     for (const [name, rank] of entry.types) {
       const value = params[name];
       if (value === undefined || typeRank(value) !== rank) return false;
@@ -168,16 +177,7 @@ export class Planner {
     const others = (this.#cache.get(key) ?? []).filter(
       (other) => other.catalogVersion === entry.catalogVersion,
     );
-    this.#touch(key, [entry, ...others].slice(0, variantsMax));
-    for (const oldest of this.#cache.keys()) {
-      if (this.#cache.size <= this.#limits.cachedPlansMax) break;
-      this.#cache.delete(oldest);
-    }
-  }
-
-  #touch(key: string, variants: CachedPlan[]): void {
-    this.#cache.delete(key);
-    this.#cache.set(key, variants);
+    this.#cache.set(key, [entry, ...others].slice(0, variantsMax), 1);
   }
 }
 
@@ -190,8 +190,11 @@ const variantsMax = 4;
 
 export function planKey(request: QueryRequest): string {
   const { text, namespace, options } = request;
-  const flags = `${options?.fullCount === true}/${indexesReadable(request)}/${canRunOnShards(request)}`;
-  return `${namespace}\u0000${flags}\u0000${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
+  const flags =
+    (options?.fullCount === true ? 1 : 0) +
+    (indexesReadable(request) ? 2 : 0) +
+    (canRunOnShards(request) ? 4 : 0);
+  return `${namespace}\u0000${flags}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
 }
 
 /** An open transaction has writes of its own, and an earlier moment is read in another way. */

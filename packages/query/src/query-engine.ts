@@ -1,4 +1,10 @@
-import type { Env, TextPosition, Value, ValueObject } from '@themisdb/base';
+import {
+  type Abortable,
+  type Env,
+  type TextPosition,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog, Isolation, Store, Timestamp, Transaction } from '@themisdb/storage';
@@ -111,7 +117,7 @@ export interface QueryRequest {
   /** When the caller asked, by the monotonic clock; see `RefreshOptions`. Default: now. */
   readonly arrivedMs?: number | undefined;
   /** Kills the query when it aborts. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: Abortable | undefined;
   /** Wraps each transaction that the engine begins, to check what the caller may read and write. */
   readonly gate?: ((transaction: Transaction) => Transaction) | undefined;
   /** Hides the collections that the caller may not see. */

@@ -78,22 +78,17 @@ export function timestampOf(envelope: Uint8Array, at = 0): Timestamp {
   return getU64(envelope, at + 6);
 }
 
-const hex: readonly string[] = Array.from({ length: 256 }, (_, i) =>
-  i.toString(16).padStart(2, '0'),
-);
+const hexDigits = '0123456789abcdef';
+const revisionCodes = Array.from({ length: 16 }, () => 0);
 
 /** The timestamp as `formatTimestamp` writes it, without a bigint in between. */
 export function revisionOf(e: Uint8Array, at = 0): string {
-  return (
-    hex[e[at + 6]!]! +
-    hex[e[at + 7]!]! +
-    hex[e[at + 8]!]! +
-    hex[e[at + 9]!]! +
-    hex[e[at + 10]!]! +
-    hex[e[at + 11]!]! +
-    hex[e[at + 12]!]! +
-    hex[e[at + 13]!]!
-  );
+  for (let i = 0; i < 8; i++) {
+    const byte = e[at + 6 + i]!;
+    revisionCodes[2 * i] = hexDigits.charCodeAt(byte >> 4);
+    revisionCodes[2 * i + 1] = hexDigits.charCodeAt(byte & 15);
+  }
+  return String.fromCharCode.apply(null, revisionCodes);
 }
 
 /** Throws DATA_CORRUPT unless the checksum holds and the format is known. */

@@ -1,4 +1,4 @@
-import { emptyBytes } from '@themisdb/base';
+import { emptyBytes, type Abortable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CallOptions, DuplexAnswer } from '../contract.ts';
 import type { Expiring } from '../deadlines.ts';
@@ -21,7 +21,7 @@ export abstract class OutgoingCall implements Expiring {
   protected readonly host: CallHost;
   #isSettled = false;
   #step: number | undefined;
-  #signal: AbortSignal | undefined;
+  #signal: Abortable | undefined;
   #onAbort: (() => void) | undefined;
 
   constructor(host: CallHost, id: number, operation: string) {
@@ -36,7 +36,7 @@ export abstract class OutgoingCall implements Expiring {
     if (signal === undefined) return;
     this.#signal = signal;
     this.#onAbort = (): void => this.giveUp(signal.reason);
-    signal.addEventListener('abort', this.#onAbort, { once: true });
+    signal.addEventListener('abort', this.#onAbort);
   }
 
   get isSettled(): boolean {

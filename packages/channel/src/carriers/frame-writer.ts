@@ -14,6 +14,7 @@ export class FrameWriter {
   readonly #outbox = new Outbox();
   readonly #long = new LongMessages();
   #bodyBytesMax: number;
+  #isHurried = false;
   #isScheduled = false;
   #isSaturated = false;
 
@@ -50,7 +51,10 @@ export class FrameWriter {
     } else {
       this.#encode(type, flags, callId, operation, value, body);
     }
-    this.#scheduleFlush();
+    const isHurried = this.#isHurried;
+    this.#isHurried = false;
+    if (isHurried && !this.#isSaturated) this.#turn();
+    else this.#scheduleFlush();
   }
 
   /** Writes the buffered frames at once, before the connection ends. */
@@ -58,9 +62,9 @@ export class FrameWriter {
     this.#outbox.writeTo(this.#connection);
   }
 
-  /** Writes without waiting for the end of the turn, unless the connection is saturated. */
+  /** The next frame is written without waiting for the end of the turn, unless the connection is saturated. */
   hurry(): void {
-    if (!this.#isSaturated) this.#turn();
+    this.#isHurried = true;
   }
 
   drained(): void {
@@ -76,7 +80,7 @@ export class FrameWriter {
 
   readonly #flushScheduled = (): void => {
     this.#isScheduled = false;
-    this.hurry();
+    if (!this.#isSaturated) this.#turn();
   };
 
   #turn(): void {

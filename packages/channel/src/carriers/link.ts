@@ -15,7 +15,7 @@ export interface FrameLink {
     value: number,
     body: Uint8Array,
   ): void;
-  /** Sends what is waiting now, where that would otherwise happen at the end of the turn. */
+  /** The next frame is sent at once, and not at the end of the turn. */
   hurry?(): void;
   /** Bytes waiting to be sent. */
   readonly bufferedBytes: number;

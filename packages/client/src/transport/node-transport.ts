@@ -1,4 +1,4 @@
-import { hasCode, utf8Decode } from '@themisdb/base';
+import { hasCode, utf8Decode, type Abortable } from '@themisdb/base';
 import type { ShardChannel } from '@themisdb/channel';
 import { decodeAnswer, encodeRequest, themisError, type FramedAnswer } from '@themisdb/protocol';
 import { unlessAborted } from '../deadline.ts';
@@ -67,13 +67,18 @@ class NodeTransport implements Transport {
       const opening = line.open();
       if (this.#waits) await unlessAborted(opening, request.signal);
     }
-    const { channel } = line;
-    const frame =
-      channel === undefined || channel.stats().callsOut >= callsMax
-        ? undefined
-        : frameOf(request, line.headers);
-    if (frame === undefined) return this.#http.send(request);
-    return this.#exchange(line, channel!, frame, request);
+    return this.trySend(request, request.signal) ?? this.#http.send(request);
+  }
+
+  trySend(
+    request: TransportRequest,
+    signal: Abortable | undefined,
+  ): Promise<TransportResponse> | undefined {
+    const line = this.#lines.get(request.origin);
+    const channel = line?.channel;
+    if (channel === undefined || channel.stats().callsOut >= callsMax) return undefined;
+    const frame = frameOf(request, line!.headers);
+    return frame && this.#exchange(line!, channel, frame, { origin: request.origin, signal });
   }
 
   async close(): Promise<void> {
@@ -99,7 +104,7 @@ class NodeTransport implements Transport {
     line: FrameLine,
     channel: ShardChannel,
     frame: Uint8Array,
-    { origin, signal }: TransportRequest,
+    { origin, signal }: { readonly origin: string; readonly signal: Abortable | undefined },
   ): Promise<TransportResponse> {
     try {
       const answer = decodeAnswer(await channel.call('request', frame, { signal }));
@@ -122,6 +127,7 @@ function frameOf(
   lasting: Readonly<Record<string, string>>,
 ): Uint8Array | undefined {
   if (isStream === true || othersWait === true) return undefined;
+  if (typeof body === 'string' && body.length > bodyBytesMax) return undefined;
   const bytes = body === undefined ? noBytes : typeof body === 'string' ? Buffer.from(body) : body;
   if (!(bytes instanceof Uint8Array) || bytes.length > bodyBytesMax) return undefined;
   const own: Record<string, string> = {};

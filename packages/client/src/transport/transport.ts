@@ -1,3 +1,5 @@
+import type { Abortable } from '@themisdb/base';
+
 /**
  * One HTTP exchange. `send` rejects with CONNECTION_FAILED when no answer came (`details.sent` says
  * whether the request may have reached the server) and with the signal's reason when it aborts; every
@@ -6,6 +8,11 @@
  */
 export interface Transport {
   send(request: TransportRequest): Promise<TransportResponse>;
+  /**
+   * Sends without an AbortSignal, which is costly to make, if the transport has such a way for this request. Otherwise
+   * it returns undefined, and `send` is called. Used only of the transport that a client makes itself.
+   */
+  trySend?(request: TransportRequest, signal: Abortable): Promise<TransportResponse> | undefined;
   close(): Promise<void>;
 }
 

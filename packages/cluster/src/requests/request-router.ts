@@ -188,7 +188,7 @@ export class RequestRouter {
    */
   async #asLeader<Answer extends ClusterAnswer>(request: ClusterRequest<Answer>): Promise<Answer> {
     const { leadership, leaderWaitMs } = this.#options;
-    if (leadership.replica.isAlone) return request.run();
+    if (leadership.replica.isAlone) return await request.run();
     const term = await leadership.begin(readOptionsOf(request, leaderWaitMs));
     const confirm = (): Promise<void> =>
       leadership.confirm(term, readOptionsOf(request, leaderWaitMs));

@@ -32,7 +32,7 @@ export async function writeIn(
   if (mode === 'insert')
     return transaction.insert(collection, withKeyOf(target, document), { check: options.check });
   if (mode === 'put')
-    return transaction.put(collection, withKeyOf(target, document), { ...options, key });
+    return await transaction.put(collection, withKeyOf(target, document), { ...options, key });
   checkKeyOf(target, document);
   return transaction[mode](collection, uuid, document, { ...options, key });
 }

@@ -36,7 +36,8 @@ export async function runQuery<Result>(
 ): Promise<Written<Result>> {
   const { database, caller, namespace, joined } = session;
   const { gate, see } = session;
-  const { arrivedMs, signal, principal } = caller;
+  const { arrivedMs, principal } = caller;
+  const signal = caller.cancellation ?? caller.signal;
   const user = 'name' in principal ? principal.name : null;
   const request: QueryRequest = { ...query, namespace, user, arrivedMs, signal, gate, see };
   if (joined !== undefined || caller.transactionId !== undefined) {

@@ -1,3 +1,5 @@
+import { ShortLivedMap } from '@themisdb/base';
+
 /** A caller that waits for its turn and may give up. */
 export interface Waiter {
   /** Settles as `turn` does, or rejects when the waiter gives up first. */
@@ -6,7 +8,7 @@ export interface Waiter {
 
 /** One lock per key; callers get the lock of a key in the order they asked for it. */
 export class KeyedLock {
-  readonly #last = new Map<string, Promise<void>>();
+  readonly #last = new ShortLivedMap<string, Promise<void>>();
 
   /**
    * Resolves, once it is the caller's turn, to the function that releases the lock. A waiter that gives

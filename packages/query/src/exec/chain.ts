@@ -1,3 +1,4 @@
+import type { Value } from '@themisdb/base';
 import { estimateBatchBytes, type HeldMemory } from './memory.ts';
 import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
 
@@ -11,7 +12,7 @@ export interface Chain {
 /** Runs a chain on one row, which it takes over. */
 export function openChain(chain: Chain, row: Row, run: Run): Batches {
   const origin: Origin = { row };
-  let stream = single(row);
+  let stream: Batches = new SingleRow(row);
   for (const operator of chain.operators) {
     stream = operator.open(stream, run, origin);
     if (run.profiler !== undefined) stream = run.profiler.measure(operator.nodeId, stream);
@@ -19,8 +20,36 @@ export function openChain(chain: Chain, row: Row, run: Run): Batches {
   return stream;
 }
 
-async function* single(row: Row): Batches {
-  yield [row];
+/** The values that a chain returns for one row. */
+export async function* openResults(
+  chain: Chain,
+  row: Row,
+  run: Run,
+): AsyncGenerator<Value[], void> {
+  const { result } = chain;
+  for await (const batch of openChain(chain, row, run))
+    if (result !== undefined) yield batch.map((inner) => inner[result]!);
+}
+
+const ended = Promise.resolve({ done: true, value: undefined } as const);
+
+/** Every query and subquery begins with this stream, and a generator would cost it several promises. */
+class SingleRow implements Batches {
+  #next: Promise<IteratorResult<Row[]>>;
+
+  constructor(row: Row) {
+    this.#next = Promise.resolve({ done: false, value: [row] });
+  }
+
+  next(): Promise<IteratorResult<Row[]>> {
+    const next = this.#next;
+    this.#next = ended;
+    return next;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
 }
 
 /** Every row of a stream. */

@@ -1,11 +1,12 @@
-import type { TimerHandle, Timers } from '@themisdb/base';
+import { lazyTimers, type TimerHandle, type Timers } from '@themisdb/base';
+import { nodeClock } from './node-clock.ts';
 
 // setTimeout fires at once for longer delays than this (2^31 - 1 ms, Node.js manual, "Timers").
 const delayMaxMs = 0x7fff_ffff;
 
 /** Timers that do not keep the process alive. */
 export const nodeTimers: Timers = {
-  after,
+  ...lazyTimers(nodeClock, after),
   sleep(delayMs, signal) {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);

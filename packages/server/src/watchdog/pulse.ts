@@ -40,7 +40,8 @@ export class Pulse {
     const { id, namespace, text } = query;
     const written = this.#written;
     this.#written = query;
-    this.#numbers[idBytes] = this.#id.write(id, 'latin1');
+    for (let i = 0; i < id.length; i++) this.#id[i] = id.charCodeAt(i);
+    this.#numbers[idBytes] = id.length;
     if (text === written?.text && namespace === written.namespace) return;
     const shown = `${namespace}\n${text.slice(0, textUnitsShown)}`;
     this.#numbers[textBytes] = this.#text.write(shown, 'utf16le');

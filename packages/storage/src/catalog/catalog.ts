@@ -30,7 +30,7 @@ const nothingNamed: NamedEntries = { graphs: [], analyzers: [] };
 export class CatalogView implements Catalog {
   readonly version: number;
   readonly #entries: ReadonlyMap<number, CatalogEntry>;
-  readonly #byName: ReadonlyMap<string, CollectionInfo>;
+  readonly #byName = new Map<string, Map<string, CollectionInfo>>();
   readonly #sorted: readonly CollectionInfo[];
   readonly #named: NamedEntries;
   /** The tokens of this shard; it is the only thing in the catalogue that differs from shard to shard. */
@@ -50,8 +50,11 @@ export class CatalogView implements Catalog {
       .filter(({ isDropped }) => !isDropped)
       .map(({ info }) => info)
       .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
-    this.#byName = new Map(this.#sorted.map((info) => [fullName(info.namespace, info.name), info]));
-    assert(this.#byName.size === this.#sorted.length, 'two collections have the same name');
+    for (const info of this.#sorted) {
+      const names = this.#byName.get(info.namespace) ?? new Map<string, CollectionInfo>();
+      assert(!names.has(info.name), 'two collections have the same name');
+      this.#byName.set(info.namespace, names.set(info.name, info));
+    }
   }
 
   namespaces(): readonly string[] {
@@ -64,7 +67,7 @@ export class CatalogView implements Catalog {
   }
 
   find(namespace: string, name: string): CollectionInfo | undefined {
-    return this.#byName.get(fullName(namespace, name));
+    return this.#byName.get(namespace)?.get(name);
   }
 
   byId(id: number): CollectionInfo | undefined {
@@ -143,8 +146,4 @@ export class CatalogView implements Catalog {
   withOwned(owned: OwnedRanges): CatalogView {
     return new CatalogView(this.version, this.#entries.values(), this.#named, owned);
   }
-}
-
-function fullName(namespace: string, name: string): string {
-  return `${namespace}/${name}`;
 }

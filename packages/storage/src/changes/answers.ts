@@ -9,18 +9,24 @@ import { formatTimestamp, msOfTimestamp, timestampOfMs, tryTimestamp } from '../
 /** Bytes of an idempotency key. */
 export const answerKeyBytesMax = 1024;
 
-/** A commit asks twice in a row: to validate, and to write. */
-let last: { readonly key: string; readonly place: Uint8Array } | undefined;
+/** A write asks four times: to look for an answer, to remember, to validate and to write its own. */
+const recentPlaces = new Map<string, Uint8Array>();
+const recentPlacesMax = 512;
 
 /**
  * Where the answer to a request stands: the token of its idempotency key, then the key. So answers
  * follow their range of tokens to another shard. INVALID_FIELD.
  */
 export function answerPlace(key: string): Uint8Array {
-  if (last?.key === key) return last.place;
+  const known = recentPlaces.get(key);
+  if (known !== undefined) return known;
   const name = utf8Encode(key);
-  if (name.length > 0 && name.length <= answerKeyBytesMax)
-    return (last = { key, place: placeOfName(name) }).place;
+  if (name.length > 0 && name.length <= answerKeyBytesMax) {
+    if (recentPlaces.size === recentPlacesMax) recentPlaces.clear();
+    const place = placeOfName(name);
+    recentPlaces.set(key, place);
+    return place;
+  }
   throw themisError('INVALID_FIELD', {
     message: `an idempotency key must have 1 to ${answerKeyBytesMax} bytes; given were ${name.length}`,
   });
@@ -31,7 +37,9 @@ export function answerPlace(key: string): Uint8Array {
  * stand on one shard, which commits them without asking another.
  */
 function hashedPart(name: Uint8Array): Uint8Array {
-  return name.at(-uuidLength - 1) === atSign ? name.subarray(-uuidLength) : name;
+  return name.length > uuidLength && name[name.length - uuidLength - 1] === atSign
+    ? name.subarray(-uuidLength)
+    : name;
 }
 
 const uuidLength = 36;

@@ -1,4 +1,4 @@
-import { utf8Decode } from '@themisdb/base';
+import { latin1Slice, utf8Decode } from '@themisdb/base';
 
 const fromCodes = String.fromCharCode;
 
@@ -11,21 +11,19 @@ export function decodeText(bytes: Uint8Array, start: number, length: number): st
   return utf8Decode(bytes.subarray(start, start + length));
 }
 
-/**
- * Undefined when a byte is not ASCII. Calls of fixed arity with eight codes at a time measured fastest:
- * single characters, `apply` on a list and a native decoder all cost two to three times as much.
- */
+/** Undefined when a byte is not ASCII. For short texts the native decoder costs two to three times as much. */
 function shortAscii(b: Uint8Array, start: number, length: number): string | undefined {
   const end = start + length;
   let all = 0;
   for (let i = start; i < end; i++) all |= b[i]!;
   if (all >= 0x80) return undefined;
   if (length < 8) return under8(b, start, length);
-  let text = eight(b, start);
-  let i = start + 8;
-  for (; i + 8 <= end; i += 8) text += eight(b, i);
-  return i === end ? text : text + under8(b, i, end - i);
+  if (length < joinedLengthMin) return eight(b, start) + under8(b, start + 8, length - 8);
+  return latin1Slice(b, start, end);
 }
+
+/** From this length on V8 keeps the parts of a joined string, and copies them when it is first read. */
+const joinedLengthMin = 13;
 
 function eight(b: Uint8Array, i: number): string {
   return fromCodes(

@@ -81,7 +81,7 @@ export class StoreTransaction implements Transaction {
   async get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {
     this.#state.mustBeOpen();
     return this.#state.asOf === undefined
-      ? reader.readRecord(this.#state, collection, uuid)
+      ? await reader.readRecord(this.#state, collection, uuid)
       : asOf.readRecord(this.#state, collection, uuid);
   }
 
@@ -91,7 +91,7 @@ export class StoreTransaction implements Transaction {
   ): Promise<(StoredRecord | undefined)[]> {
     this.#state.mustBeOpen();
     return this.#state.asOf === undefined
-      ? reader.readRecords(this.#state, collection, uuids)
+      ? await reader.readRecords(this.#state, collection, uuids)
       : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, collection, uuid)));
   }
 
@@ -236,7 +236,7 @@ export class StoreTransaction implements Transaction {
 
   async findAnswer(key: string): Promise<RememberedAnswer | undefined> {
     this.#state.mustBeOpen();
-    return findAnswer(this.#state, key);
+    return await findAnswer(this.#state, key);
   }
 
   rememberAnswer(key: string, answer: RememberedAnswer): void {

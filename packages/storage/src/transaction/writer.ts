@@ -154,7 +154,7 @@ export class TransactionWriter {
     const before = await this.#read(collection, uuid, options);
     options.check?.(before);
     if (before === undefined && options.ifVersion === undefined)
-      return this.insert(collection, document, { isAbsent: true });
+      return await this.insert(collection, document, { isAbsent: true });
     mustMatch(collection, uuid, before, options);
     const found = { collection, uuid, before };
     return options.existing === 'update'

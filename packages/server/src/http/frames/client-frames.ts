@@ -13,6 +13,7 @@ import { decodeAnswer, encodeRequest, framesPath, framesProtocol } from '@themis
 import type { Carrier } from '../wire/carrier.ts';
 import { refuseConnection } from '../wire/malformed.ts';
 import { FrameCarrier, type FrameClient, type Gathered } from './frame-carrier.ts';
+import { Intake } from './intake.ts';
 
 export interface ClientFramesOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -68,12 +69,14 @@ export class ClientFrames {
   }
 
   async #open(socket: Socket, rest: Buffer, client: FrameClient): Promise<void> {
-    const { env } = this.#options;
+    const { env, handle } = this.#options;
     // The timeout of HTTP connections does not fit: an idle channel has a sign of life of its own.
     socket.setTimeout(0).removeAllListeners('timeout');
     socket.setNoDelay(true);
     const connection = new SocketConnection(socket);
-    const { status, body } = decodeAnswer(await this.#answer(whoIsAsking, atOpening, client));
+    const opening = new FrameCarrier(whoIsAsking, atOpening, client, this.#gathered);
+    void handle(opening).then(() => opening.release());
+    const { status, body } = decodeAnswer(await opening.answer);
     const isStranger = status === 200 && Buffer.from(body).includes('"type":"stranger"');
     if (isStranger || status !== 200) {
       return refuseConnection(socket, `${isStranger ? 401 : status} Refused`, env.timers);
@@ -81,10 +84,19 @@ export class ClientFrames {
     socket.write(switching);
     if (rest.length > 0) socket.unshift(rest);
     let channel: ShardChannel;
-    const request: CallHandler = async (frame, context) => {
-      const answer = await this.#answer(frame, context, client);
-      if (this.#isClosing) void env.timers.yield().then(() => this.#closeIfIdle(channel));
-      return answer;
+    const intake = new Intake(env.timers);
+    const request: CallHandler = (frame, context) => {
+      const carrier = new FrameCarrier(frame, context, client, this.#gathered);
+      const over = (): void => {
+        carrier.release();
+        if (this.#isClosing) void env.timers.yield().then(() => this.#closeIfIdle(channel));
+      };
+      intake.admit((hasWaited) => {
+        const isCancelled = hasWaited && context.signal.aborted;
+        if (isCancelled) over();
+        else void handle(carrier).then(over);
+      });
+      return carrier.answer;
     };
     try {
       channel = await openChannel(connection, {
@@ -101,12 +113,6 @@ export class ClientFrames {
     this.#channels.add(channel);
     channel.onClose(() => this.#channels.delete(channel));
     if (this.#isClosing) this.#closeIfIdle(channel);
-  }
-
-  #answer(frame: Uint8Array, context: CallContext, client: FrameClient): Promise<Uint8Array> {
-    const carrier = new FrameCarrier(frame, context, client, this.#gathered);
-    void this.#options.handle(carrier).then(() => carrier.release());
-    return carrier.answer;
   }
 
   #closeIfIdle(channel: ShardChannel): void {

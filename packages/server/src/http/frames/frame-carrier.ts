@@ -38,7 +38,7 @@ export class FrameCarrier implements Carrier {
   readonly #context: CallContext;
   /** Undefined until somebody wants to know when the client gives up: most do not, and signals cost. */
   #signal: AbortSignal | undefined;
-  readonly #closers = new Set<() => void>();
+  #closers: Set<() => void> | undefined;
   #resolve!: (answer: Uint8Array) => void;
   #reject!: (reason: Error) => void;
   #begun: { readonly status: number; readonly head: string[] } | undefined;
@@ -87,19 +87,19 @@ export class FrameCarrier implements Carrier {
   }
 
   onClose(listener: () => void): void {
-    this.#closers.add(listener);
+    (this.#closers ??= new Set()).add(listener);
     if (this.#signal !== undefined) return;
     this.#signal = this.#context.signal;
     this.#signal.addEventListener('abort', () => this.#closed(), { once: true });
   }
 
   offClose(listener: () => void): void {
-    this.#closers.delete(listener);
+    this.#closers?.delete(listener);
   }
 
-  receive({ bytesMax }: { readonly bytesMax: number }): Promise<Uint8Array> {
-    if (this.#body.length > bytesMax) return Promise.reject(tooLarge(bytesMax));
-    return Promise.resolve(this.#body);
+  receive({ bytesMax }: { readonly bytesMax: number }): Uint8Array {
+    if (this.#body.length > bytesMax) throw tooLarge(bytesMax);
+    return this.#body;
   }
 
   // eslint-disable-next-line typescript/require-await
@@ -165,8 +165,8 @@ export class FrameCarrier implements Carrier {
   }
 
   #closed(): void {
-    for (const listener of this.#closers) listener();
-    this.#closers.clear();
+    for (const listener of this.#closers ?? []) listener();
+    this.#closers?.clear();
   }
 }
 

@@ -14,11 +14,15 @@ export function pageAnswer(page: Page): Answer {
  * of a string.
  */
 export function pageText({ run, rows, cursor }: Page): string {
+  const { query_id, stats, warnings, profile } = endOf(run);
   const body = {
     results: rows,
     has_more: cursor !== undefined,
-    ...(cursor === undefined ? {} : { cursor }),
-    ...endOf(run),
+    cursor,
+    query_id,
+    stats,
+    warnings,
+    profile,
   };
   return textOrTooLong(run, body);
 }
@@ -62,13 +66,10 @@ function orTooLong<Result>(run: () => Result): Result {
 }
 
 /** The statistics and warnings that follow the results, in a page or at the end of a stream. */
-export function endOf(run: QueryRun): object {
-  const { fullCount, profile } = run;
-  const stats: QueryStatsBody = { ...run.stats, ...(fullCount === undefined ? {} : { fullCount }) };
-  return {
-    query_id: run.id,
-    stats,
-    warnings: run.warnings,
-    ...(profile === undefined ? {} : { profile }),
-  };
+export function endOf(
+  run: QueryRun,
+): Record<'query_id' | 'stats' | 'warnings' | 'profile', unknown> {
+  const { fullCount, profile, warnings } = run;
+  const stats: QueryStatsBody = fullCount === undefined ? run.stats : { ...run.stats, fullCount };
+  return { query_id: run.id, stats, warnings, profile };
 }

@@ -1,4 +1,4 @@
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, type Awaitable } from '@themisdb/base';
 import type { QueryRequest } from '@themisdb/query';
 import type { Exchange } from '../routing/exchange.ts';
 import { leader, type Placement } from '../routing/placement.ts';
@@ -13,22 +13,22 @@ interface QueryInput {
 }
 
 /** A query that modifies data runs on the leader, any other on the node that received it. */
-export async function placementOfQuery(
-  exchange: Exchange,
-  { body }: QueryInput,
-): Promise<Placement> {
-  if (await modifies(exchange, body)) return leader;
-  return { type: 'fresh', consistency: body.consistency ?? body.options?.consistency };
-}
-
-/** An invalid query modifies nothing, so any node can report its errors. */
-async function modifies(exchange: Exchange, { query: text }: QueryInput['body']): Promise<boolean> {
+export function placementOfQuery(exchange: Exchange, { body }: QueryInput): Awaitable<Placement> {
   const { queries } = exchange.services.database;
-  try {
-    await queries.read({ text, namespace: exchange.namespace });
-    return queries.modifies(text);
-  } catch (error) {
+  const fresh: Placement = {
+    type: 'fresh',
+    consistency: body.consistency ?? body.options?.consistency,
+  };
+  const ofText = (): Placement => (queries.modifies(body.query) ? leader : fresh);
+  // An invalid query modifies nothing, so any node can report its errors.
+  const ofInvalid = (error: unknown): Placement => {
     if (!isThemisError(error)) throw error;
-    return false;
+    return fresh;
+  };
+  try {
+    const reading = queries.read({ text: body.query, namespace: exchange.namespace });
+    return reading === undefined ? ofText() : reading.then(ofText).catch(ofInvalid);
+  } catch (error) {
+    return ofInvalid(error);
   }
 }

@@ -74,7 +74,8 @@ export interface QueryBody {
 
 /** Converts a validated body into a request for the query engine. */
 export function requestOf(body: QueryBody): SessionQuery {
-  const { asOf, consistency: _, ...rest } = (body.options ?? {}) as QueryOptionsBody;
+  if (body.options === undefined) return { text: body.query, params: body.params, options: {} };
+  const { asOf, consistency: _, ...rest } = body.options as QueryOptionsBody;
   const options: QueryOptions = asOf === undefined ? rest : { ...rest, asOf: momentOf(asOf) };
   return { text: body.query, params: body.params, options };
 }

@@ -1,8 +1,10 @@
 import { hash } from 'node:crypto';
 import {
+  andThen,
   Cancellation,
   hasCode,
   isThemisError,
+  type Awaitable,
   type InvariantError,
   type Value,
 } from '@themisdb/base';
@@ -19,7 +21,9 @@ import {
 } from '@themisdb/database';
 import {
   defaultNamespace,
+  longJsonText,
   mustName,
+  parseJson,
   parseJsonInSteps,
   themisError,
   type Problem,
@@ -37,6 +41,8 @@ import type { Services } from './services.ts';
 /** The status of NOT_IMPLEMENTED, which is not a failure of the server and is not logged. */
 const notImplementedStatus = 501;
 const keyLengthMax = 255;
+/** Most requests are answered within this time, and then need no listeners. */
+const unwatchedMs = 20;
 
 /**
  * One HTTP request as handlers see it, and the caller whose session they use. Signals, deadline, body and
@@ -50,12 +56,13 @@ export class Exchange implements Caller {
   readonly path: string;
   /** The query string without the question mark, still encoded. */
   readonly search: string;
+  #namespace: string | undefined;
   #session: Session | undefined;
   #untilOver: Cancellation | undefined;
   #untilLeft: Cancellation | undefined;
   #deadlineMs: number | undefined;
   #broken: InvariantError | undefined;
-  #body: Promise<Uint8Array> | undefined;
+  #body: Awaitable<Uint8Array> | undefined;
   #received: Uint8Array | undefined;
   #isStreaming = false;
   #hasEnded = false;
@@ -105,6 +112,10 @@ export class Exchange implements Caller {
   }
 
   get namespace(): string {
+    return (this.#namespace ??= this.#readNamespace());
+  }
+
+  #readNamespace(): string {
     const name = this.header('x-themis-namespace');
     if (name === undefined) return defaultNamespace;
     if (name !== systemNamespace) return mustName(name, 'namespace');
@@ -226,17 +237,24 @@ export class Exchange implements Caller {
    * Aborts when the client has disconnected, the time is up, or the server stops waiting for requests.
    */
   get signal(): AbortSignal {
-    if (this.#untilOver !== undefined) return this.#untilOver.signal;
+    return this.cancellation.signal;
+  }
+
+  get cancellation(): Cancellation {
+    if (this.#untilOver !== undefined) return this.#untilOver;
     const { env, stopNow } = this.services;
     const untilOver = (this.#untilOver = new Cancellation());
     const watch = (): void => {
       if (!this.#hasEnded)
         this.#untilGone(untilOver).after(env.timers, this.remainingMs(), requestTimeout);
     };
-    // Small queries are answered within this turn, and then need no timer and no listeners.
-    if (stopNow.aborted || this.denied !== undefined || this.isClientGone) watch();
-    else void env.timers.yield().then(watch);
-    return untilOver.signal;
+    const isOver = stopNow.aborted || this.denied !== undefined || this.isClientGone;
+    if (isOver || this.remainingMs() <= unwatchedMs) watch();
+    else {
+      const timer = env.timers.after(unwatchedMs, watch);
+      untilOver.onEnd(() => timer.cancel());
+    }
+    return untilOver;
   }
 
   /** Like `signal`, but does not abort when the time is up. */
@@ -310,29 +328,35 @@ export class Exchange implements Caller {
     return this.carrier.isGone;
   }
 
-  async readBody(allowedTypes: readonly string[]): Promise<Uint8Array> {
+  readBody(allowedTypes: readonly string[]): Awaitable<Uint8Array> {
     checkContentType(this.header('content-type'), allowedTypes);
     checkContentEncoding(this.header('content-encoding'));
     return this.wholeBody();
   }
 
   /** The whole body, of any type. It is received once and kept for later calls. */
-  wholeBody(): Promise<Uint8Array> {
+  wholeBody(): Awaitable<Uint8Array> {
     return (this.#body ??= this.#receive());
   }
 
-  async #receive(): Promise<Uint8Array> {
+  #receive(): Awaitable<Uint8Array> {
     const { env, config } = this.services;
-    this.#received = await this.carrier.receive({
+    const receiving = this.carrier.receive({
       bytesMax: config.limits.bodyBytesMax,
       receiveMs: config.limits.receiveTimeoutMs,
       now: () => env.clock.monotonicMs(),
     });
-    return this.#received;
+    return andThen(receiving, (body) => (this.#received = body));
   }
 
   /** The value of a JSON body. Others have their turn while a long one is parsed. */
-  async parse(body: Uint8Array): Promise<Value> {
+  parse(body: Uint8Array): Awaitable<Value> {
+    return body.length <= longJsonText
+      ? parseJson(body, this.services.jsonLimits)
+      : this.#parseLong(body);
+  }
+
+  async #parseLong(body: Uint8Array): Promise<Value> {
     const { jsonLimits, env } = this.services;
     const steps = parseJsonInSteps(body, jsonLimits);
     for (let next = steps.next(); ; next = steps.next()) {
@@ -368,15 +392,14 @@ export class Exchange implements Caller {
   #readDeadline(): number {
     const most = this.takesStream ? Infinity : this.services.config.limits.requestTimeoutMs;
     const given = this.header('x-request-timeout');
-    const now = this.services.env.clock.monotonicMs();
-    if (given === undefined) return now + most;
+    if (given === undefined) return this.arrivedMs + most;
     if (!/^[1-9]\d{0,9}$/.test(given)) {
       throw themisError('BAD_REQUEST', {
         message: `X-Request-Timeout must be a whole number of milliseconds from 1, not ${JSON.stringify(given.slice(0, 50))}`,
         details: { header: 'X-Request-Timeout' },
       });
     }
-    return now + Math.min(Number(given), most);
+    return this.arrivedMs + Math.min(Number(given), most);
   }
 }
 

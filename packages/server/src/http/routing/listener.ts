@@ -71,9 +71,9 @@ export class Listener {
   /** Never rejects. */
   async handle(carrier: Carrier): Promise<void> {
     const { metrics, env } = this.#services;
-    const startedMs = env.clock.monotonicMs();
     const number = this.#ids++;
     const exchange = new Exchange(this.#services, carrier, this.#requestId(carrier, number));
+    const startedMs = exchange.arrivedMs;
     metrics.inFlight++;
     this.#underWay.set(number, exchange);
     const endWatch = this.#cutWithServer(carrier);

@@ -1,3 +1,4 @@
+import { andThen, type Awaitable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { z } from 'zod';
 import { jsonType } from '../wire/media-type.ts';
@@ -18,7 +19,7 @@ const jsonTypes = [jsonType] as const;
 
 /**
  * Reads and validates the input that the route declares. Returns a promise only if there is a body to
- * read.
+ * wait for.
  */
 export function readInput(
   route: Route,
@@ -34,7 +35,7 @@ export function readInput(
   if (spec === undefined || spec.kind === 'stream') {
     return { params, query, body: undefined } as unknown as Input;
   }
-  return readBody(spec, exchange).then((body) => ({ params, query, body }) as unknown as Input);
+  return andThen(readBody(spec, exchange), (body) => ({ params, query, body }) as unknown as Input);
 }
 
 function decodeParams(
@@ -67,10 +68,14 @@ function refuseQuery(search: string): object {
   });
 }
 
-async function readBody(spec: BodySpec<z.ZodType>, exchange: Exchange): Promise<unknown> {
+function readBody(spec: BodySpec<z.ZodType>, exchange: Exchange): Awaitable<unknown> {
   if (spec.isOptional === true && !hasBody(exchange)) return validate(spec.schema, nothing, 'body');
-  const value = await exchange.parse(await exchange.readBody(spec.mediaTypes ?? jsonTypes));
-  return spec.kind === 'value' ? value : validate(spec.schema, value, 'body');
+  const parsed = andThen(exchange.readBody(spec.mediaTypes ?? jsonTypes), (body) =>
+    exchange.parse(body),
+  );
+  return spec.kind === 'value'
+    ? parsed
+    : andThen(parsed, (value) => validate(spec.schema, value, 'body'));
 }
 
 function hasBody(exchange: Exchange): boolean {

@@ -1,4 +1,4 @@
-import { hasCode } from '@themisdb/base';
+import { andThen, hasCode, type Awaitable } from '@themisdb/base';
 import { revealsState, tokenAhead } from '@themisdb/cluster';
 import { mustBeAllowed } from '@themisdb/database';
 import { formatTimestamp } from '@themisdb/storage';
@@ -38,25 +38,15 @@ export async function runRoute(
   if (exchange.principal.type === 'user' && route.isAlwaysServed !== true) {
     exchange.services.access.mustBeCurrent();
   }
-  let input: Input | undefined;
-  const carryOut = async (): Promise<Answer> => {
-    if (input === undefined) {
-      const reading = readInput(route, exchange, path);
-      // Without a body there is nothing to await, which keeps point reads fast.
-      input = reading instanceof Promise ? await reading : reading;
-    }
-    // The right may have been taken away while the body arrived.
-    if (exchange.denied !== undefined) throw exchange.denied;
-    if (isOrder(route)) await mustBeSigned(route, exchange, input.body);
-    const run = (): Promise<Answer> | Answer => route.handle(exchange, input as never);
-    if (route.audit === undefined) return exchange.inTime(run());
-    return exchange.inTime(audited(exchange, route.audit, { body: input.body, run }));
-  };
-  let placement = transactionOf(route, exchange) ?? route.runs;
-  if (typeof placement === 'function') {
-    input = await readInput(route, exchange, path);
-    placement = await placement(exchange, input as never);
-  }
+  let input: Awaitable<Input> | undefined;
+  const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
+    andThen((input ??= readInput(route, exchange, path)), use);
+  const carryOut = (): Awaitable<Answer> =>
+    withInput((given) => runHandler(route, exchange, given));
+  const runs = transactionOf(route, exchange) ?? route.runs;
+  const placing =
+    typeof runs === 'function' ? withInput((given) => runs(exchange, given as never)) : runs;
+  let placement = placing instanceof Promise ? await placing : placing;
   if (exchange.services.sharded !== undefined)
     placement = await atCommonMoment(exchange, placement);
   switch (placement.type) {
@@ -66,7 +56,7 @@ export async function runRoute(
       const modes = freshnessOf(exchange, placement.consistency);
       const waiting = cluster.requests.awaitFresh(exchange, modes);
       if (waiting !== undefined) await waiting;
-      return withReadToken(exchange, carryOut);
+      return await withReadToken(exchange, carryOut);
     }
     case 'anywhere':
       return cluster.requests.anywhere(
@@ -81,16 +71,29 @@ export async function runRoute(
       );
     case 'manager':
     case 'leader':
-      return cluster.requests.atLeader(
+      return await cluster.requests.atLeader(
         new RoutedRequest(exchange, () => withReadToken(exchange, carryOut)),
       );
     case 'owner':
-      return cluster.requests.atOwner(new RoutedRequest(exchange, carryOut), {
+      return cluster.requests.atOwner(new RoutedRequest(exchange, async () => carryOut()), {
         ...placement,
         findAnswer: (otherwise) => findAnswer(exchange, otherwise),
         fence: () => fence(exchange),
       });
   }
+}
+
+function runHandler(route: Route, exchange: Exchange, input: Input): Awaitable<Answer> {
+  // The right may have been taken away while the body arrived.
+  if (exchange.denied !== undefined) throw exchange.denied;
+  const { body } = input;
+  const run = (): Awaitable<Answer> => route.handle(exchange, input as never);
+  const signed = isOrder(route) ? mustBeSigned(route, exchange, body) : undefined;
+  return andThen(signed, () =>
+    exchange.inTime(
+      route.audit === undefined ? run() : audited(exchange, route.audit, { body, run }),
+    ),
+  );
 }
 
 /**
@@ -128,7 +131,7 @@ function transactionOf(route: Route, { transactionId }: Exchange): Placement | u
  * Adds the read token, the last commit this node has seen, to the answer and to errors that depend on the
  * state.
  */
-async function withReadToken(exchange: Exchange, run: () => Promise<Answer>): Promise<Answer> {
+async function withReadToken(exchange: Exchange, run: () => Awaitable<Answer>): Promise<Answer> {
   let answer: Answer;
   try {
     answer = await run();

@@ -29,20 +29,25 @@ export function validateQuery<Schema extends z.ZodObject>(
   schema: Schema,
   search: string,
 ): z.output<Schema> {
+  if (search === '') {
+    if (!defaults.has(schema)) defaults.set(schema, Object.freeze(validate(schema, {}, 'query')));
+    return defaults.get(schema) as z.output<Schema>;
+  }
   const given: Record<string, unknown> = Object.create(null) as Record<string, unknown>;
-  if (search !== '') {
-    for (const [name, text] of new URLSearchParams(search)) {
-      if (Object.hasOwn(given, name)) {
-        throw themisError('INVALID_FIELD', {
-          message: `query parameter ${JSON.stringify(name.slice(0, 100))} is given twice`,
-          details: { path: [name] },
-        });
-      }
-      given[name] = fromText((schema.shape as Shape)[name], text);
+  for (const [name, text] of new URLSearchParams(search)) {
+    if (Object.hasOwn(given, name)) {
+      throw themisError('INVALID_FIELD', {
+        message: `query parameter ${JSON.stringify(name.slice(0, 100))} is given twice`,
+        details: { path: [name] },
+      });
     }
+    given[name] = fromText((schema.shape as Shape)[name], text);
   }
   return validate(schema, given, 'query');
 }
+
+/** What each schema makes of a request without parameters. */
+const defaults = new WeakMap<z.ZodObject, unknown>();
 
 type Shape = Readonly<Record<string, z.ZodType | undefined>>;
 

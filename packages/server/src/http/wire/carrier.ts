@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Awaitable } from '@themisdb/base';
 import type { Principal } from '@themisdb/database';
 import { isAsking, readBody, streamBody, type BodyOptions } from './body.ts';
 
@@ -33,7 +34,7 @@ export interface Carrier {
   onClose(listener: () => void): void;
   offClose(listener: () => void): void;
   /** Reads the whole body; may be called once. See `readBody`. */
-  receive(options: Omit<BodyOptions, 'begin'>): Promise<Uint8Array>;
+  receive(options: Omit<BodyOptions, 'begin'>): Awaitable<Uint8Array>;
   /** Streams the body; may be called once. */
   stream(): AsyncIterableIterator<Uint8Array>;
   /**

@@ -1,0 +1,45 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { lazyTimers } from './lazy-timers.ts';
+
+let timers: ReturnType<typeof lazyTimers>;
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  timers = lazyTimers({ monotonicMs: () => Date.now() }, (delayMs, run) => {
+    const timer = setTimeout(run, delayMs);
+    return { cancel: () => clearTimeout(timer) };
+  });
+});
+afterEach(() => void vi.useRealTimers());
+
+test('timers run once, at their time', () => {
+  const times: number[] = [];
+  for (const delayMs of [500, 3, 20]) timers.after(delayMs, () => times.push(Date.now()));
+  vi.advanceTimersByTime(7);
+  timers.after(30, () => times.push(Date.now()));
+  vi.runAllTimers();
+  expect(times).toEqual([3, 20, 37, 500]);
+});
+
+test('many share one timer of the system, and none runs once it is cancelled', () => {
+  const run = vi.fn();
+  for (let i = 0; i < 100; i++) timers.after(1000, run).cancel();
+  const late = timers.after(1000, run);
+  expect(vi.getTimerCount()).toBe(1);
+  vi.advanceTimersByTime(50);
+  late.cancel();
+  vi.runAllTimers();
+  expect(run).not.toHaveBeenCalled();
+});
+
+test.each([500, -500])(
+  'timers run after those of the system were cleared and its clock moved by %i',
+  (ms) => {
+    const run = vi.fn();
+    timers.after(1000, run).cancel();
+    vi.clearAllTimers();
+    vi.setSystemTime(ms);
+    timers.after(1000, run);
+    vi.runAllTimers();
+    expect(run).toHaveBeenCalledOnce();
+  },
+);

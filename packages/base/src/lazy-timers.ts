@@ -1,0 +1,50 @@
+import type { Clock, TimerHandle, Timers } from './env.ts';
+
+const sweepMs = 10;
+
+class LazyTimer implements TimerHandle {
+  readonly atMs: number;
+  /** Undefined once it is cancelled. */
+  run: (() => void) | undefined;
+  real: TimerHandle | undefined;
+
+  constructor(atMs: number, run: () => void) {
+    this.atMs = atMs;
+    this.run = run;
+  }
+
+  cancel(): void {
+    this.run = undefined;
+    this.real?.cancel();
+  }
+}
+
+/**
+ * Timers for time limits, nearly all of which are cancelled a moment after they were set. New ones wait in a list that is
+ * swept after 10 ms, and only those that are left then get a timer of the system.
+ */
+export function lazyTimers(
+  clock: Pick<Clock, 'monotonicMs'>,
+  after: Timers['after'],
+): Pick<Timers, 'after'> {
+  const fresh: LazyTimer[] = [];
+  let sweepAtMs = 0;
+  const sweep = (): void => {
+    const nowMs = clock.monotonicMs();
+    for (const timer of fresh.splice(0))
+      if (timer.run !== undefined) timer.real = after(Math.max(0, timer.atMs - nowMs), timer.run);
+  };
+  return {
+    after(delayMs, run) {
+      if (delayMs < 2 * sweepMs) return after(delayMs, run);
+      const nowMs = clock.monotonicMs();
+      const timer = new LazyTimer(nowMs + delayMs, run);
+      // A sweep that is far off may never come: the tests of applications replace clock and timers.
+      if (fresh.push(timer) === 1 || Math.abs(nowMs - sweepAtMs) > 2 * sweepMs) {
+        sweepAtMs = nowMs + sweepMs;
+        after(sweepMs, sweep);
+      }
+      return timer;
+    },
+  };
+}

@@ -15,6 +15,12 @@ export const w2: Workload = {
   },
 };
 
+/** Node compiles hot code for about four seconds, on the processors that are being measured. */
+async function afterWarmUp(seconds: number, write: () => Promise<void>): ReturnType<typeof load> {
+  await load(writers, seconds / 2, write);
+  return load(writers, seconds, write);
+}
+
 async function measureThemis(
   { themis, seconds }: Context,
   coalesceWrites: boolean,
@@ -24,7 +30,7 @@ async function measureThemis(
     name: coalesceWrites ? 'coalesced' : 'writes',
   });
   let n = 0;
-  const { perSecond, latencies } = await load(writers, seconds, async () => {
+  const { perSecond, latencies } = await afterWarmUp(seconds, async () => {
     const document = makeDocument(n++);
     await collection.put(String(document['_key']), document);
   });
@@ -46,7 +52,7 @@ async function measurePostgres({ postgres, seconds }: Context): Promise<Result |
   if (postgres === undefined) return undefined;
   await postgres.pool.query('CREATE TABLE writes (id text PRIMARY KEY, doc jsonb NOT NULL)');
   let n = 0;
-  const { perSecond, latencies } = await load(writers, seconds, async () => {
+  const { perSecond, latencies } = await afterWarmUp(seconds, async () => {
     const document = makeDocument(n++);
     await postgres.pool.query({
       name: 'put',

@@ -38,8 +38,12 @@ export const w5: Workload = {
       },
     ];
     const results: Result[] = [];
-    for (const pair of pairs)
-      results.push(...(await runPair(context, { workload: 'W5', warmUp: 500, ...pair })));
+    // The first round includes the compiling of hot code and the filling of caches.
+    for (const round of ['first round', 'second round'])
+      for (const pair of pairs) {
+        const what = `${pair.what}, ${round}`;
+        results.push(...(await runPair(context, { workload: 'W5', warmUp: 500, ...pair, what })));
+      }
     return results;
   },
 };

@@ -232,3 +232,11 @@ def test_slips_that_would_touch_the_wrong_documents_or_none(client: ThemisClient
         things.batch_delete("123")
     with pytest.raises(InvalidField, match="coroutine"):
         _ = client.transaction(lambda _: asyncio.sleep(0))
+
+
+@pytest.mark.parametrize("token", ["", "thk_secret\n", "thk_secret "])
+def test_a_token_that_cannot_be_sent_is_refused_and_not_quoted(url: str, token: str) -> None:
+    with ThemisClient(url, token=token) as client, pytest.raises(ThemisError) as raised:
+        client.get("things/a")
+    assert "thk_secret" not in str(raised.value)
+    assert raised.value.code == "INVALID_FIELD"

@@ -149,6 +149,11 @@ class Transport:
 
 
 def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
+    if isinstance(error, httpx.LocalProtocolError):
+        # The message of httpx quotes the header, which may hold a secret.
+        return InvalidField(
+            "the request cannot be sent: the token or a header may be empty, or end in a space"
+        )
     if isinstance(error, httpx.PoolTimeout):
         return RequestTimeout("all connections were in use until the deadline of the call")
     is_silent_host = isinstance(error, httpx.ConnectTimeout) and deadline.remaining > 0

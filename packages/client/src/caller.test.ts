@@ -136,6 +136,7 @@ test('an order that a former leader has used up is signed again, but not for eve
 
 test.each([
   ['FOR d IN c RETURN d.updated', false],
+  ['FOR d IN c RETURN d.last_update', false],
   ['FOR d IN c LIMIT 1 remove d IN c', true],
   ['LET n=1/**/INSERT{n}INTO c', true],
 ])('%s is repeated, with an idempotency key: %s', async (text, hasKey) => {

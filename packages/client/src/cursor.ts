@@ -12,7 +12,7 @@ import type { Session } from './session.ts';
 export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, CallOptions {}
 
 /** A false match is harmless: the read then goes to the leader, with an idempotency key. */
-const modifyingWords = /(?<![a-z])(insert|update|replace|remove|upsert)\b/i;
+const modifyingWords = /\b(insert|update|replace|remove|upsert)\b/i;
 
 /** A cursor whose query has run. */
 export type StartedCursor<T = unknown> = Omit<QueryCursor<T>, 'then'>;

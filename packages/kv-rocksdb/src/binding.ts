@@ -35,7 +35,7 @@ export async function openNative(
 export type ReadResult = Uint8Array | undefined | Error;
 
 /**
- * One native call for all keys. Each key fails on its own. The batch is filled and answered past its own `get`, which
+ * One native call for all keys. Each key fails on its own. This function bypasses the batch's `get`, which
  * would make a promise and a Buffer for every key.
  */
 export function readAll(

@@ -1,4 +1,5 @@
 import { utf8Encode } from '@themisdb/base';
+import { keyBytesMax } from './names.ts';
 import { sha1InPlace } from './sha1.ts';
 import { tryUuid, tryWriteUuid, uuidBytes, uuidFromBytes, uuidV5, type Uuid } from './uuid.ts';
 
@@ -25,7 +26,7 @@ export function uuidOfKey(uuidNamespace: Uint8Array, key: string): Uuid {
 
 function uuidOfName(uuidNamespace: Uint8Array, key: string): Uuid {
   const name = utf8Encode(key);
-  if (name.length > 254) return uuidV5(uuidNamespace, key);
+  if (name.length > keyBytesMax) return uuidV5(uuidNamespace, key);
   writeUuidOfKey(uuidNamespace, name, 0, name.length, made, 0);
   return uuidFromBytes(made);
 }

@@ -110,7 +110,7 @@ class Engine implements QueryEngine {
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
     const prepared = this.#planner.known(request) ?? (await this.#prepare(request, settings));
-    // Nobody has listened to the signal while the query waited.
+    // The signal may have aborted during the waits above, and ActiveQuery hears only later aborts.
     throwIfAborted(request.signal);
     const query = new ActiveQuery({
       request,
@@ -193,6 +193,8 @@ class Engine implements QueryEngine {
 
   #prepareAtOnce(request: QueryRequest): Prepared {
     try {
+      const known = this.#planner.known(request);
+      if (known !== undefined) return known;
       const planning = this.#planner.prepare(request);
       for (;;) {
         const next = planning.next();

@@ -90,10 +90,8 @@ export class Planner {
     return hit && { ...hit, params: withLiterals(params, hit), cached: true };
   }
 
-  /** Others may have their turn whenever it yields. */
+  /** Makes a new plan and keeps it. Others may have their turn whenever it yields. */
   *prepare(request: QueryRequest): Generator<void, Prepared, void> {
-    const known = this.known(request);
-    if (known !== undefined) return known;
     const params = engineParams(request.params);
     const catalog = this.#catalogOf(request);
     const tree = yield* this.#trees.read(request.text);

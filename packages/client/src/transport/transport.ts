@@ -10,7 +10,7 @@ export interface Transport {
   send(request: TransportRequest): Promise<TransportResponse>;
   /**
    * Sends without an AbortSignal, which is costly to make, if the transport has such a way for this request. Otherwise
-   * it returns undefined, and `send` is called. Used only of the transport that a client makes itself.
+   * it returns undefined, and `send` is called. The client calls this only on a transport that it has made itself.
    */
   trySend?(request: TransportRequest, signal: Abortable): Promise<TransportResponse> | undefined;
   close(): Promise<void>;

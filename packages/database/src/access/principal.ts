@@ -17,7 +17,7 @@ export type Principal =
       readonly name: string;
       readonly token?: string;
       readonly certificate?: string;
-      /** Tells the password that proved it, or having none for single sign-on, from the user's later ones. */
+      /** Identifies the password that the user had at that time, or that they had none. A new password ends this principal's rights. */
       readonly passwordId?: string;
       /** The capabilities of the router that the request came through, if they limit it. */
       readonly via?: readonly string[];

@@ -63,13 +63,15 @@ export async function mustBeFreeUnderOldKeys(
     after: record,
   }: { readonly before?: StoredRecord | undefined; readonly after?: StoredRecord | undefined },
 ): Promise<void> {
-  if (record === undefined) return;
-  for (const index of collection.indexes) {
-    if (!isUniqueByTokens(collection, index) || index.state !== 'ready') continue;
-    const plain = cipher.decrypt(collection, record.uuid, record.document());
+  const indexes = collection.indexes.filter(
+    (index) => isUniqueByTokens(collection, index) && index.state === 'ready',
+  );
+  if (record === undefined || indexes.length === 0) return;
+  const plain = cipher.decrypt(collection, record.uuid, record.document());
+  const old = before && cipher.decrypt(collection, before.uuid, before.document());
+  for (const index of indexes) {
     const tuples = tuplesOf(collection, index, plain);
-    // Nobody else has the values that the entity had before; the rotation itself writes only such.
-    const old = before && cipher.decrypt(collection, before.uuid, before.document());
+    // An entity that keeps its unique values needs no check. This holds for every write of the rotation job.
     if (old && compareValues(tuples, tuplesOf(collection, index, old)) === 0) continue;
     const stretches = tuples.flatMap((equal) =>
       tokenKeysOf(collection)

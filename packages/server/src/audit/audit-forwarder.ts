@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { readTextFile, replaceTextFile, type Env } from '@themisdb/base';
+import { Cancellation, readTextFile, replaceTextFile, type Env } from '@themisdb/base';
 import type { ServerConfig } from '../config/server-config.ts';
 import { entryOf } from './audit-chain.ts';
 import type { AuditLog } from './audit-log.ts';
@@ -97,17 +97,16 @@ export class AuditForwarder {
     // The error of fetch would quote the secret.
     if (/[^ -~]/.test(authorization))
       throw new Error('audit.authorizationFile must have one line of ASCII');
-    const late = new AbortController();
-    const timer = this.#env.timers.after(timeoutMs, () =>
-      late.abort('the collector does not answer'),
-    );
+    const limit = new Cancellation()
+      .follow(signal)
+      .after(this.#env.timers, timeoutMs, () => 'the collector does not answer');
     const answer = await fetch(url, {
       method: 'POST',
       headers: { 'content-type': 'application/x-ndjson', ...(authorization && { authorization }) },
       body,
       redirect: 'error',
-      signal: AbortSignal.any([signal, late.signal]),
-    }).finally(() => timer.cancel());
+      signal: limit.signal,
+    }).finally(() => limit.end());
     await answer.body?.cancel();
     if (!answer.ok) throw new Error(`the collector answered with status ${answer.status}`);
   }

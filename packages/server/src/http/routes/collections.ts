@@ -104,9 +104,8 @@ export const collectionRoutes: readonly Route[] = [
     handle(exchange) {
       const { store } = exchange.services.database;
       const all = collectionsOf(exchange).list();
-      return json(200, {
-        collections: all.map((one) => describeCollection(store, one, exchange.session.catalog)),
-      });
+      const { catalog } = exchange.session;
+      return json(200, { collections: all.map((one) => describeCollection(store, one, catalog)) });
     },
   }),
   defineRoute({

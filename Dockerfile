@@ -1,7 +1,7 @@
 # docker build -t themisdb .
 # docker run --network host --volume themisdb:/data themisdb
 #
-# The server has no authentication yet and listens on loopback only, so it needs the network of the host.
+# Without certificates (see `themisdb secure`) the server listens only on loopback, so it needs the host's network.
 FROM node:24-slim AS build
 WORKDIR /source
 COPY . .

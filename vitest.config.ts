@@ -14,6 +14,7 @@ export default defineConfig({
       'examples/src/**/*.test.ts',
       'conformance/**/*.test.ts',
       'bench/**/*.test.ts',
+      'tools/**/*.test.ts',
     ],
     // `npm run test:slow` runs these.
     exclude: [...configDefaults.exclude, '**/*.slow.test.ts'],

@@ -1,11 +1,11 @@
-// What the cache of entities achieves, and what W-TinyLFU or singleflight would add to it.
+// Measures the entity cache's hit rate, and what W-TinyLFU or singleflight would add to it.
 // `npm run build && node bench/entity-cache.mjs` prints a table. The counts do not depend on the machine.
 import { Prng } from '@themisdb/base';
 import { withReadCache } from '../packages/kv/dist/index.js';
 
 const keyCount = 400_000;
 const reads = 1_000_000;
-/** Readers that ask in the same instant: the best case for singleflight. */
+/** The number of simultaneous readers. Simultaneous reads are the best case for singleflight. */
 const readers = 64;
 const value = new Uint8Array(500);
 const keys = Array.from({ length: keyCount }, (_, n) => Buffer.from(`entity/${1e6 + n}`));
@@ -26,7 +26,7 @@ function zipfTrace(skew) {
   });
 }
 
-/** The first half of a trace warms up. */
+/** Measures the real cache. The first half of the trace is the warm-up. */
 async function measureBuilt(trace, bytesMax) {
   let asked = [];
   const below = { get: (key) => (asked.push(key), Promise.resolve(value)), stats: () => ({}) };
@@ -45,7 +45,7 @@ async function measureBuilt(trace, bytesMax) {
   return { hits: reads - misses, repeated, entries: cache.stats().cache.bytes / entryBytes };
 }
 
-/** Keys in the order of their last use. */
+/** Keys in least recently used order. */
 class Queue extends Set {
   #cursor = this.values();
 
@@ -56,7 +56,10 @@ class Queue extends Set {
   }
 }
 
-/** Einziger, Friedman and Manes 2017, with exact counts in place of the sketch, which favours it. */
+/**
+ * Simulates W-TinyLFU (Einziger, Friedman and Manes 2017) with exact counts instead of a sketch, which
+ * favours it.
+ */
 function hitsOfWTinyLfu(trace, entries) {
   const [window, probation, kept] = [new Queue(), new Queue(), new Queue()];
   let counts = new Uint8Array(keyCount);

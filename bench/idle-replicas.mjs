@@ -1,6 +1,6 @@
-// What a replica costs that has nothing to do: memory, and processor time for ticks and heartbeats.
+// Measures the cost of an idle replica: its memory, and its CPU time for ticks and heartbeats.
 // `npm run build && node --expose-gc bench/idle-replicas.mjs [shards] [seconds]` runs three nodes in this
-// process, each with a replica of every shard, joined by a transport that encodes what it carries.
+// process, each with a replica of every shard, connected by a transport that serializes its messages.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
-// What the caches of the read path save, in processor time of the server for one request (Linux).
-// `npm run build && node bench/read-caches.mjs` prints a table. The two sides of a row take turns.
+// Measures how much server CPU time per request the read path's caches save (Linux only).
+// `npm run build && node bench/read-caches.mjs` prints a table. The two variants in a row run alternately.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,9 +23,9 @@ async function start(...flags) {
 
 async function send({ url }, path, body) {
   const post = { method: 'POST', headers: { 'content-type': 'application/json' } };
-  const answer = await fetch(url + path, body && { ...post, body: JSON.stringify(body) });
-  const text = await answer.text();
-  if (!answer.ok) throw new Error(text);
+  const response = await fetch(url + path, body && { ...post, body: JSON.stringify(body) });
+  const text = await response.text();
+  if (!response.ok) throw new Error(text);
 }
 
 function cpuMs({ pid }) {
@@ -36,13 +36,16 @@ function cpuMs({ pid }) {
   return (Number(user) + Number(system)) * 10;
 }
 
-/** A side is a server, how often it is asked in a turn, and how. The first turn warms up. */
+/**
+ * Each side is a server, a request count per round, and a request function. The first round is the
+ * warm-up.
+ */
 async function compare(name, ...sides) {
   const ms = sides.map(() => 0);
   for (let turn = 0; turn <= turns; turn++)
     for (const [side, [server, times, request]] of sides.entries()) {
       const before = cpuMs(server);
-      // Cheap requests go twenty at a time, so that waking the server is not most of their cost.
+      // Send cheap requests twenty at a time, so that waking the server does not dominate their cost.
       const atOnce = times < 100 ? 1 : 20;
       for (let n = 0; n < times; n += atOnce)
         await Promise.all(Array.from({ length: atOnce }, (_, i) => request(server, n + i)));

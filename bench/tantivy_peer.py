@@ -1,4 +1,4 @@
-"""Indexes a JSONL file with tantivy, then answers each line of stdin with the keys of the ten best texts."""
+"""Indexes a JSONL file with tantivy, then prints the keys of the top ten texts for each query on stdin."""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-// `npm run demo`: loads public data and runs queries worth reading.
+// `npm run demo`: loads public data sets and runs example queries.
 import { join } from 'node:path';
 import { build, checkNode, install, root, run } from './lib/prepare.mjs';
 

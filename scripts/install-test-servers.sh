@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Installs from Debian packages what tests and benchmarks run beside ThemisDB: etcd, PostgreSQL, and the
-# tools of the fault runs. Says what it did. Always ends with 0: without root, apt or a network the
-# tests that need these programs skip with a reason of their own.
+# Installs the Debian packages that tests and benchmarks use alongside ThemisDB: etcd, PostgreSQL and the
+# fault injection tools. Always exits with 0: without root, apt or a network, the tests that need these
+# programs are skipped and say why.
 set -uo pipefail
 
 say() { echo "test servers: $*"; }
 
-# Program that must be there, package that brings it, what needs it.
+# Each entry lists the required program, its package and its purpose.
 wanted=(
   'etcd etcd-server the metadata store, W12 and W13 of the benchmarks'
   'etcdctl etcd-client looking into etcd'
@@ -20,14 +20,14 @@ wanted=(
   'mvn maven the Java client'
 )
 
-is_there() {
+is_installed() {
   command -v "$1" >/dev/null 2>&1 || [ -x "/usr/sbin/$1" ] || compgen -G "/usr/lib/postgresql/*/bin/$1" >/dev/null
 }
 
 missing=()
 for line in "${wanted[@]}"; do
   read -r program package purpose <<<"$line"
-  if is_there "$program"; then say "$program is there ($purpose)"; else missing+=("$package"); fi
+  if is_installed "$program"; then say "$program is installed ($purpose)"; else missing+=("$package"); fi
 done
 [ "${#missing[@]}" -eq 0 ] && exit 0
 
@@ -38,7 +38,7 @@ skip() {
 [ "$(id -u)" -eq 0 ] || skip 'this user is not root'
 command -v apt-get >/dev/null 2>&1 || skip 'there is no apt-get'
 
-# The packages would start their servers; tests start their own, on private ports and folders.
+# Keep the packages from starting their servers. Tests start their own, with private ports and folders.
 policy=/usr/sbin/policy-rc.d
 if [ ! -e "$policy" ]; then
   printf '#!/bin/sh\nexit 101\n' >"$policy" && chmod 755 "$policy"
@@ -49,7 +49,7 @@ export DEBIAN_FRONTEND=noninteractive
 log=$(mktemp)
 install() { timeout 300 apt-get install -y --no-install-recommends "$@" >"$log" 2>&1; }
 if ! install "${missing[@]}"; then
-  # The lists of packages may be old or empty.
+  # The package lists may be stale or empty.
   timeout 120 apt-get update >"$log" 2>&1
   for package in "${missing[@]}"; do
     install "$package" || say "NOT installed: $package; apt-get says: $(tail -n 1 "$log")"

@@ -1,4 +1,4 @@
-// Makes the skeleton of a workspace package: manifest, tsconfig, README, src/index.ts.
+// Creates the skeleton of a workspace package: manifest, tsconfig, README and src/index.ts.
 // Usage: node scripts/new-package.mjs NAME "its one job" [workspace dependency ...]
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 

@@ -1,6 +1,7 @@
-// `npm run pack [-- --out FOLDER] [--built]`: makes themisdb-VERSION.tgz, the one package that users install. It
-// brings the packages of this workspace along in its own node_modules; libraries come from the registry.
-// `--built` takes what is built as it is.
+// `npm run pack [-- --out FOLDER] [--built]`: creates themisdb-VERSION.tgz, the package that users
+// install. It
+// bundles the workspace packages in its own node_modules; third-party libraries come from the registry.
+// `--built` uses the existing build output instead of rebuilding.
 import {
   cpSync,
   existsSync,
@@ -31,11 +32,14 @@ const folderOf = (name) => join(root, 'node_modules', name);
 const manifestOf = (name) => JSON.parse(readFileSync(join(folderOf(name), 'package.json'), 'utf8'));
 const isOurs = (name) => name.startsWith('@themisdb/');
 
-/** A server runs without the console, which takes longest to build. */
+/** The console may be missing: a server runs without it, and it is the slowest part to build. */
 const isMissingConsole = (name) =>
   name === '@themisdb/admin' && !existsSync(join(folderOf(name), 'dist'));
 
-/** All that `themisdb` needs to run: our packages by name, and libraries with their versions. */
+/**
+ * Collects the runtime dependencies of `themisdb`: workspace packages by name, and libraries with their
+ * versions.
+ */
 function collect() {
   const ours = new Map();
   const libraries = {};
@@ -52,7 +56,7 @@ function collect() {
   return { ours, libraries };
 }
 
-/** Maps lead to sources that are not in the package; contracts are suites for our own tests. */
+/** Excludes source maps, whose sources are not shipped, and test helpers and contract suites. */
 const isShipped = (path) => !/\.(map|tsbuildinfo)$|^testing\/|-contract\./.test(path);
 
 function copyBuilt(name, target) {
@@ -62,7 +66,7 @@ function copyBuilt(name, target) {
   cpSync(dist, join(target, 'dist'), { recursive: true, dereference: true, filter });
 }
 
-/** Only what loading needs. Without dependencies: they are all those of `themisdb`. */
+/** Writes a minimal manifest. Dependencies are omitted, because `themisdb` declares all of them. */
 function writeManifest({ name, version, license, type, exports, imports }, target, more = {}) {
   const withoutSources = (key, value) => (key === 'themis-src' ? undefined : value);
   const manifest = { name, version, license, type, exports, imports, ...more };

@@ -1,4 +1,5 @@
-// `npm run screenshots`: the browser tests, with a picture of every page and state that they judge.
+// `npm run screenshots`: runs the browser tests and saves a screenshot of every page and state they
+// inspect.
 import { join } from 'node:path';
 import { root } from './lib/prepare.mjs';
 

@@ -1,4 +1,4 @@
-// `npm start`: installs what is missing, builds what changed, starts one node with all roles.
+// `npm start`: installs missing dependencies, builds changed sources and starts one node with all roles.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { build, buildConsole, checkNode, install, root } from './lib/prepare.mjs';

@@ -1,4 +1,5 @@
-// `npm run test:sdks [-- LANGUAGE …]`: the clients of all languages, as packages, against the same cases.
+// `npm run test:sdks [-- LANGUAGE …]`: runs the same conformance cases against the packaged SDK of each
+// language.
 import { join } from 'node:path';
 import { build, checkNode, install, root, run } from './lib/prepare.mjs';
 

@@ -1,4 +1,4 @@
-// `npm run test:seeds [-- 200]`: the simulator's tests with many more seeds than `npm test` has time for.
+// `npm run test:seeds [-- 200]`: runs the simulator's tests with many more seeds than `npm test` does.
 import { join } from 'node:path';
 import { checkNode, install, root, run } from './lib/prepare.mjs';
 

@@ -1,5 +1,6 @@
-// `npm test`: types, lint, and every test a laptop can run. Arguments go to vitest. The build checks the
-// types of the sources, so that only those of the tests are left.
+// `npm test`: runs the type check, the linter and every test that a laptop can run. Arguments go to
+// vitest. The
+// build already type-checks the sources, so only the tests need a separate check.
 import { join } from 'node:path';
 import { build, buildConsole, checkNode, install, root, run } from './lib/prepare.mjs';
 

@@ -9,7 +9,7 @@ const node = process.env['THEMIS_URL'] ?? 'http://127.0.0.1:8080';
 export default defineConfig({
   root: import.meta.dirname,
   base: '/ui/',
-  // What the page holds of our packages comes from their sources. The plugins need them built.
+  // Bundle workspace packages from source. The plugins above import their build output.
   resolve: { conditions: ['themis-src', 'browser', 'module', 'production'] },
   oxc: { jsx: { runtime: 'automatic' } },
   plugins: [aqlFunctions(), beforePaint(), demoData(), compressed()],
@@ -21,15 +21,16 @@ export default defineConfig({
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     rolldownOptions: {
-      // MUI marks each of its modules for servers that render React; here that means nothing.
+      // Suppress warnings about MUI's "use client" directives, which matter only for server rendering.
       onLog: (level, log, handle) => {
         if (log.code !== 'MODULE_LEVEL_DIRECTIVE') handle(level, log);
       },
     },
   },
   worker: { format: 'es' },
-  // `npx vite apps/admin` serves the console from its sources, beside a node on the usual port or at THEMIS_URL.
-  // The node sees the address in the browser as its own: it answers no pages of other origins.
+  // `npx vite apps/admin` serves the console from source and proxies to a node on the default port or
+  // at THEMIS_URL.
+  // The node sees the browser's address as its own, because it rejects requests from other origins.
   server: {
     proxy: Object.fromEntries(
       [

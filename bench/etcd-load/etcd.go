@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// etcd's own client over gRPC; goroutines are spread over the connections.
+// etcdTarget uses etcd's gRPC client. Goroutines are distributed over the connections.
 type etcdTarget struct {
 	connections []*clientv3.Client
 }
@@ -16,7 +16,7 @@ type etcdTarget struct {
 func openEtcd(endpoints []string, conns int) (target, error) {
 	to := &etcdTarget{}
 	for n := 0; n < conns; n++ {
-		// One endpoint for each connection, in turn, so that the load is spread evenly.
+		// Assign endpoints round-robin, one per connection, to spread the load evenly.
 		connection, err := clientv3.New(clientv3.Config{
 			Endpoints:   []string{endpoints[n%len(endpoints)]},
 			DialTimeout: 10 * time.Second,

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Puts over HTTP/1.1 with kept connections, one for each client.
+// httpTarget sends puts over HTTP/1.1, with one keep-alive connection per client.
 type httpTarget struct {
 	endpoints []string
 	makePut   func(endpoint string, key string, value string) *http.Request
@@ -21,17 +21,17 @@ func openHTTP(endpoints []string, makePut func(string, string, string) *http.Req
 }
 
 func (to *httpTarget) put(client int, key string, value string) error {
-	answer, err := to.client.Do(to.makePut(to.endpoints[client%len(to.endpoints)], key, value))
+	response, err := to.client.Do(to.makePut(to.endpoints[client%len(to.endpoints)], key, value))
 	if err != nil {
 		return err
 	}
-	body, err := io.ReadAll(answer.Body)
-	_ = answer.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	_ = response.Body.Close()
 	if err != nil {
 		return err
 	}
-	if answer.StatusCode >= 300 {
-		return fmt.Errorf("status %d: %s", answer.StatusCode, body)
+	if response.StatusCode >= 300 {
+		return fmt.Errorf("status %d: %s", response.StatusCode, body)
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
-// Loads etcd or ThemisDB with durable puts and prints one line of JSON with what came of it. The same
-// program drives both, so that the client costs the same kind of work on both sides: N goroutines, each
-// with one put in flight, fresh keys, values of a fixed size.
+// Command etcd-load sends durable puts to etcd or ThemisDB and prints the results as one line of JSON.
+// One program drives both systems, so the client overhead is comparable: N goroutines, each with one
+// put in flight, new keys, and values of a fixed size.
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// A target takes one put; the client is the number of the goroutine.
+// A target executes puts. The client argument is the index of the calling goroutine.
 type target interface {
 	put(client int, key string, value string) error
 	close()
@@ -24,7 +24,7 @@ type target interface {
 
 type report struct {
 	Writes int `json:"writes"`
-	// With those of the warm-up: what the processor time of the servers is spread over.
+	// Includes the warm-up writes, because the servers' CPU time covers them too.
 	AllWrites int     `json:"allWrites"`
 	Failed    int     `json:"failed"`
 	Error     string  `json:"error,omitempty"`
@@ -40,9 +40,9 @@ func main() {
 	endpoints := flag.String("endpoints", "", "host:port, separated by commas")
 	clients := flag.Int("clients", 1, "puts in flight")
 	conns := flag.Int("conns", 0, "gRPC connections; 0: one for each client")
-	seconds := flag.Float64("seconds", 10, "how long, after a warm-up of a tenth of it")
-	size := flag.Int("size", 256, "bytes of a value")
-	collection := flag.String("collection", "w12", "collection of ThemisDB; it must be there")
+	seconds := flag.Float64("seconds", 10, "duration, after a warm-up of one tenth of it")
+	size := flag.Int("size", 256, "value size in bytes")
+	collection := flag.String("collection", "w12", "ThemisDB collection, which must exist")
 	flag.Parse()
 	if *conns == 0 {
 		*conns = *clients
@@ -120,7 +120,7 @@ func run(to target, clients int, long time.Duration, value string, prefix string
 	return result
 }
 
-// Nearest rank, in milliseconds.
+// at returns the nearest-rank percentile in milliseconds.
 func at(sorted []time.Duration, share float64) float64 {
 	if len(sorted) == 0 {
 		return 0

@@ -1,19 +1,22 @@
 import { readFileSync } from 'node:fs';
 
-/** Processor time of one main thread by what spent it, in microseconds. */
+/** The CPU time of a main thread by component, in microseconds. */
 export type TimeByPart = ReadonlyMap<string, number>;
 
 export const waiting = 'waiting';
 
-/** Native code below no function: the event loop, epoll, callbacks on their way in. */
+/** Native code outside any JavaScript function: the event loop, epoll and callback dispatch. */
 const eventLoop = 'Node: event loop';
 
-/** What `node --cpu-prof` writes: https://chromedevtools.github.io/devtools-protocol/tot/Profiler/#type-Profile */
+/**
+ * The output of `node --cpu-prof`:
+ * https://chromedevtools.github.io/devtools-protocol/tot/Profiler/#type-Profile
+ */
 interface CpuProfile {
-  /** Microseconds of the monotonic clock, the one of `process.hrtime`. */
+  /** Microseconds on the monotonic clock that `process.hrtime` uses. */
   readonly startTime: number;
   readonly nodes: readonly ProfileNode[];
-  /** Ids of nodes. */
+  /** The profile node id of each sample. */
   readonly samples: readonly number[];
   /** Microseconds between a sample and the one before it. */
   readonly timeDeltas: readonly number[];
@@ -22,7 +25,7 @@ interface CpuProfile {
 interface ProfileNode {
   readonly id: number;
   readonly callFrame: { readonly functionName: string; readonly url: string };
-  /** Ids. */
+  /** The ids of the child nodes. */
   readonly children?: readonly number[];
 }
 
@@ -37,15 +40,15 @@ export function monotonicMicros(): number {
 }
 
 /**
- * Self time within the window, summed by part: a package of ours, or what of Node it is. It is time of the
- * clock: where threads wait for processors, only the proportions mean something.
+ * Sums self time within the window by component: one of our packages, or a part of Node. Samples measure
+ * wall-clock time, so only the proportions are meaningful if threads wait for a CPU.
  */
 export function timeByPart(path: string, window: Window): TimeByPart {
   const profile = JSON.parse(readFileSync(path, 'utf8')) as CpuProfile;
   const parts = partsOf(profile);
   const times = new Map<string, number>();
   let now = profile.startTime;
-  // A sample stands for the time until the next one.
+  // A sample accounts for the time until the next sample.
   profile.samples.forEach((id, n) => {
     now += profile.timeDeltas[n]!;
     const time = profile.timeDeltas[n + 1] ?? 0;
@@ -56,7 +59,9 @@ export function timeByPart(path: string, window: Window): TimeByPart {
   return times;
 }
 
-/** The part of each node. Built-in and native functions count to who called them. */
+/**
+ * Maps each profile node to its component. Built-in and native functions are attributed to their caller.
+ */
 function partsOf({ nodes }: CpuProfile): ReadonlyMap<number, string> {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const parts = new Map<number, string>();

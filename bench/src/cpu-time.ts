@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 
 const ticksPerSecond = 100;
 
-/** Processor time of a process and of its children, living and ended. 0 where there is no /proc. */
+/** Returns the CPU time of a process and its running and exited children, or 0 without /proc. */
 export function familyCpuSeconds(pid: number): number {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');

@@ -14,7 +14,7 @@ export function definitions(): readonly string[] {
   );
 }
 
-/** Documents `{_key, text}` whose texts are three definitions each, about 35 words; the same in every run. */
+/** Writes deterministic `{_key, text}` documents. Each text is three definitions, about 35 words. */
 export async function writeTexts(
   path: string,
   rows: number,
@@ -34,7 +34,7 @@ export async function writeTexts(
   await once(out, 'finish');
 }
 
-/** Two or three words that stand in one definition, without the most frequent ones. */
+/** Returns searches of two or three words from one definition, excluding the most frequent words. */
 export function searches(all: readonly string[], count: number): readonly string[] {
   const prng = new Prng(11);
   const frequent =

@@ -13,7 +13,7 @@ export const cities: readonly string[] = [
   'Zagreb',
 ];
 
-/** About 250 bytes of JSON; the same for the same number, in every run. */
+/** Generates about 250 bytes of JSON, deterministically from `i`. */
 export function makeDocument(i: number): Record<string, unknown> {
   const prng = new Prng(i + 1);
   return {

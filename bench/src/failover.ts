@@ -1,12 +1,12 @@
 /** A cluster whose leader is killed while clients write to it. Nodes count from 0. */
 export interface FailoverSystem {
   readonly nodes: number;
-  /** One attempt at one node; false when it failed or did not answer within the time. */
+  /** Tries one write on one node. Returns false if it fails or times out. */
   put(node: number, key: string, signal: AbortSignal): Promise<boolean>;
   leader(): Promise<number>;
   kill(node: number): Promise<void>;
   restart(node: number): Promise<void>;
-  /** All keys that are there. */
+  /** Returns all stored keys. */
   keys(): Promise<ReadonlySet<string>>;
 }
 
@@ -14,14 +14,14 @@ export interface FailoverOptions {
   readonly rounds: number;
   readonly clients: number;
   readonly attemptTimeoutMs: number;
-  /** Before the kill, between it and the restart, and after. */
+  /** The pause before the kill, between the kill and the restart, and after the restart. */
   readonly restMs: number;
 }
 
 export interface FailoverResult {
-  /** From the kill to the end of the first write begun after it: each client, each round. */
+  /** For each client and round, the time from the kill until the first write started after it completes. */
   readonly failoverMs: readonly number[];
-  /** The quickest client of each round. */
+  /** The time of the fastest client in each round. */
   readonly firstMs: readonly number[];
   readonly acknowledged: number;
   readonly lost: number;
@@ -35,8 +35,8 @@ interface Success {
 const retryMs = 10;
 
 /**
- * Clients insert fresh keys one after the other; one that fails goes on to the next node after a short
- * rest, as client libraries do. Each begins at another node.
+ * Measures failover time. Each client inserts new keys sequentially, starting on a different node. After
+ * a failure it pauses briefly and tries the next node, as client libraries do.
  */
 export async function measureFailover(
   system: FailoverSystem,
@@ -94,14 +94,14 @@ async function runRound(
   return successes.map((mine) => firstAfter(mine, killed)!.returned - killed);
 }
 
-function firstAfter(successes: readonly Success[], moment: number): Success | undefined {
-  return successes.find(({ attempted }) => attempted >= moment);
+function firstAfter(successes: readonly Success[], timeMs: number): Success | undefined {
+  return successes.find(({ attempted }) => attempted >= timeMs);
 }
 
-/** Until each client wrote again: without the killed node. */
-async function untilAll(successes: readonly Success[][], moment: number): Promise<void> {
+/** Waits until every client has completed a write that started after `timeMs`. */
+async function untilAll(successes: readonly Success[][], timeMs: number): Promise<void> {
   const end = performance.now() + 60_000;
-  while (successes.some((mine) => firstAfter(mine, moment) === undefined)) {
+  while (successes.some((mine) => firstAfter(mine, timeMs) === undefined)) {
     if (performance.now() > end) throw new Error('no write succeeded within 60 s of the kill');
     await sleep(5);
   }

@@ -2,7 +2,7 @@ import { Prng } from '@themisdb/base';
 
 export const gaugeCount = 100;
 export const gaugeStepMs: number = 5 * 60_000;
-/** The first moment of 2025. */
+/** Midnight UTC on 1 January 2025. */
 export const gaugeStart: number = Date.UTC(2025, 0, 1);
 
 /** Points of one series, in order of time. */
@@ -13,8 +13,8 @@ export interface Gauge {
 }
 
 /**
- * Gauges as machines report them: a point every five minutes without jitter, with one decimal place, that wanders. In
- * batches of all series; the same in every run.
+ * Generates deterministic gauge data: a random walk with one decimal place and a point exactly every
+ * five minutes. Each batch covers all series.
  */
 export function* gauges(points: number, pointsPerBatch: number): Generator<readonly Gauge[]> {
   const prng = new Prng(11);

@@ -9,7 +9,10 @@ interface Item {
 
 const batchBytes = 2_000_000;
 
-/** A collection of which the benchmark knows every byte. Only one caller at a time may use a document. */
+/**
+ * A collection whose exact content the benchmark can verify. Only one caller at a time may use a
+ * document.
+ */
 export class Ledger {
   readonly rows: number;
   readonly #itemBytes: number;
@@ -47,7 +50,7 @@ export class Ledger {
     this.#check(n, await this.#client.get<Item>(`ledger/${n}`));
   }
 
-  /** Throws unless a scan finds every document once, as it was last written. */
+  /** Throws unless a scan returns every document exactly once, with its last written content. */
   async verify(): Promise<void> {
     const seen = new Uint8Array(this.rows);
     for await (const item of this.#client.query<Item>('FOR d IN ledger RETURN d')) {
@@ -58,7 +61,7 @@ export class Ledger {
     if (n >= 0) throw new Error(`a scan found document ${n} ${seen[n]} times`);
   }
 
-  /** The content is random, and follows from key and version. */
+  /** Generates pseudo-random content from the key and version. */
   #itemOf(n: number, version: number): Item {
     const hash = createHash('shake256', { outputLength: Math.ceil(0.75 * this.#itemBytes) });
     return { _key: String(n), version, pad: hash.update(`${n} ${version}`).digest('base64') };

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 const source = fileURLToPath(new URL('../etcd-load', import.meta.url));
 const program = fileURLToPath(new URL('../dist/etcd-load', import.meta.url));
 
-/** What bench/etcd-load prints. */
+/** The output of bench/etcd-load. */
 export interface LoadReport {
   readonly writes: number;
   readonly allWrites: number;
@@ -23,11 +23,14 @@ export interface LoadOptions {
   readonly endpoints: readonly string[];
   readonly clients: number;
   readonly seconds: number;
-  /** Bytes. */
+  /** The value size in bytes. */
   readonly size: number;
 }
 
-/** Undefined when it was built; otherwise why not: the program and etcd's client need Go. */
+/**
+ * Builds the load generator, which needs Go. Returns undefined on success, or the reason for the
+ * failure.
+ */
 export function buildLoadProgram(): string | undefined {
   try {
     execFileSync('go', ['build', '-o', program, '.'], { cwd: source, stdio: 'pipe' });

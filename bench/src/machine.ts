@@ -3,7 +3,7 @@ import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { Latencies } from './percentiles.ts';
 
-/** What every published figure needs beside it. */
+/** Describes the machine. Publish this description with every result. */
 export function describeMachine(folder: string): string[] {
   const [cpu] = cpus();
   return [
@@ -12,7 +12,7 @@ export function describeMachine(folder: string): string[] {
   ];
 }
 
-/** 4 KiB appended and synced, 200 times. */
+/** Measures fdatasync latency over 200 appends of 4 KiB. */
 function describeSync(folder: string): string {
   const path = join(folder, 'sync-probe');
   const file = openSync(path, 'w');

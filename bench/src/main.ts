@@ -116,7 +116,7 @@ interface SharedOptions {
   readonly hasPostgres: boolean;
 }
 
-/** One ThemisDB and one PostgreSQL for all workloads. */
+/** Runs workloads that share one ThemisDB server and one PostgreSQL server. */
 async function runSharing(workloads: readonly Workload[], options: SharedOptions): Promise<void> {
   const { folder, rows } = options;
   const postgres = options.hasPostgres ? await startPostgres(join(folder, 'postgres')) : undefined;

@@ -16,13 +16,16 @@ export class Latencies {
   }
 }
 
-/** Nearest rank; NaN of nothing. */
+/** Returns the nearest-rank percentile, or NaN for an empty list. */
 export function percentile(values: readonly number[], p: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.min(sorted.length - 1, Math.ceil((p / 100) * sorted.length) - 1)] ?? NaN;
 }
 
-/** `workers` loops calling `once` until `seconds` are over; the first tenth is counted only in `calls`. */
+/**
+ * Calls `once` from `workers` concurrent loops for `seconds`. The first tenth is a warm-up and counts
+ * only in `calls`.
+ */
 export async function load(
   workers: number,
   seconds: number,

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import pg from 'pg';
 
-/** A private PostgreSQL: own folder, own port, fsync and synchronous_commit on. */
+/** A dedicated PostgreSQL server with its own folder and port, and with fsync and synchronous_commit on. */
 export interface Postgres {
   readonly version: string;
   readonly pid: number;
@@ -11,7 +11,7 @@ export interface Postgres {
   stop(): Promise<void>;
 }
 
-/** Undefined, with the reason printed, where PostgreSQL is not installed. */
+/** Starts PostgreSQL. If it is not installed, prints the reason and returns undefined. */
 export async function startPostgres(folder: string): Promise<Postgres | undefined> {
   const settings = [
     'fsync=on',
@@ -23,7 +23,7 @@ export async function startPostgres(folder: string): Promise<Postgres | undefine
   const server = await PostgresProcess.create(folder, settings);
   if (server === undefined) return undefined;
   const pool = new pg.Pool({ connectionString: server.url, max: 64 });
-  // Connections that are cut when the server stops report it here; queries report their own errors.
+  // Ignore errors from idle connections when the server stops. Queries report their own errors.
   pool.on('error', () => undefined);
   const { rows } = await pool.query<{ server_version: string }>('SHOW server_version');
   return {
@@ -41,7 +41,7 @@ export async function startPostgres(folder: string): Promise<Postgres | undefine
   };
 }
 
-/** Loads an extension; false, with the reason printed, where it is not installed. */
+/** Loads an extension. If it is not installed, prints the reason and returns false. */
 export async function hasExtension({ pool }: Postgres, name: string): Promise<boolean> {
   try {
     await pool.query(`CREATE EXTENSION IF NOT EXISTS ${name}`);

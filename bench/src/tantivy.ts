@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-/** A tantivy index in the memory of a process of its own, asked through a pipe. */
+/** An in-memory tantivy index in a child process, queried through a pipe. */
 export interface Tantivy {
   readonly pid: number;
   /** The keys of the ten best texts. */
@@ -10,7 +10,10 @@ export interface Tantivy {
   stop(): void;
 }
 
-/** Resolves when the file is indexed. Undefined, with the reason printed, where tantivy is not installed. */
+/**
+ * Resolves when the file is indexed. If tantivy is not installed, prints the reason and returns
+ * undefined.
+ */
 export async function startTantivy(textsPath: string): Promise<Tantivy | undefined> {
   if (spawnSync('python3', ['-c', 'import tantivy']).status !== 0) {
     console.log('  tantivy is not installed (pip install tantivy): measured without it.');

@@ -7,7 +7,7 @@ import { commandPath, type ServerProcess } from '@themisdb/testing/server-proces
 
 export interface ThemisCluster {
   readonly nodes: readonly ServerProcess[];
-  /** A patient client that knows all nodes. */
+  /** A client that knows all nodes and retries persistently. */
   readonly client: ThemisClient;
   leader(shard?: number): Promise<ServerProcess>;
   createCollection(name: string): Promise<void>;
@@ -24,7 +24,7 @@ export interface ThemisClusterOptions {
   readonly nodeFlagsOf?: (node: number) => readonly string[];
 }
 
-/** Resolves when the nodes are ready and lead about as many shards each. */
+/** Resolves when the nodes are ready and leadership is spread about evenly. */
 export async function startThemisCluster(
   folder: string,
   count: number,

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { ThemisClient } from '@themisdb/client';
 
-/** A server in a process of its own, started as users start it, on a private folder and port. */
+/** A server in a child process, started with the normal command, with its own folder and port. */
 export interface ThemisServer {
   readonly url: string;
   readonly client: ThemisClient;

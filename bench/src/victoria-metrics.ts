@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { freePort } from './themis.ts';
 
-/** A private VictoriaMetrics. It writes to disk every few seconds, so a crash loses the last ones. */
+/** A dedicated VictoriaMetrics server. It flushes every few seconds, so a crash loses the latest points. */
 export interface VictoriaMetrics {
   readonly url: string;
   readonly pid: number;
@@ -11,7 +11,7 @@ export interface VictoriaMetrics {
 
 const command = 'victoria-metrics';
 
-/** Undefined, with the reason printed, where VictoriaMetrics is not installed. */
+/** Starts VictoriaMetrics. If it is not installed, prints the reason and returns undefined. */
 export async function startVictoriaMetrics(folder: string): Promise<VictoriaMetrics | undefined> {
   try {
     execFileSync(command, ['--version'], { stdio: 'ignore' });

@@ -5,20 +5,20 @@ export interface Context {
   readonly themis: ThemisServer;
   readonly postgres: Postgres | undefined;
   readonly folder: string;
-  /** Documents of the large collection. */
+  /** The number of documents in the large collection. */
   readonly rows: number;
   readonly seconds: number;
 }
 
-/** What workloads get that start clusters of their own. */
+/** The context for workloads that start their own clusters. */
 export interface ClusterContext {
   readonly folder: string;
   readonly nodes: number;
   readonly seconds: number;
-  /** Failovers, or runs of a query, to measure. */
+  /** The number of failovers or query runs to measure. */
   readonly rounds: number;
   readonly rows: number;
-  /** The numbers of shards, and of processes, to compare. */
+  /** The shard counts and process counts to compare. */
   readonly shards: readonly number[];
   readonly processes: readonly number[];
   /** The size of a move, and whether the leader of each side is killed once during it. */
@@ -39,7 +39,7 @@ export interface Result {
   readonly unit: string;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
-  /** Processor time of the server for one query: unlike a rate, it holds on a busy machine. */
+  /** The server's CPU time per query. Unlike a rate, it remains valid on a busy machine. */
   readonly cpuMs?: number;
   /** Shown at the end of the line. */
   readonly note?: string;
@@ -51,7 +51,7 @@ export interface Workload {
   run(context: Context): Promise<Result[]>;
 }
 
-/** Runs while the servers that other workloads share are not up. */
+/** A workload with its own cluster. It runs while the shared servers are stopped. */
 export interface ClusterWorkload {
   readonly name: string;
   readonly title: string;

@@ -7,6 +7,7 @@
   <version>0.1.0</version>
   <packaging>pom</packaging>
   <name>ThemisDB for Java</name>
+  <description>Parent project of the ThemisDB client for Java</description>
 
   <licenses>
     <license>
@@ -16,7 +17,7 @@
 
   <modules>
     <module>themisdb</module>
-    <!-- Uses the jar of the first as any other project does. -->
+    <!-- Depends on the packaged SDK, like an application would. -->
     <module>conformance</module>
   </modules>
 
@@ -59,4 +60,68 @@
       </plugins>
     </pluginManagement>
   </build>
+
+  <profiles>
+    <!-- Adds the source and Javadoc jars. Used by scripts/release.mjs. -->
+    <profile>
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.4.0</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar-no-fork</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.12.0</version>
+            <configuration>
+              <doclint>all,-missing</doclint>
+            </configuration>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <!-- Signs the jars and uploads them to Maven Central. -->
+    <profile>
+      <id>publish</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-gpg-plugin</artifactId>
+            <version>3.2.8</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>sign</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.sonatype.central</groupId>
+            <artifactId>central-publishing-maven-plugin</artifactId>
+            <version>0.12.0</version>
+            <extensions>true</extensions>
+            <configuration>
+              <autoPublish>true</autoPublish>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -1,4 +1,4 @@
-# Alerts for a secured cluster. Name this file under rule_files in prometheus.yml.
+# Alerts for a secured cluster. List this file under rule_files in prometheus.yml.
 groups:
   - name: themisdb-security
     rules:
@@ -11,22 +11,22 @@ groups:
         expr: themis_certificate_expiry_days < 3
         labels: { severity: critical }
         annotations:
-          summary: Node {{ $labels.node }} is cut off within three days unless its certificate is renewed.
+          summary: Node {{ $labels.node }} will be disconnected within three days unless its certificate is renewed.
       - alert: CertificateRevoked
         expr: sum(increase(themis_pki_events_total{event="CERTIFICATE_REVOKED"}[15m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: A certificate was revoked. The audit log says which, and by whom.
+          summary: A certificate was revoked. The audit log records which one, and who revoked it.
       - alert: KeysDestroyed
         expr: sum(increase(themis_pki_events_total{event="KEY_DESTROYED"}[15m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: Somebody ordered the keys of a namespace to be destroyed.
-      - alert: OrderRefused
+          summary: Destruction of a namespace's encryption keys was requested.
+      - alert: SignedRequestRejected
         expr: sum(increase(themis_pki_events_total{event=~"SIGNATURE_FAILED|CAPABILITY_DENIED"}[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: Somebody tried to change the cluster with a signature that does not count.
+          summary: A request to change the cluster had an invalid or unauthorized signature.
       - alert: CertificatesRefused
         expr: increase(themis_pki_events_total{event="MTLS_CONNECTION_FAILED"}[5m]) > 20
         labels: { severity: warning }
@@ -36,10 +36,10 @@ groups:
         expr: sum(increase(themis_pki_events_total{event="LOGIN_FAILED"}[15m])) > 15
         labels: { severity: warning }
         annotations:
-          summary: Many passwords were wrong. The audit log has the names and addresses.
+          summary: Many logins have failed. The audit log has the names and addresses.
       - alert: AuditLogNotSent
         expr: themis_audit_unsent_entries > 100
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} cannot send its audit log. Its own log says why.'
+          summary: '{{ $labels.instance }} cannot send its audit log. See the server log for the reason.'

@@ -7,7 +7,7 @@ interface Book {
   readonly pages?: number;
 }
 
-/** The client of a running server: `node examples/dist/client.js [URL]`. */
+/** Uses the client against a running server: `node examples/dist/client.js [URL]`. */
 export async function runClient(url: string): Promise<string[]> {
   const lines: string[] = [];
   const client = new ThemisClient({ url, namespace: 'samples' });
@@ -23,7 +23,7 @@ export async function runClient(url: string): Promise<string[]> {
     const query = aql`FOR b IN ${books} FILTER b.year > ${after} RETURN b.title`;
     for await (const title of client.query<string>(query)) lines.push(`after ${after}: ${title}`);
 
-    // Only the one who read the current version may change it.
+    // A conditional write succeeds only if the document is unchanged since it was read.
     const read = await books.get('dune');
     await books.patch('dune', { pages: 604 }, { ifMatch: read!._rev });
     try {
@@ -33,7 +33,7 @@ export async function runClient(url: string): Promise<string[]> {
       lines.push('the second patch was refused');
     }
 
-    // What was written so far, in order; `changes()` would go on and wait for more.
+    // Reads the changes so far, in order. `changes()` would keep waiting for more.
     const { changes } = await client.readChanges({ collection: 'books' });
     lines.push(`changes: ${changes.map(({ operation }) => operation).join(', ')}`);
     await books.drop();

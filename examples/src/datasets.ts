@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 import { parse } from 'csv-parse/sync';
 import type { CollectionSpecBody, GraphSpecBody, IndexSpecBody } from '@themisdb/protocol';
 
-/** One collection of the demonstration: what it is, and its rows read from a public data set. */
+/** A demo collection: its definition, and its rows from a public data set. */
 export interface Dataset {
   readonly spec: CollectionSpecBody;
   readonly indexes: readonly IndexSpecBody[];
-  /** Where the rows come from, for people who want to look. */
+  /** The origin of the data. */
   readonly source: string;
   rows(): Record<string, unknown>[];
 }
@@ -32,7 +32,7 @@ export function readCsv(name: string): Record<string, string>[] {
 
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
-/** "Jun 12 1998" and "Jan 1 2000" as 1998-06-12; two-digit and broken dates as null. */
+/** Converts "Jun 12 1998" to 1998-06-12. Returns null for two-digit years and malformed dates. */
 export function isoDate(text: unknown): string | null {
   const parts = /^([A-Z][a-z]{2}) (\d{1,2}) (\d{4})$/.exec(String(text));
   if (parts === null) return null;
@@ -163,7 +163,7 @@ const weather: Dataset = {
   source: 'weather.csv',
   spec: { name: 'weather', model: 'timeseries' },
   indexes: [],
-  // A series for each city and measure, with a point a day.
+  // One series per city and measure, with one point per day.
   rows: () =>
     readCsv('weather.csv').flatMap(({ location, date, ...measures }) =>
       ['precipitation', 'temp_max', 'temp_min', 'wind'].map((measure) => ({
@@ -175,7 +175,7 @@ const weather: Dataset = {
     ),
 };
 
-/** Words with the vectors that GloVe gave them; the tutorial about vectors has the same file. */
+/** Words with their GloVe embeddings. The vector tutorial uses the same file. */
 const words: Dataset = {
   source: 'words.jsonl',
   spec: { name: 'words', model: 'vector', vector: { dimension: 50 } },

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
@@ -5,7 +6,7 @@ import { datasets, isoDate, readCsv, readJson } from './datasets.ts';
 import { loadAll } from './load.ts';
 import { queries } from './queries.ts';
 
-// The numbers of the demonstration, computed here a second time from the files, without the database.
+// Checks the demo's results by recomputing them from the data files, without the database.
 
 type Row = Record<string, unknown>;
 type Expected = () => Row[];
@@ -58,7 +59,7 @@ interface Movie {
 
 const movies = (): Movie[] => readJson('movies.json') as unknown as Movie[];
 
-/** By numbers, then text in code point order; descending where asked. */
+/** Returns a comparator: numbers numerically, text by code point, descending where requested. */
 function order(...keys: [string, 1 | -1][]): (a: Row, b: Row) => number {
   return (a, b) => {
     for (const [key, direction] of keys) {
@@ -410,5 +411,12 @@ describe('the demonstration', () => {
     const rows = await client.query<Row>(text, params ?? {}).all();
     expect(rows.length).toBeGreaterThan(0);
     expect(rows).toEqual(expected[name]!());
+  });
+
+  test('the query in the README returns the rows shown there', async () => {
+    const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
+    const [, query, shown] = /```aql\n([^]*?)```\s+```json\n([^]*?)\n```/.exec(readme)!;
+    const rows = await client.query(query!).all();
+    expect(rows.map((row) => JSON.stringify(row))).toEqual(shown!.split('\n'));
   });
 });

@@ -7,7 +7,10 @@ import { queries, type DemoQuery } from './queries.ts';
 
 const namespace = 'demo';
 
-/** Uses the server that runs already, or runs one of its own on ./data while the demo lasts. */
+/**
+ * Uses the running server if there is one. Otherwise starts a server on ./data for the duration of the
+ * demo.
+ */
 async function main(): Promise<void> {
   const url = process.env['THEMIS_URL'] ?? 'http://127.0.0.1:8080';
   if (await isRunning(url)) return demo(url);
@@ -22,7 +25,7 @@ async function main(): Promise<void> {
     await server.stop({ graceMs: 5_000 });
   }
   say(
-    `\nThe data stays in ${config.data}, namespace "${namespace}". Go on with:\n  npm start\n  npx themisdb shell --namespace ${namespace}`,
+    `\nThe data stays in ${config.data}, namespace "${namespace}". To explore it, run:\n  npm start\n  npx themisdb shell --namespace ${namespace}`,
   );
 }
 

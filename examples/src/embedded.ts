@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { open } from '@themisdb/server';
 
 /**
- * The database inside a program: no server, no HTTP. Run it with
+ * Embeds the database in a program, without a server or HTTP. Run it with
  * `node examples/dist/embedded.js [FOLDER]`. Outside this repository `open` is imported from `themisdb`.
  */
 export async function runEmbedded(folder: string): Promise<string[]> {

@@ -8,7 +8,9 @@ export interface Loaded {
   readonly ms: number;
 }
 
-/** Makes every collection anew with its indexes and rows. What was there under that name goes. */
+/**
+ * Creates every collection with its indexes and rows, dropping any existing collection of the same name.
+ */
 export async function loadAll(
   client: ThemisClient,
   onLoaded: (loaded: Loaded) => void,
@@ -26,13 +28,13 @@ async function load(client: ThemisClient, { spec, indexes, rows }: Dataset): Pro
   const collection = await client.createCollection(spec);
   for (const index of indexes) await collection.createIndex(index);
   const lines = rows().map((row) => JSON.stringify(row));
-  const answer = await collection.import(lines.join('\n'), { errorsMax: 5 });
-  if (answer.failed > 0) {
+  const result = await collection.import(lines.join('\n'), { errorsMax: 5 });
+  if (result.failed > 0) {
     throw new Error(
-      `${spec.name}: ${answer.failed} rows refused, first: ${JSON.stringify(answer.errors[0])}`,
+      `${spec.name}: ${result.failed} rows refused, first: ${JSON.stringify(result.errors[0])}`,
     );
   }
-  return answer.created;
+  return result.created;
 }
 
 async function dropIfThere(client: ThemisClient, name: string): Promise<void> {

@@ -1,4 +1,4 @@
-/** A query worth reading: what it asks, in words and in AQL. */
+/** An example query: its title and its AQL text. */
 export interface DemoQuery {
   readonly name: string;
   readonly title: string;
@@ -43,7 +43,7 @@ FOR r IN routes
   },
   {
     name: 'one-stop',
-    title: 'From Ithaca with one stop: how many places, and through which airport the most',
+    title: 'From Ithaca with one stop: the number of destinations by connecting airport',
     text: `
 FOR first IN routes
   FILTER first._from == CONCAT("airports/", @start)
@@ -56,7 +56,7 @@ FOR first IN routes
   },
   {
     name: 'changes',
-    title: 'From Ithaca to everywhere: how many airports with how many changes (graph traversal)',
+    title: 'Airports reachable from Ithaca, by number of connections (graph traversal)',
     text: `
 FOR v, e, p IN 1..20 OUTBOUND CONCAT("airports/", @start) GRAPH "air"
   OPTIONS { order: "bfs", uniqueVertices: "global" }
@@ -66,7 +66,7 @@ FOR v, e, p IN 1..20 OUTBOUND CONCAT("airports/", @start) GRAPH "air"
   },
   {
     name: 'best-connected',
-    title: 'Where somebody who flies at random is most often (PageRank of the graph)',
+    title: 'The most central airports (PageRank)',
     text: `
 FOR r IN PAGERANK("air")
   SORT r.rank DESC
@@ -98,7 +98,7 @@ FOR f IN flights
   },
   {
     name: 'delays-by-hour',
-    title: 'At what hour of the day flights are late (dates)',
+    title: 'Flight delays by hour of the day (dates)',
     text: `
 FOR f IN flights
   COLLECT hour = DATE_HOUR(f.date) AGGREGATE flights = COUNT(1), late = SUM(f.delay > 15 ? 1 : 0)
@@ -117,7 +117,7 @@ FOR f IN flights
   },
   {
     name: 'directors',
-    title: 'Directors with five films and more, best first (keep group members)',
+    title: 'Directors with five or more films, best first (keep group members)',
     text: `
 FOR m IN movies
   FILTER m.director != null AND m.rating != null
@@ -131,7 +131,7 @@ FOR m IN movies
   },
   {
     name: 'monsters',
-    title: 'Monsters at the cinema, whatever the form of the word (text index)',
+    title: 'Monster films, matching any form of the word (full-text search)',
     text: `
 FOR m IN movies
   FILTER FULLTEXT(m.title, @words)
@@ -154,7 +154,7 @@ FOR m IN movies
   },
   {
     name: 'genres-by-decade',
-    title: 'What was filmed most in each decade (nested grouping)',
+    title: 'The most common genre of each decade (nested grouping)',
     text: `
 FOR m IN movies
   FILTER m.genre != null AND m.released >= "1960" AND m.released < "2010"
@@ -176,7 +176,7 @@ FOR c IN cars
   },
   {
     name: 'best-months',
-    title: 'The best month of each share (self join over the previous month)',
+    title: 'The best month of each stock (self join over the previous month)',
     text: `
 FOR s IN stocks
   LET previous = FIRST(
@@ -258,7 +258,7 @@ FOR r IN routes
   },
   {
     name: 'count-hubs',
-    title: 'What the update left behind',
+    title: 'The result of the update',
     text: `
 FOR a IN airports
   FILTER a.hub == true

@@ -5,7 +5,7 @@ interface Account {
   readonly balance: number;
 }
 
-/** Transfers that run at once and lose nothing: `node examples/dist/transactions.js [URL]`. */
+/** Concurrent transfers without lost updates: `node examples/dist/transactions.js [URL]`. */
 export async function runTransactions(url: string): Promise<string[]> {
   const client = new ThemisClient({ url, namespace: 'samples' });
   try {
@@ -16,7 +16,7 @@ export async function runTransactions(url: string): Promise<string[]> {
       { _key: 'bob', balance: 0 },
     ]);
 
-    // Ten at once on the same two accounts: those that meet a conflict run again.
+    // Run ten concurrent transfers between the same two accounts. Those that conflict are retried.
     const transfer = (amount: number): Promise<void> =>
       client.transaction(
         async (tx) => {

@@ -7,10 +7,12 @@ import { silentLog } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 
-// Runs the pages of docs/tutorial from top to bottom, each against a real server of its own: `sh` blocks through
-// bash and curl, `aql` blocks through the client. A `json` block is the answer to the block before it
-// and must be equal but for what differs from run to run; `text` blocks (plans) are only kept fresh.
-// UPDATE_DOCS=1 writes the answers anew.
+// Runs each page of docs/tutorial from top to bottom against its own server: `sh` blocks through bash and
+// curl, and `aql` blocks through the client. A `json` block is the expected result of the preceding
+// block and
+// must match, except for values that vary between runs. `text` blocks (plans) are regenerated but not
+// compared.
+// UPDATE_DOCS=1 rewrites the expected results.
 
 const pages = [
   'first-database.md',
@@ -47,7 +49,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Shell variables live on from block to block, as in the reader's terminal. */
+/** Shell variables persist between blocks, as in the reader's terminal. */
 async function runShell(text: string): Promise<string> {
   const state = join(folder, 'variables');
   const script = `set -eo pipefail
@@ -89,23 +91,23 @@ test.skipIf(!hasCurl).each(pages)('%s does what it says', async (name) => {
   const page = new URL(`../../docs/tutorial/${name}`, import.meta.url);
   const source = readFileSync(page, 'utf8');
   const parts = source.split(/^```(\w*)\n([^]*?)^```\n/m);
-  let answer = '';
+  let result = '';
   let compared = 0;
-  // Three parts a block: the prose before it, its language, its text.
+  // Each block has three parts: the preceding prose, its language and its text.
   for (let i = 1; i + 1 < parts.length; i += 3) {
     const [language, text] = [parts[i]!, parts[i + 1]!.trim()];
-    if (/Stop, start, find it again/.test(parts[i - 1]!)) {
+    if (/## Restart the server/.test(parts[i - 1]!)) {
       await stop();
       await start();
     }
-    if (language === 'sh' && !/^(npm|npx) /.test(text)) answer = await runShell(text);
-    else if (language === 'aql') answer = await runAql(text);
+    if (language === 'sh' && !/^(npm|npx) /.test(text)) result = await runShell(text);
+    else if (language === 'aql') result = await runAql(text);
     else if (language === 'json' || language === 'text') {
       if (process.env['UPDATE_DOCS'] !== '1' && language === 'json') {
-        expect(masked(text)).toBe(masked(answer));
+        expect(masked(text)).toBe(masked(result));
         compared++;
       }
-      parts[i + 1] = `${answer}\n`;
+      parts[i + 1] = `${result}\n`;
     }
   }
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(page, joined(parts));

@@ -1,5 +1,5 @@
-// What `npm start` and `npm test` need on a fresh clone: dependencies and a build, made only when
-// something changed since the last time.
+// Prepares a fresh clone for `npm start` and `npm test`: installs dependencies and builds, but only if
+// something has changed since the last run.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ function mustRun(what, command, args) {
   process.exit(status);
 }
 
-/** What npm says it installed last is what the lock file asks for. */
+/** Whether npm's record of the last installation matches the lock file. */
 function isInstalled() {
   const note = join(root, 'node_modules/.package-lock.json');
   if (!existsSync(note)) return false;
@@ -66,7 +66,7 @@ function newestSource(folder) {
   return newest;
 }
 
-/** `tsc -b` when a source is newer than the last build. */
+/** Runs `tsc -b` if any source file is newer than the last build. */
 export function build() {
   const built = existsSync(buildStamp) ? statSync(buildStamp).mtimeMs : 0;
   const folders = ['packages', 'examples', 'bench'].map((name) => join(root, name));
@@ -76,12 +76,15 @@ export function build() {
     ...configs.map((path) => statSync(path).mtimeMs),
   );
   if (newest < built && existsSync(join(root, 'packages/cli/dist'))) return;
-  console.error('Building, for some seconds …');
+  console.error('Building; this takes a few seconds …');
   mustRun('The build', process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-b']);
   writeFileSync(buildStamp, '');
 }
 
-/** The web console, when a source of it or of the packages inside it is newer than the last build. */
+/**
+ * Builds the web console if its sources, or those of the packages it bundles, are newer than the last
+ * build.
+ */
 export function buildConsole() {
   const built = join(root, 'apps/admin/dist/index.html');
   const parts = [
@@ -90,13 +93,13 @@ export function buildConsole() {
     'packages/base',
     'packages/client',
     'packages/protocol',
-    // Its completion lists the functions, and it brings the demo data.
+    // The console bundles the function list for completion, and the demo data.
     'packages/query/src/functions',
     'examples/src',
   ];
   const newest = Math.max(...parts.map((part) => newestSource(join(root, part))));
   if (existsSync(built) && newest < statSync(built).mtimeMs) return;
-  console.error('Building the web console, for some seconds …');
+  console.error('Building the web console; this takes a few seconds …');
   mustRun('The build of the console', process.execPath, [
     join(root, 'node_modules/vite/bin/vite.js'),
     'build',

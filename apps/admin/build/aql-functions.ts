@@ -2,7 +2,10 @@ import type { Plugin } from 'vite';
 
 const id = 'virtual:aql-functions';
 
-/** The functions of AQL with their documentation, as data: the console must not hold the query engine. */
+/**
+ * Provides the AQL function signatures and documentation as data, so the console need not bundle the
+ * query engine.
+ */
 export function aqlFunctions(): Plugin {
   return {
     name: 'themis-aql-functions',

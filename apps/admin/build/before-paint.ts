@@ -1,6 +1,6 @@
 import type { Plugin } from 'vite';
 
-/** A small script of its own, which blocks: module scripts run after the first paint. */
+/** Adds a small blocking script, because module scripts run only after the first paint. */
 export function beforePaint(): Plugin {
   return {
     name: 'themis-before-paint',

@@ -1,8 +1,8 @@
 import type { Plugin } from 'vite';
 
 /**
- * The demo data of `npm run demo` as files below `demo/`, so that a button can load it into an empty database:
- * `list.json` says what there is, `<collection>.jsonl` holds its rows.
+ * Emits the data of `npm run demo` under `demo/`, so that the console can load it into an empty
+ * database. `list.json` lists the collections, and `<collection>.jsonl` holds their rows.
  */
 export function demoData(): Plugin {
   return {

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { button, field, link, queryPath, see } from './find.ts';
 import { chromium, useConsole } from './fixture.ts';
-import { clipped, inspect } from './judge.ts';
+import { clipped, inspect } from './inspect.ts';
 import { password } from './servers.ts';
 
 const markup = '"><img src=//evil.example onerror=alert(1)><script>alert(2)</script>';
@@ -59,7 +59,7 @@ describe.skipIf(chromium === undefined)('bad input', () => {
     }
   });
 
-  test('a name that no collection can have is refused in the dialog, which keeps it', async () => {
+  test('an invalid collection name is rejected, and the dialog keeps the input', async () => {
     const page = await it.open('/schema/demo');
     await button(page, 'New collection').click();
     await field(page, 'Name').fill(rightToLeft);
@@ -73,7 +73,7 @@ describe.skipIf(chromium === undefined)('bad input', () => {
   test('a row of 16 MiB is shown in part, and offered as a file', async () => {
     await it.client.put('large/a', { text: 'x'.repeat(16 * 2 ** 20 - 1024) });
     const page = await it.open('/browse/demo/large?key=a');
-    await see(page, 'This document has 16 MiB');
+    await see(page, 'This document is 16 MiB');
     await see(page.getByRole('grid'), 'xxxx');
     expect((await page.content()).length).toBeLessThan(200_000);
     await it.client.delete('large/a');
@@ -105,13 +105,13 @@ describe.skipIf(chromium === undefined)('bad input', () => {
     },
   );
 
-  test('a server that dies in the middle of a query and of an edit loses nothing typed', async () => {
+  test('unsaved input survives a server crash during a query and an edit', async () => {
     const editing = await it.open('/browse/demo/notes?key=a');
     await editing.getByRole('textbox', { name: 'text' }).fill('second');
     const asking = await run('FOR a IN 1..1000000 FOR b IN 1..1000000 FILTER a + b < 0 RETURN a');
     await expect.poll(() => it.client.request('GET', '/queries')).toMatchObject({ queries: [{}] });
     await it.nodes[0]!.kill();
-    await see(asking, 'The server does not answer');
+    await see(asking, 'The server is not responding');
     await see(asking.locator('.monaco-editor'), 'FILTER a + b');
     await editing.keyboard.press('Control+S');
     await editing.getByRole('alert').first().waitFor();
@@ -140,7 +140,7 @@ describe.skipIf(chromium === undefined)('bad input', () => {
       await page.keyboard.press('Enter');
     }
 
-    test('a session that ends asks for the password, and the edit goes on', async () => {
+    test('an expired session prompts for the password and keeps the edit', async () => {
       const page = await it.open('/browse/demo/notes?key=a');
       await signIn(page, 'edith', 'wrong');
       await see(page, 'The name or the password is wrong');
@@ -157,7 +157,7 @@ describe.skipIf(chromium === undefined)('bad input', () => {
       expect(await it.client.get('notes/a')).toMatchObject({ text: 'third' });
     });
 
-    test('rights that one does not have are named, and the rest works', async () => {
+    test('missing permissions are named, and everything else works', async () => {
       const page = await it.open('/');
       await signIn(page, 'vera');
       await link(page, 'notes').click();
@@ -165,7 +165,7 @@ describe.skipIf(chromium === undefined)('bad input', () => {
       await page.getByRole('textbox', { name: 'text' }).fill('forbidden');
       await page.getByRole('button', { name: /^Save/, disabled: true }).waitFor();
       await page.keyboard.press('Control+S');
-      await see(page, 'This needs the right entity:write');
+      await see(page, 'This requires the permission entity:write');
       const needs = {
         Activity: 'query:manage',
         Certificates: 'server:manage',
@@ -174,12 +174,12 @@ describe.skipIf(chromium === undefined)('bad input', () => {
       };
       for (const [name, right] of Object.entries(needs)) {
         await link(page, name).click();
-        await see(page, `This needs the right ${right}`);
+        await see(page, `This requires the permission ${right}`);
       }
       await inspect(page, 'access-denied');
     });
 
-    test('a role that somebody has is not removed, and its dialog says why', async () => {
+    test('a role that is in use cannot be removed, and the dialog says why', async () => {
       await it.client.request('PUT', '/api/admin/roles/reader', {
         json: { permissions: ['entity:read'] },
       });
@@ -193,14 +193,14 @@ describe.skipIf(chromium === undefined)('bad input', () => {
       await see(page.getByRole('dialog').getByRole('alert'), /reader/);
     });
 
-    test('an audit log that somebody has edited is called so', async () => {
+    test('a tampered audit log is reported', async () => {
       const path = join(it.nodes[0]!.dataFolder, 'audit/log.jsonl');
       await it.nodes[0]!.stop();
       writeFileSync(path, readFileSync(path, 'utf8').replace('"editor"', '"viewer"'));
       await it.start();
       const page = await it.open('/audit');
       await signIn(page, 'root');
-      await see(page, 'The log of node 1 was changed');
+      await see(page, 'The log of node 1 has been tampered with');
     });
   });
 });

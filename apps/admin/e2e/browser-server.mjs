@@ -1,9 +1,10 @@
-// A browser in a process of its own: tests run without code made from strings, which Playwright needs.
+// Runs the browser in a separate process, because Playwright needs `eval`, which the test process
+// disallows.
 import { chromium } from 'playwright-core';
 
 const server = await chromium.launchServer({
   executablePath: process.argv[2],
-  // Without what a browser does by itself: a test must see the requests of the page alone.
+  // Disable the browser's background traffic, so that tests see only the page's requests.
   args: [
     '--disable-gpu',
     '--disable-quic',
@@ -14,5 +15,5 @@ const server = await chromium.launchServer({
   ],
 });
 process.stdout.write(server.wsEndpoint());
-// The test ends, or is ended: so does its browser.
+// Close the browser when the test process exits or is killed.
 process.stdin.on('close', () => void server.close()).resume();

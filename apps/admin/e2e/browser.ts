@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { chromium, type Browser } from 'playwright-core';
 
-/** The headless shell comes first: the whole browser also renders its toolbars for each page. */
+/** Prefers the headless shell, because the full browser also renders its toolbars for each page. */
 const names = [
   'chromium-headless-shell',
   'chromium',
@@ -22,7 +22,7 @@ export function findChromium(): string | undefined {
     .find((path) => existsSync(path));
 }
 
-/** Ends with this process, also when that is killed. */
+/** Launches a browser that exits with this process, even if the process is killed. */
 export async function launch(executablePath: string): Promise<Browser> {
   const script = join(import.meta.dirname, 'browser-server.mjs');
   const child = spawn(process.execPath, [script, executablePath], {

@@ -7,10 +7,10 @@ import type { TopologyBody } from '../src/server/topology.ts';
 import { button, field, link, see } from './find.ts';
 import { chromium, useConsole } from './fixture.ts';
 import { hands, mouse, type Hand } from './hands.ts';
-import { inspect } from './judge.ts';
-import { patienceMs, securedCluster } from './servers.ts';
+import { inspect } from './inspect.ts';
+import { timeoutMs, securedCluster } from './servers.ts';
 
-/** At 1 KiB a second, half of a shard takes longer to move than any test may. */
+/** At 1 KiB/s, moving half of a shard takes longer than any test runs. */
 const documents = 2000;
 const documentBytes = 4000;
 
@@ -66,19 +66,19 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
     await press(link(page, 'shard-002'));
     await press(button(page, 'Plan a move'));
     await choose(field(page, 'To'), 'shard-004');
-    await fill(field(page, /^At most/), '0.001');
-    await press(button(page, 'Show what would move'));
+    await fill(field(page, /^Rate limit/), '0.001');
+    await press(button(page, 'Preview the move'));
     await press(button(page, 'Start the move'));
     await chooseKey(page, hand, 'admin');
     await sign(page, hand);
-    await see(page, 'A part of shard-002 is moving to shard-004');
+    await see(page, 'Part of shard-002 is moving to shard-004');
     await see(page, /about .* left/);
     await press(button(page, 'Pause'));
     await sign(page, hand);
     await see(page, 'The move is paused');
     await expect.poll(ownership).not.toEqual(before);
     await press(button(page, 'Change the limit'));
-    await fill(field(page, /^At most/), '50');
+    await fill(field(page, /^Rate limit/), '50');
     await press(button(dialog, 'Change the limit'));
     await sign(page, hand);
     await press(button(page, 'Undo …'));
@@ -114,11 +114,11 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
     await holder.close();
   });
 
-  test('half a key, or one that may not sign, is refused; no key is sent or stored', async () => {
+  test('an incomplete or unauthorized key is rejected, and no key is sent or stored', async () => {
     const page = await open('/moves?plan=merge&from=shard-003&to=shard-004');
     const leaving: unknown[] = [];
     page.on('request', (request) => leaving.push(request.postData(), request.headers()));
-    await button(page, 'Show what would move').click();
+    await button(page, 'Preview the move').click();
     await see(page.getByRole('dialog'), '25 %');
     await inspect(page, 'move-plan');
     await button(page, 'Start the move').click();
@@ -127,7 +127,7 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
     await see(page, 'give the file client.key');
     await chooseKey(page, mouse, 'watcher');
     await button(page, 'Sign and send').click();
-    await see(page, 'This certificate may not sign that');
+    await see(page, 'This certificate is not allowed to sign this request');
     await inspect(page, 'sign');
     leaving.push(await page.context().storageState());
     const [, , secret] = readFileSync(join(it.folder, 'watcher/client.key'), 'utf8').split('\n');
@@ -161,11 +161,11 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
 
     test.each([
       ['cluster', '/shards/shard-002', 'is moving to shard-004'],
-      ['move', '/moves', 'What your users notice'],
-      ['overview-cluster', '/', 'The certificate of node-3 has 9 d left'],
+      ['move', '/moves', 'Request latency'],
+      ['overview-cluster', '/', 'The certificate of node-3 expires in 9 d'],
       ['certificates', '/certificates', 'The next to expire is node-3'],
       ['access', '/access', 'nightly import 🌙 <b>'],
-      ['audit', '/audit', 'is as it was written'],
+      ['audit', '/audit', 'is intact'],
       ['backups', '/backups', 'Last backup from this node'],
     ])('the page %s suits all', async (name, path, ready) => {
       const page = await open(path);
@@ -173,23 +173,23 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
       await inspect(page, name);
     });
 
-    test('nodes die: the page names them, dates what it knows, and goes on when they are back', async () => {
+    test('the page names failed nodes, marks stale data, and recovers when they return', async () => {
       const page = await open('/shards');
       await see(page, 'is moving to shard-004');
       await it.nodes[2]!.kill();
-      await page.getByRole('row', { name: /^3 no answer/ }).waitFor();
+      await page.getByRole('row', { name: /^3 unreachable/ }).waitFor();
       await see(page, 'If one more fails');
       await link(page, 'Moves').click();
       await page.getByRole('progressbar').waitFor();
       await it.nodes[0]!.kill();
-      await see(page.getByRole('alert'), 'The server does not answer');
+      await see(page.getByRole('alert'), 'The server is not responding');
       await see(page, /as of \d/);
       expect(await page.getByRole('progressbar').count()).toBe(1);
       await inspect(page, 'move-offline');
       await it.start();
       const json = { bytes_per_second: 1e8 };
       await vi.waitFor(() => it.client.request('POST', '/api/admin/rebalance/throttle', { json }), {
-        timeout: patienceMs,
+        timeout: timeoutMs,
         interval: 1000,
       });
       await page.getByRole('row', { name: /split done/ }).waitFor();

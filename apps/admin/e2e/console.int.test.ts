@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { button, field, queryPath, see } from './find.ts';
 import { chromium, useConsole } from './fixture.ts';
-import { inspect, violations } from './judge.ts';
+import { inspect, violations } from './inspect.ts';
 
-/** What is there when the page is. */
+/** Each page's path, and a selector that matches once it has loaded. */
 const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = {
-  overview: ['/', 'text=Everything is being served'],
+  overview: ['/', 'text=Everything is healthy'],
   query: ['/query?namespace=demo', '.monaco-editor'],
   collections: ['/browse/demo', 'text=Choose a collection'],
   browse: ['/browse/demo/airports?key=ATL', '.rec-row'],
@@ -14,20 +14,20 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
   vectors: ['/vectors/demo/words?near=coffee', '.hits li'],
   series: ['/series/demo/weather', '.recharts-line'],
   'moves-empty': ['/moves', 'text=Nothing is moving'],
-  'backups-empty': ['/backups', 'text=No backup was taken'],
-  'access-open': ['/access', 'text=Nobody has an account'],
+  'backups-empty': ['/backups', 'text=No backup has been taken'],
+  'access-open': ['/access', 'text=There are no users'],
   'certificates-empty': ['/certificates', 'text=has no certificates'],
-  'shards-alone': ['/shards', 'text=One node holds everything'],
+  'shards-alone': ['/shards', 'text=All data is on one node'],
   metrics: ['/metrics', '.time-chart svg'],
-  activity: ['/activity', 'text=No query runs now'],
-  settings: ['/settings', 'text=These stay in this browser'],
+  activity: ['/activity', 'text=No queries are running'],
+  settings: ['/settings', 'text=These settings are stored in this browser'],
 };
 
-// The tests go through the console as somebody on the first day: each finds what the one before has left.
+// The tests follow a new user's first day. Each builds on the state that the previous one left.
 describe.skipIf(chromium === undefined)('the console in a browser', () => {
   const it = useConsole();
 
-  /** A program beside the console. */
+  /** Calls the API directly, bypassing the console. */
   const api = (method: string, path: string, body?: unknown): Promise<Response> =>
     fetch(it.url + path, {
       method,
@@ -35,11 +35,11 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
       ...(body !== undefined && { body: JSON.stringify(body) }),
     });
 
-  test('an empty database loads its demo data with one click, and is asked with the next', async () => {
+  test('an empty database loads the demo data with one click and runs an example query', async () => {
     const page = await it.open('/');
     await page.getByText('It is empty').waitFor();
     await inspect(page, 'start');
-    // The load waits until the page has learnt that the database is no longer empty.
+    // Delay the load until the page has seen that the database is no longer empty.
     await page.route('**/demo/routes.jsonl', async (route) => {
       await page.waitForResponse('**/namespaces');
       await route.continue();
@@ -53,14 +53,14 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('gridcell', { name: 'William B Hartsfield-Atlanta Intl' }).waitFor();
   });
 
-  test('a query is written, explained and run by keyboard alone, and its fault is shown where it is', async () => {
+  test('a query is written, explained and run by keyboard, and its syntax error is shown', async () => {
     const page = await it.open('/query?namespace=demo');
     await page.locator('.monaco-editor').waitFor();
-    // From the field of the search, past the theme and the tabs, into the editor.
+    // Move the focus into the editor.
     await page.getByRole('textbox', { name: 'AQL' }).focus();
     await page.keyboard.type('FOR m IN movies FLTER m.rating > 9 RETURN m.title');
     await page.keyboard.press('Control+Enter');
-    await page.getByText('This is not AQL yet').waitFor();
+    await page.getByRole('heading', { name: 'Syntax error' }).waitFor();
     expect(await page.getByText('did you mean FILTER?').count()).toBeGreaterThan(0);
     await page.keyboard.press('Control+A');
     await page.keyboard.type('FOR m IN movies FILTER m.rating > 9 RETURN m.title');
@@ -70,7 +70,7 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByText(/by_rating \(rating > 9\)/).waitFor();
   });
 
-  test('a document is found, changed and saved by keyboard; a change of somebody else is not lost', async () => {
+  test('a document is edited and saved by keyboard, and a concurrent change is not lost', async () => {
     const page = await it.open('/browse/demo/airports?key=ATL');
     const city = page.getByRole('textbox', { name: 'city' });
     await city.fill('Hotlanta');
@@ -83,7 +83,7 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await city.fill('Mine');
     await api('PATCH', '/entity/airports/ATL', { state: 'Theirs' });
     await page.keyboard.press('Control+S');
-    await page.getByText('Somebody else changed this document').waitFor();
+    await page.getByText('Someone else changed this document').waitFor();
     await inspect(page, 'conflict');
     await page.getByRole('button', { name: 'Take theirs' }).click();
     await expect.poll(() => city.inputValue()).toBe('Hotlanta');
@@ -98,7 +98,7 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await it.client.delete('routes/new');
   });
 
-  test('a deleted document comes back', async () => {
+  test('a deletion can be undone', async () => {
     const page = await it.open('/browse/demo/cars?key=7');
     await page.getByRole('button', { name: 'Delete' }).click();
     await page.getByText('7 deleted').waitFor();
@@ -149,13 +149,13 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     const page = await it.open('/schema/demo/shops');
     for (const [kind, fields] of Object.entries({
       'full text': 'about',
-      places: 'lat, lon',
+      geospatial: 'lat, lon',
       vector: 'taste',
     })) {
       await button(page, 'New index').click();
       await button(page, kind).click();
       await field(page, /^Fields, sep/).fill(fields);
-      if (kind === 'vector') await field(page, 'Numbers in each vector').fill('3');
+      if (kind === 'vector') await field(page, 'Dimensions').fill('3');
       await button(page, 'Create').click();
     }
     await see(page, 'vector, 3, cosine');
@@ -170,8 +170,8 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
   test('collections of vectors, points and rows are made, and a column is added', async () => {
     const page = await it.open('/schema/made');
     const kinds = [
-      ['vectors', /^Numbers in/, '3'],
-      ['time series', /^Days to keep/, '7'],
+      ['vectors', /^Dimensions/, '3'],
+      ['time series', /^Retention in days/, '7'],
       ['rows', /^Column name/, 'sku'],
     ] as const;
     for (const [n, [kind, label, typed]] of kinds.entries()) {
@@ -205,20 +205,20 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
   RETURN { genre, films, rating }`),
     );
     await button(page, 'Builder').click();
-    await see(page, 'For each');
+    await see(page, 'Group by');
     await button(page, /^Run/).click();
     await see(page, 'Drama');
     await inspect(page, 'builder');
   });
 
-  test('a result is a table, JSON, a graph, a chart and a plan, each for all to read', async () => {
+  test('a result is accessible as a table, JSON, a graph, a chart and a plan', async () => {
     const page = await it.open('/query?namespace=demo');
-    await page.getByRole('button', { name: 'Where one gets from Aspen' }).click();
+    await page.getByRole('button', { name: 'Destinations from Aspen' }).click();
     await page.getByRole('button', { name: 'Profile' }).click();
     await page.getByRole('cell', { name: /^FOR/ }).first().waitFor();
     const faults: string[] = [];
     for (const [view, ready] of Object.entries({
-      Plan: 'text=Step, first to last',
+      Plan: 'text=Steps in execution order',
       Table: '.vgrid-row',
       JSON: '.json',
       Graph: '.graph canvas',
@@ -226,17 +226,17 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     })) {
       await page.getByRole('button', { name: view, exact: true }).click();
       await page.locator(ready).first().waitFor();
-      // One theme for each: colours come from the same few variables everywhere.
+      // One theme per view is enough, because all views use the same colour variables.
       await page.emulateMedia({ colorScheme: view < 'K' ? 'dark' : 'light' });
       faults.push(...(await violations(page)).map((fault) => `${view}: ${fault}`));
     }
     expect(faults).toEqual([]);
     await page.getByRole('button', { name: 'Graph', exact: true }).click();
     await page.getByRole('button', { name: /^DEN/ }).click();
-    await page.getByText('Leads to').waitFor();
+    await page.getByText('Outgoing edges').waitFor();
   });
 
-  test('a way through the graph is found by keyboard, and asked again as a query', async () => {
+  test('a shortest path is found by keyboard and opened as a query', async () => {
     const page = await it.open('/graph/demo');
     await page.locator('.graph-zoom').waitFor();
     await page.keyboard.press('p');
@@ -253,7 +253,7 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByText('4 rows').waitFor();
   });
 
-  test('words like another are found by its vector, and those like them with the next click', async () => {
+  test('vector search finds similar words, and a click searches from a hit', async () => {
     const page = await it.open('/vectors/demo');
     await page.locator('.graph-zoom').waitFor();
     await page.keyboard.press('f');
@@ -272,8 +272,8 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('heading', { name: 'temp_max' }).waitFor();
     await page.getByRole('button', { name: 'Seattle' }).click();
     await page.getByRole('button', { name: 'temp_max' }).click();
-    await page.getByRole('button', { name: /^Value of each bucket/ }).click();
-    await page.getByRole('menuitem', { name: 'highest' }).click();
+    await page.getByRole('button', { name: /^Aggregate/ }).click();
+    await page.getByRole('menuitem', { name: 'maximum' }).click();
     await page.getByRole('button', { name: /^Bucket/ }).click();
     await page.getByRole('menuitem', { name: 'each year' }).click();
     await page.keyboard.press('t');
@@ -283,7 +283,7 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByText('4 rows').waitFor();
   });
 
-  test('the search leads to a collection, and everything is there in German', async () => {
+  test('the palette opens a collection, and the console is available in German', async () => {
     const page = await it.open('/', { locale: 'de-DE' });
     await page.getByText('Alles läuft.').waitFor();
     await page.keyboard.press('Control+K');

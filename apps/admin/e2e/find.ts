@@ -2,7 +2,7 @@ import type { Locator, Page } from 'playwright-core';
 
 type Scope = Page | Locator;
 
-/** Controls are found by the names that a screen reader says. */
+/** Controls are located by their accessible names. */
 export function button(scope: Scope, name: string | RegExp): Locator {
   return scope.getByRole('button', { name, exact: true });
 }

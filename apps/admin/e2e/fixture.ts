@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, vi } from 'vitest';
 import { findChromium, launch } from './browser.ts';
-import { takePicture } from './judge.ts';
-import { oneNode, patienceMs, type Servers } from './servers.ts';
+import { takePicture } from './inspect.ts';
+import { oneNode, timeoutMs, type Servers } from './servers.ts';
 
 /** Undefined where there is no Chromium: then the tests are skipped. */
 export const chromium: string | undefined = findChromium();
@@ -15,23 +15,26 @@ if (chromium === undefined) {
 
 export interface Console extends Servers {
   readonly folder: string;
-  /** Starts the nodes that do not run, and waits until data is served. */
+  /** Starts any stopped nodes and waits until they serve data. */
   start(): Promise<void>;
   /** Opens a page without cookies or settings. It is closed after the test. */
   open(path: string, options?: BrowserContextOptions): Promise<Page>;
 }
 
-/** Servers and a browser for the tests of a suite. A test fails if a page logs an error or asks another host. */
+/**
+ * Provides servers and a browser for a suite. A test fails if a page logs an error or contacts another
+ * host.
+ */
 export function useConsole(makeServers = oneNode): Console {
   let browser: Browser;
   const faults: string[] = [];
   const it = {
     async start() {
       for (const node of it.nodes) if (!node.isRunning) node.start();
-      const patience = { timeout: patienceMs, interval: 250 };
+      const waitOptions = { timeout: timeoutMs, interval: 250 };
       for (const node of it.nodes)
-        await vi.waitFor(() => expect(node.log).toContain('Stop with Ctrl-C'), patience);
-      await vi.waitFor(() => it.client.collections(), patience);
+        await vi.waitFor(() => expect(node.log).toContain('Stop with Ctrl-C'), waitOptions);
+      await vi.waitFor(() => it.client.collections(), waitOptions);
     },
     async open(path, options) {
       const page = await browser.newPage({
@@ -41,7 +44,7 @@ export function useConsole(makeServers = oneNode): Console {
         ignoreHTTPSErrors: true,
         ...options,
       });
-      page.setDefaultTimeout(patienceMs);
+      page.setDefaultTimeout(timeoutMs);
       watch(page, it.url, faults);
       await page.goto(`${it.url}/ui${path}`);
       return page;
@@ -72,7 +75,7 @@ function watch(page: Page, origin: string, faults: string[]): void {
   const note = (text: string): void => void faults.push(`${new URL(page.url()).pathname}: ${text}`);
   page.on('pageerror', (error) => note(String(error)));
   page.on('console', (message) => {
-    // A refused request is an answer, and the page tells of it; the driver speaks of its own speed.
+    // Ignore error responses, which the page reports itself, and the GL driver's performance warnings.
     const isExpected = /^Failed to load resource|GL Driver Message/.test(message.text());
     if (['error', 'warning'].includes(message.type()) && !isExpected) note(message.text());
   });

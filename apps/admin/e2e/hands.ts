@@ -1,6 +1,6 @@
 import type { Locator } from 'playwright-core';
 
-/** How somebody works the console. A task is written once and done in both ways. */
+/** An input method. Each task is written once and run with both the mouse and the keyboard. */
 export interface Hand {
   readonly name: 'mouse' | 'keyboard';
   press(control: Locator): Promise<void>;
@@ -19,7 +19,7 @@ export const mouse: Hand = {
   choose: async (select, label) => void (await select.selectOption({ label })),
 };
 
-/** It gets everywhere by Tab and arrow keys, and never sets the focus by a script. */
+/** Navigates only with Tab and the arrow keys, and never sets the focus from a script. */
 export const keyboard: Hand = {
   name: 'keyboard',
   async press(control) {
@@ -73,7 +73,7 @@ function keysTowards(target: Element): string[] {
   const tab = isBehind ? 'Shift+Tab' : 'Tab';
   const { dataset } = document.body;
   if (active.closest('.monaco-editor') === null || 'tabLeaves' in dataset) return [tab];
-  // Ctrl M switches for the whole page, so it is pressed only once.
+  // Ctrl+M toggles Tab handling for the whole page, so press it only once.
   dataset['tabLeaves'] = '';
   return ['Control+m', tab];
 }

@@ -10,18 +10,18 @@ export interface Servers {
   /** The address of the first node. */
   readonly url: string;
   readonly nodes: readonly ServerProcess[];
-  /** A program beside the console that may do everything, in the namespace `demo`. */
+  /** A client with full access, in the namespace `demo`. */
   readonly client: ThemisClient;
 }
 
-/** Only what hangs takes so long, also on a busy machine. */
-export const patienceMs = Number(process.env['PATIENCE_MS'] ?? 180_000);
+/** Long enough that only a hang exceeds it, even on a busy machine. */
+export const timeoutMs = Number(process.env['E2E_TIMEOUT_MS'] ?? 180_000);
 
 export const password = 'correct horse';
 const limits = { passwordCost: 10 };
 const dayMs = 86_400_000;
 
-/** One open node. The client goes on working once a test has made the user `root`. */
+/** One node without authentication. The client keeps working after a test creates the user `root`. */
 export async function oneNode(folder: string): Promise<Servers> {
   const port = await freePortRange(1);
   writeFiles(folder, { 'field.keys': randomBytes(32).toString('base64') });
@@ -30,7 +30,7 @@ export async function oneNode(folder: string): Promise<Servers> {
   const client = new ThemisClient({
     url: node.url,
     namespace: 'demo',
-    timeoutMs: patienceMs,
+    timeoutMs: timeoutMs,
     protocol: 'http',
     auth: { user: 'root', password },
   });
@@ -38,8 +38,8 @@ export async function oneNode(folder: string): Promise<Servers> {
 }
 
 /**
- * Three nodes with four shards and certificates; that of node 3 has nine days left. The folders `admin`, `watcher`,
- * `mouse` and `keyboard` hold the certificates of operators.
+ * Three nodes with four shards and certificates. Node 3's certificate expires in nine days. The folders
+ * `admin`, `watcher`, `mouse` and `keyboard` hold operator certificates.
  */
 export async function securedCluster(folder: string): Promise<Servers> {
   const firstPort = await freePortRange(6);
@@ -58,7 +58,7 @@ export async function securedCluster(folder: string): Promise<Servers> {
       certs,
       nodeFiles(authorities, { cluster, node, hosts: ['127.0.0.1'], nowMs: issuedMs }),
     );
-    // Elections are slow enough that a busy machine causes none.
+    // The election timeout is long enough that a busy machine does not trigger an election.
     const config = {
       certs,
       limits,
@@ -92,7 +92,7 @@ export async function securedCluster(folder: string): Promise<Servers> {
   const client = new ThemisClient({
     url,
     namespace: 'demo',
-    timeoutMs: patienceMs,
+    timeoutMs: timeoutMs,
     operator: operator('admin', ['admin']),
     certs: join(folder, 'admin'),
   });

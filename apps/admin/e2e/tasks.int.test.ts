@@ -66,12 +66,12 @@ describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, 
   test('4. explain a slow query, and give it an index', async () => {
     const page = await it.open(queryPath('FOR a IN airports FILTER a.city == "Aspen" RETURN a'));
     await press(button(page, 'Explain'));
-    await see(page, 'Step, first to last');
+    await see(page, 'Steps in execution order');
     await press(link(page, 'Schema'));
     await press(link(page, /airports/));
     await press(button(page, 'New index'));
     await fill(field(page, /^Fields, sep/), 'city');
-    await fill(field(page, /^Name, made/), 'by_city');
+    await fill(field(page, /^Name \(generated/), 'by_city');
     await press(button(page, 'Create'));
     await press(link(page, 'Query'));
     await press(button(page, 'Explain'));
@@ -118,7 +118,7 @@ describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, 
 
   test('7. stop a query that takes too long', async () => {
     const page = await it.open('/activity');
-    await see(page, 'No query runs now');
+    await see(page, 'No queries are running');
     const endless = it.client
       .query('FOR a IN 1..1000000 FOR b IN 1..1000000 FILTER a + b < 0 RETURN a')
       .all()
@@ -132,7 +132,7 @@ describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, 
     for (const collection of ['flights', 'words'])
       await it.client.request('DELETE', `/collections/${collection}`);
     const page = await it.open('/backups');
-    await see(page, 'No backup was taken');
+    await see(page, 'No backup has been taken');
     const [download] = await Promise.all([
       page.waitForEvent('download'),
       press(button(page, 'Download a backup')),
@@ -149,35 +149,35 @@ describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, 
       join(it.folder, 'restored'),
     ]);
     expect(stdout).toMatch(/: \d+,\d{3} records/);
-    await press(button(page, 'Look again'));
+    await press(button(page, 'Refresh'));
     await see(page, 'Last backup from this node');
   });
 
-  test('9. close the server, and let a person in with a role of their own', async () => {
+  test('9. enable authentication, and add a user with a custom role', async () => {
     const page = await it.open('/access');
     const dialog = page.getByRole('dialog');
-    await press(button(page, 'Add a person'));
+    await press(button(page, 'Add a user'));
     await fill(field(dialog, 'Name'), 'root');
     await fill(field(dialog, /^Password/), password);
-    await press(button(dialog, 'Add a person'));
+    await press(button(dialog, 'Add a user'));
     await button(page, 'Signed in as root').waitFor();
     await press(button(page, 'New role'));
     await fill(field(dialog, 'Name'), 'auditor');
     await press(field(dialog, 'Read the audit log'));
     await press(button(dialog, 'Save'));
     await see(page, 'auditor saved');
-    await press(button(page, 'Add a person'));
+    await press(button(page, 'Add a user'));
     await fill(field(dialog, 'Name'), 'anna');
     await choose(field(dialog, 'Role'), 'auditor');
-    await press(button(dialog, 'Add a person'));
+    await press(button(dialog, 'Add a user'));
     const authorization = `Basic ${btoa(`anna:${await dialog.locator('code').textContent()}`)}`;
     expect((await fetch(`${it.url}/api/admin/audit`, { headers: { authorization } })).status).toBe(
       200,
     );
     await press(button(dialog, 'Done'));
-    await see(page, 'No, anna may not.');
-    await choose(field(page, 'Right'), 'Read the audit log');
-    await see(page, 'Yes, anna may.');
+    await see(page, 'anna does not have this permission.');
+    await choose(field(page, 'Permission'), 'Read the audit log');
+    await see(page, 'anna has this permission.');
   });
 
   test('10. sign in, make a key, revoke it, and find that in the audit log', async () => {
@@ -187,20 +187,20 @@ describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, 
     await fill(field(page, 'Password'), password);
     await press(button(page, 'Sign in'));
     await press(button(page, 'New API key'));
-    await fill(field(page, 'What it is for'), 'reports');
+    await fill(field(page, 'Description'), 'reports');
     await press(button(page, 'Create'));
     const headers = { authorization: `Bearer ${await dialog.locator('code').textContent()}` };
     const status = async (): Promise<number> =>
       (await fetch(`${it.url}/auth/whoami`, { headers })).status;
     await press(button(page, 'Done'));
-    await see(page, 'Ends in 90 days');
+    await see(page, 'Expires in 90 days');
     expect(await status()).toBe(200);
     await press(button(page, 'Revoke reports'));
     await press(button(dialog, 'Revoke'));
     await see(page, 'reports is revoked');
     expect(await status()).toBe(401);
     await press(link(page, 'Audit'));
-    await see(page, 'is as it was written');
+    await see(page, 'is intact');
     await fill(page.getByRole('searchbox'), 'delete /api/admin');
     await press(button(page, 'Search'));
     await expect
@@ -208,6 +208,6 @@ describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, 
       .toEqual([expect.stringMatching(/root.*DELETE \/api\/admin\/api-keys/)]);
     await press(button(page, 'Signed in as root'));
     await press(page.getByRole('menuitem', { name: 'Sign out' }));
-    await see(page, 'You are at');
+    await see(page, 'Connected to');
   });
 });

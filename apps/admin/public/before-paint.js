@@ -5,7 +5,7 @@
   try {
     mode = localStorage.getItem('themis-theme') ?? mode;
   } catch {
-    // Storage is switched off: the system's theme it is.
+    // Storage is disabled, so use the system theme.
   }
   const isDark =
     mode === 'dark' || (mode !== 'light' && matchMedia('(prefers-color-scheme: dark)').matches);

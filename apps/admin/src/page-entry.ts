@@ -2,17 +2,17 @@ import type { ComponentType } from 'react';
 import type { IconName } from './look/icons.ts';
 import type { Words } from './words/language.ts';
 
-/** What the shell has to know of a page before it is loaded. */
+/** The metadata that the shell needs about a page before loading it. */
 export interface PageEntry {
-  /** First part of its address after `/ui/`; empty for the first page. */
+  /** The first path segment after `/ui/`. Empty for the home page. */
   readonly path: string;
   readonly name: Words<string>;
   readonly icon: IconName;
-  /** Its group in the navigation; without one it stands at the top, or, for `end`, at the bottom. */
+  /** The navigation group. Pages without a group appear at the top, and `end` pages at the bottom. */
   readonly group?: 'data' | 'cluster' | 'security' | 'end';
-  /** Opens it after `G`. */
+  /** The key that opens the page when pressed after `G`. */
   readonly key?: string;
-  /** One of the four that a phone shows at the bottom. */
+  /** Whether the page is one of the four in a phone's tab bar. */
   readonly isMain?: boolean;
   readonly load: () => Promise<ComponentType>;
 }

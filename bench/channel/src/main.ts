@@ -1,17 +1,15 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import { cpus } from 'node:os';
-import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads';
-import { makeLocalChannel, portConnection, type ShardChannel } from '@themisdb/channel';
-import { channelPort, nodeNetwork } from '@themisdb/server/env';
-import { env, open } from './far-side.ts';
+import type { ShardChannel } from '@themisdb/channel';
+import { nodeNetwork } from '@themisdb/server/env';
+import { open } from './server.ts';
 
 /**
- * `npm run bench:channel`: the channel beside what it stands on. Counted is the processor time of both
- * ends, which are two processes over loopback TCP, or two threads over a message port. The raw figures
- * send the same bytes over the same socket or port without frames, calls or promises.
+ * `npm run bench:channel`: compares the channel with a raw socket. It measures the CPU time of two processes
+ * connected by loopback TCP. The raw figures send the same bytes without frames, calls or promises.
  */
-const farSide = new URL('./far-side.ts', import.meta.url);
+const serverPath = new URL('./server.ts', import.meta.url);
 const BODY_BYTES = 100;
 const ROUNDS = 5;
 
@@ -24,9 +22,8 @@ interface Figure {
 type CpuMicros = () => Promise<number>;
 
 const total = ({ user, system }: NodeJS.CpuUsage): number => user + system;
-const ownCpu: CpuMicros = async () => total(process.cpuUsage());
 
-/** The median of some rounds, after one to warm up. */
+/** Returns the median of several rounds, after one warm-up round. */
 async function measure(
   name: string,
   cpu: CpuMicros,
@@ -45,7 +42,7 @@ async function measure(
   return rounds[Math.floor(ROUNDS / 2)]!;
 }
 
-/** `inFlight` callers, each with its next call once its last is answered. */
+/** Runs `inFlight` concurrent callers, each of which sends its next call when the previous one returns. */
 function calls(channel: ShardChannel, operation: string, inFlight: number, count: number) {
   const body = new Uint8Array(BODY_BYTES).fill(7);
   const caller = async (): Promise<void> => {
@@ -59,7 +56,7 @@ function calls(channel: ShardChannel, operation: string, inFlight: number, count
 
 const breath = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** One-way messages in bursts of `burst` a turn, until all have been received. */
+/** Sends one-way messages, `burst` per event loop iteration, until all have been received. */
 function messages(channel: ShardChannel, burst: number, count: number) {
   const body = new Uint8Array(300).fill(7);
   const received = async (): Promise<number> =>
@@ -85,7 +82,7 @@ function streamed(channel: ShardChannel, count: number, size: number) {
   };
 }
 
-/** Bodies of `BODY_BYTES` back and forth; `together` in one write, or each in its own. */
+/** Echoes bodies of `BODY_BYTES`. With `together` they share one write; otherwise each has its own. */
 function rawTcp(socket: Socket, inFlight: number, count: number, together: boolean) {
   const one = Buffer.alloc(BODY_BYTES, 7);
   return (): Promise<number> =>
@@ -101,29 +98,11 @@ function rawTcp(socket: Socket, inFlight: number, count: number, together: boole
       socket.on('data', (bytes) => {
         const before = Math.floor(back / BODY_BYTES);
         back += bytes.length;
-        const answered = Math.floor(back / BODY_BYTES);
-        if (answered >= count) resolve(count);
-        else send(answered - before);
+        const echoed = Math.floor(back / BODY_BYTES);
+        if (echoed >= count) resolve(count);
+        else send(echoed - before);
       });
       send(inFlight);
-    });
-}
-
-function rawPort(port: MessagePort, inFlight: number, count: number) {
-  return (): Promise<number> =>
-    new Promise((resolve) => {
-      let [back, sent] = [0, 0];
-      const send = (): void => {
-        if (sent++ >= count) return;
-        const bytes = new Uint8Array(BODY_BYTES);
-        port.postMessage(bytes, [bytes.buffer]);
-      };
-      port.removeAllListeners('message');
-      port.on('message', () => {
-        if (++back === count) resolve(count);
-        else send();
-      });
-      for (let i = 0; i < inFlight; i++) send();
     });
 }
 
@@ -132,12 +111,12 @@ function ask<T>(child: ChildProcess): Promise<T> {
 }
 
 async function measureTcp(): Promise<Figure[]> {
-  const child = fork(farSide, { env: { ...process.env, THEMIS_BENCH_FAR: '1' } });
+  const child = fork(serverPath, { env: { ...process.env, THEMIS_BENCH_FAR: '1' } });
   const { channel: address, raw } = await ask<{ channel: string; raw: number }>(child);
   const cpu: CpuMicros = async () => {
-    const answer = ask<NodeJS.CpuUsage>(child);
+    const response = ask<NodeJS.CpuUsage>(child);
     child.send('cpu');
-    return total(await answer) + total(process.cpuUsage());
+    return total(await response) + total(process.cpuUsage());
   };
   const channel = await open(await nodeNetwork.connect(address), false);
   const socket = connect(raw, '127.0.0.1').setNoDelay(true);
@@ -159,50 +138,12 @@ async function measureTcp(): Promise<Figure[]> {
   return figures;
 }
 
-async function measurePort(): Promise<Figure[]> {
-  const [main, raw] = [new MessageChannel(), new MessageChannel()];
-  const worker = new Worker(farSide, {
-    workerData: { port: main.port2, raw: raw.port2 },
-    transferList: [main.port2, raw.port2],
-  });
-  const channel = await open(portConnection(channelPort(main.port1), 'worker'), false);
-  const figures = [
-    await measure('port, raw echo, 1 in flight', ownCpu, rawPort(raw.port1, 1, 20_000)),
-    await measure('port, call, 1 in flight', ownCpu, calls(channel, 'echo', 1, 20_000)),
-    await measure('port, raw echo, 64 in flight', ownCpu, rawPort(raw.port1, 64, 100_000)),
-    await measure('port, call, 64 in flight', ownCpu, calls(channel, 'echo', 64, 200_000)),
-    await measure('port, messages of 300 B, 64 a turn', ownCpu, messages(channel, 64, 500_000)),
-    await measure('port, stream, MB in 64 KiB chunks', ownCpu, streamed(channel, 8_000, 65_536)),
-  ];
-  await channel.close();
-  raw.port1.close();
-  await worker.terminate();
-  return figures;
-}
-
-async function measureLocal(): Promise<Figure[]> {
-  const identity = { nodeId: 1, clusterId: 'bench', role: 'node' };
-  const handlers = { call: { echo: (body: Uint8Array): Uint8Array => body } };
-  const [channel] = makeLocalChannel({ env, identity }, { env, identity, handlers });
-  return [
-    await measure('same thread, call, 1 in flight', ownCpu, calls(channel, 'echo', 1, 200_000)),
-    await measure('same thread, call, 64 in flight', ownCpu, calls(channel, 'echo', 64, 400_000)),
-  ];
-}
-
-const only = process.argv[2];
-const parts = { tcp: measureTcp, port: measurePort, local: measureLocal };
 const [processor] = cpus();
 console.log(
   `machine: ${cpus().length} × ${processor?.model.trim() ?? 'unknown'}, Node ${process.version}, bodies of ${BODY_BYTES} bytes\n`,
 );
 console.log('| | per CPU-second, both ends | per second |\n|---|---:|---:|');
 const number = (value: number): string => Math.round(value).toLocaleString('en');
-for (const [name, run] of Object.entries(parts)) {
-  if (only !== undefined && only !== name) continue;
-  for (const figure of await run()) {
-    console.log(
-      `| ${figure.name} | ${number(figure.perCpuSecond)} | ${number(figure.perSecond)} |`,
-    );
-  }
+for (const figure of await measureTcp()) {
+  console.log(`| ${figure.name} | ${number(figure.perCpuSecond)} | ${number(figure.perSecond)} |`);
 }

@@ -113,14 +113,14 @@ func (g *group) tick() {
 
 type sample struct{ events, steps float64 }
 
-// processorTime is what the whole process has used, garbage collection included.
+// processorTime returns the CPU time of the whole process, including garbage collection.
 func processorTime() time.Duration {
 	var usage syscall.Rusage
 	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// measure gives the median of some rounds, after one to warm up.
+// measure returns the median of several rounds, after one warm-up round.
 func measure(round func() (events, steps int)) sample {
 	round()
 	var samples []sample

@@ -24,7 +24,7 @@ class Member {
     });
   }
 
-  /** One Ready, worked off as a host without asynchronous storage writes does. */
+  /** Processes one Ready, as a host with synchronous storage writes would. */
   work(send: (message: Message) => void): void {
     const { node, storage } = this;
     const ready = node.ready();
@@ -38,7 +38,7 @@ class Member {
   }
 
   #compact(): void {
-    // Behind what the slowest follower may still ask for.
+    // Keep the entries that the slowest follower may still need.
     this.#compacted = this.applied - SNAPSHOT_EVERY / 2;
     this.storage.compact(this.#compacted);
   }
@@ -69,7 +69,7 @@ export class Group {
     return this.members[0]!;
   }
 
-  /** Until nobody has anything left to do. */
+  /** Delivers messages until all nodes are idle. */
   settle(): void {
     const send = (message: Message): void => void this.#queue.push(message);
     for (let isBusy = true; isBusy;) {
@@ -91,7 +91,7 @@ export class Group {
     this.settle();
   }
 
-  /** One tick of every node: the leader sends heartbeats, and is answered. */
+  /** Ticks every node once: the leader sends heartbeats and the followers respond. */
   tick(): void {
     for (const { node } of this.members) node.tick();
     this.settle();

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { type Figure, measureCore } from './measure.ts';
 
 /**
- * `npm run bench:raft`: the core beside the library it is held equal to, on the same machine: three
- * nodes in one thread, storage in memory, entries of 256 bytes. Without Go the core is measured alone.
+ * `npm run bench:raft`: compares our Raft core with go.etcd.io/raft on the same machine, with three
+ * nodes in one thread, in-memory storage and entries of 256 bytes. Without Go, only our core is
+ * measured.
  */
 const LIBRARY = join(import.meta.dirname, '..', 'library');
 

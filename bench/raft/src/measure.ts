@@ -1,6 +1,6 @@
 import { Group } from './group.ts';
 
-/** One figure of either side, in events per second of processor time. */
+/** One measurement, in events per second of CPU time. */
 export interface Figure {
   readonly name: string;
   readonly perSecond: number;
@@ -9,7 +9,7 @@ export interface Figure {
 const ENTRY_BYTES = 256;
 const ROUNDS = 5;
 
-/** The workloads; `library/main.go` does the same with the same names. */
+/** Runs the workloads. `library/main.go` runs the same workloads under the same names. */
 export function measureCore(): Figure[] {
   const commits = (inFlight: number, count: number): Sample => {
     const group = new Group();
@@ -42,8 +42,8 @@ interface Sample {
 }
 
 /**
- * The median of some rounds, after one to warm up. Counted is the processor time of the whole process,
- * garbage collection on other threads included, so that figures hold on a machine that is busy.
+ * Returns the median of several rounds, after one warm-up round. Measures the CPU time of the whole
+ * process, including garbage collection threads, so the results remain valid on a busy machine.
  */
 function sample(round: () => { events: number; steps: number }): Sample {
   round();

@@ -14,7 +14,10 @@ const workloads = [
   { name: 'W12 writes to three nodes', nodes: 3, writes: true, coalesceReads: false },
 ] as const;
 
-/** Compares open nodes with secured ones, asked with an API key. They take turns, so a busy machine troubles both alike. */
+/**
+ * Compares unsecured nodes with secured ones that use an API key. Runs alternate, so machine load
+ * affects both equally.
+ */
 export async function measureCost(): Promise<void> {
   for (const nodes of [1, 3]) {
     const pair = [new StartedCluster(nodes, false), new StartedCluster(nodes, true)];
@@ -37,7 +40,7 @@ async function compare(
     return { cluster, collection, rates: [] as number[], micros: [] as number[] };
   });
   for (const { collection } of sides) await collection.batchPut(documents);
-  // The turns below zero warm the servers up.
+  // Negative rounds are the warm-up.
   for (let turn = -2; turn < turns; turn++) {
     for (const { cluster, collection, rates, micros } of sides) {
       const before = cluster.cpuSeconds();
@@ -54,6 +57,6 @@ async function compare(
   const medians = (of: 'rates' | 'micros'): string =>
     sides.map((side) => percentile(side[of], 50).toFixed(0)).join(' open, ') + ' secured';
   console.log(
-    `${name}: a second ${medians('rates')}; µs of the servers for each ${medians('micros')}`,
+    `${name}: per second ${medians('rates')}; server CPU µs per request ${medians('micros')}`,
   );
 }

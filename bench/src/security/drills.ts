@@ -12,7 +12,10 @@ const removals = 10;
 const noRetry = { attemptsMax: 1 };
 const authorities = ['root.crt', 'nodes.crt', 'operators.crt', 'users.crt'];
 
-/** What an operator does to three secured nodes while clients write, and how long it takes to act. */
+/**
+ * Runs operator procedures on three secured nodes under write load, and measures how soon each takes
+ * effect.
+ */
 export async function runDrills(): Promise<void> {
   const cluster = new StartedCluster(3, true);
   try {
@@ -78,15 +81,17 @@ async function takeRightAway(cluster: StartedCluster): Promise<number> {
   );
 }
 
-/** Resolves when the stream has begun; `ended` tells the moment of its end. */
+/** Resolves when the change stream has started. `ended` resolves to the time at which it ends. */
 function followChanges(url: string, key: string, ca: string): Promise<{ ended: Promise<number> }> {
   const headers = { authorization: `Bearer ${key}`, accept: 'text/event-stream' };
   return new Promise((resolve, reject) => {
-    get(`${url}/changefeed/stream`, { ca, headers }, (answer) => {
-      if (!answer.headers['content-type']?.startsWith(headers.accept))
-        reject(new Error(`no stream: ${answer.statusCode}`));
-      answer.on('error', () => undefined).resume();
-      resolve({ ended: new Promise((end) => answer.once('close', () => end(performance.now()))) });
+    get(`${url}/changefeed/stream`, { ca, headers }, (response) => {
+      if (!response.headers['content-type']?.startsWith(headers.accept))
+        reject(new Error(`no stream: ${response.statusCode}`));
+      response.on('error', () => undefined).resume();
+      resolve({
+        ended: new Promise((end) => response.once('close', () => end(performance.now()))),
+      });
     }).on('error', reject);
   });
 }

@@ -1,4 +1,4 @@
-// `npm run bench:security`, or with `-- drills` or `-- cost` one half of it.
+// `npm run bench:security` runs both parts. Add `-- drills` or `-- cost` to run only one.
 import { measureCost } from './cost.ts';
 import { runDrills } from './drills.ts';
 

@@ -12,7 +12,7 @@ import { cpuSecondsOf } from '@themisdb/testing/server-process';
 const binary = fileURLToPath(new URL('../../../packages/cli/dist/bin/themis.js', import.meta.url));
 let nextPort = 27_201;
 
-/** Nodes in processes of their own, made and started by the commands of docs/how-to/secure.md. */
+/** A cluster of child processes, set up and started with the commands in docs/how-to/secure.md. */
 export class StartedCluster {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'themis-security-'));
   readonly addresses: readonly string[];
@@ -23,14 +23,14 @@ export class StartedCluster {
   readonly #clients: ThemisClient[] = [];
   #token: string | undefined;
 
-  /** One that is not secured has the same settings, but for the certificates. */
+  /** An unsecured cluster has the same settings, except for the certificates. */
   constructor(nodes: number, isSecured: boolean) {
     this.#isSecured = isSecured;
     this.addresses = Array.from({ length: nodes }, () => `127.0.0.1:${nextPort++}`);
     this.urls = this.addresses.map((address) => `${isSecured ? 'https' : 'http'}://${address}`);
   }
 
-  /** Ends with the first write of the user anna to the collection `c`. */
+  /** Starts the cluster and resolves after the user anna's first write to the collection `c`. */
   async start(): Promise<void> {
     const made = await this.command(['secure', '--cluster', 'shop', ...this.addresses]);
     this.passphrase = /shown once: +(\S+)/.exec(made)![1]!;
@@ -72,7 +72,7 @@ export class StartedCluster {
     return readFileSync(join(this.folder, path), 'utf8');
   }
 
-  /** A client of anna, which is closed with the cluster. */
+  /** Returns a client authenticated as anna. It is closed with the cluster. */
   client(options: ClientOptions = {}): ThemisClient {
     const auth = this.#token === undefined ? undefined : { token: this.#token };
     const tls = this.#isSecured ? { ca: this.read('shop/admin/root.crt') } : undefined;
@@ -106,10 +106,10 @@ export function succeeds(work: Promise<unknown>): Promise<boolean> {
   );
 }
 
-/** Asks every 10 ms, and returns the moment of the first yes. Fails after two minutes. */
+/** Polls every 10 ms and returns the time at which the condition first holds. Fails after two minutes. */
 export async function until(isDone: () => Promise<boolean>): Promise<number> {
   for (const endMs = performance.now() + 120_000; !(await isDone()); await sleep(10)) {
-    if (performance.now() > endMs) throw new Error(`this never came true: ${String(isDone)}`);
+    if (performance.now() > endMs) throw new Error(`timed out waiting for: ${String(isDone)}`);
   }
   return performance.now();
 }

@@ -5,10 +5,13 @@ import { until, type StartedCluster } from './started-cluster.ts';
 
 const backdated = (line: string): string => line.replace('"time":"2', '"time":"1');
 
-/** Each is a node, what is done to its log, and what has to be said. Later faults of a node lie before its earlier ones. */
+/**
+ * Each case is a node, an edit to its log, and the expected report. A node's later edits affect earlier
+ * lines.
+ */
 const tamperings: readonly [number, (lines: string[]) => string[], string][] = [
   [1, (lines) => lines.slice(0, 2), '(the end|entry 3) is missing'],
-  // This shows by the head that others keep, or by the next line that the node writes, whichever comes first.
+  // Detected by the chain head that other nodes keep, or by the node's next entry, whichever comes first.
   [2, (lines) => chained(lines.with(1, backdated(lines[1]!))), 'was changed'],
   [3, (lines) => lines.with(4, backdated(lines[4]!)), 'entry 5 .*was changed'],
   [3, (lines) => lines.toSpliced(3, 1), 'entry 4 is missing'],
@@ -44,7 +47,7 @@ export async function tamperWithAudit(cluster: StartedCluster): Promise<void> {
   if (found < tamperings.length) process.exitCode = 1;
 }
 
-/** Makes each line fit the one before it again, as a careful forger would. */
+/** Recomputes the hash chain, as a careful attacker would. */
 function chained(lines: readonly string[]): string[] {
   let previous = '';
   return lines.map((line) => {

@@ -81,10 +81,10 @@ async function measure(
     async () => void (await once(calls++ % keys)),
   );
   const micros = Math.round((1e6 * (cpuSeconds() - before)) / calls);
-  return { value: perSecond, note: `${micros} µs of the nodes' processors a call` };
+  return { value: perSecond, note: `${micros} µs of node CPU time per call` };
 }
 
-/** A client that never sees the header takes the database for a single shard. */
+/** Hides the routing header, so that the client treats the database as a single shard. */
 function withoutHints(): Transport {
   const real = makeTransport({ connectionsMax: 16 });
   return {

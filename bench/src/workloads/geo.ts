@@ -6,7 +6,7 @@ import { runPair } from './queries.ts';
 
 const centreCount = 500;
 const metres = 5_000;
-/** The sphere of PostGIS is a little larger than that of AQL. */
+/** PostGIS uses a slightly larger Earth radius than AQL. */
 const postgisMetres = (metres * 6_371_008.7714) / 6_371_000;
 
 export const geo: Workload = {

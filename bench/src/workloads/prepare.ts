@@ -21,13 +21,14 @@ export async function once(
   done.add(name);
 }
 
-/** The collection, and table, `small`: documents by key, without further indexes. */
+/** Creates the collection and table `small`, which have only a primary key. */
 export function prepareSmall(context: Context): Promise<void> {
   return once(context, 'small', async () => {
     const collection = await context.themis.client.createCollection({ name: 'small' });
     const lines = Array.from({ length: smallRows }, (_, i) => JSON.stringify(makeDocument(i)));
-    const answer = await collection.import(lines.join('\n'));
-    if (answer.created !== smallRows) throw new Error(`loaded only ${answer.created} documents`);
+    const response = await collection.import(lines.join('\n'));
+    if (response.created !== smallRows)
+      throw new Error(`loaded only ${response.created} documents`);
     if (context.postgres === undefined) return;
     const { pool } = context.postgres;
     await pool.query('CREATE TABLE small (id text PRIMARY KEY, doc jsonb NOT NULL)');
@@ -39,7 +40,10 @@ export function prepareSmall(context: Context): Promise<void> {
   });
 }
 
-/** Imports documents into a collection that exists, and into a new table of its name with these columns of `doc`. */
+/**
+ * Imports documents into an existing collection, and into a new table of the same name with the given
+ * columns of `doc`.
+ */
 export async function loadBoth(
   { themis, postgres, folder }: Context,
   name: string,
@@ -77,17 +81,17 @@ export function readFile(path: string): AsyncIterable<Uint8Array> {
   return createReadStream(path, { highWaterMark: 1 << 20 }) as AsyncIterable<Uint8Array>;
 }
 
-/** Resolves with its bytes when what a collection has in memory is complete. */
-export async function untilResident(
+/** Waits until a collection's in-memory index is complete, and returns its size in bytes. */
+export async function untilIndexLoaded(
   { themis }: Pick<Context, 'themis'>,
   name: string,
 ): Promise<number> {
   for (;;) {
     const { indexes } = await themis.client.collection(name).info();
-    const resident = indexes.find((index) => index.resident !== undefined)?.resident;
-    if (resident === undefined || resident.state === 'over-memory')
+    const inMemory = indexes.find((index) => index.inMemory !== undefined)?.inMemory;
+    if (inMemory === undefined || inMemory.state === 'over-memory')
       throw new Error(`${name} has no index in memory`);
-    if (resident.state === 'ready' && resident.waiting === 0) return resident.bytes;
+    if (inMemory.state === 'ready' && inMemory.waiting === 0) return inMemory.bytes;
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
 }

@@ -59,7 +59,7 @@ async function measure({ folder, seconds }: ClusterContext, count: number): Prom
       await load(inFlight, seconds / 2, once);
       const before = server.cpuSeconds();
       const { perSecond, calls } = await load(inFlight, seconds, once);
-      const note = `${Math.round((1e6 * (server.cpuSeconds() - before)) / calls)} µs of processor time a call`;
+      const note = `${Math.round((1e6 * (server.cpuSeconds() - before)) / calls)} µs of CPU time per call`;
       results.push({
         workload: 'processes',
         system: `processes: ${count}`,

@@ -8,24 +8,24 @@ export interface QueryPair {
   readonly aql: string;
   readonly sql: string;
   readonly values: (n: number) => Readonly<Record<string, unknown>>;
-  /** Rows looked at by one run; without it the result is runs per second. */
+  /** The number of rows that one run scans. Without it, the result is in runs per second. */
   readonly scanned?: number;
-  /** Runs before the clock starts, whose answers are compared. Default 1. */
+  /** The number of untimed warm-up runs, whose results are compared. Default 1. */
   readonly warmUp?: number;
-  /** Queries under way at a time. Default 1. */
+  /** The number of concurrent queries. Default 1. */
   readonly inFlight?: number;
-  /** What is compared of a row, where the two sides show it differently. */
+  /** Normalizes a row for comparison, if the two systems represent it differently. */
   readonly compared?: (row: unknown) => unknown;
 }
 
 /** Runs both sides of a pair one after the other for `seconds` each, and compares. */
 export async function runPair(context: Context, pair: QueryPair): Promise<Result[]> {
   const { warmUp = 1, compared = (row) => row } = pair;
-  const answers: unknown[] = [];
+  const responses: unknown[] = [];
   const results = [
     await measure(context, pair, 'ThemisDB', async (n) => {
       const rows = await context.themis.client.query(pair.aql, pair.values(n)).all();
-      if (n < warmUp) answers.push(rows.map(compared));
+      if (n < warmUp) responses.push(rows.map(compared));
     }),
   ];
   const { postgres } = context;
@@ -38,7 +38,7 @@ export async function runPair(context: Context, pair: QueryPair): Promise<Result
     });
     if (n < warmUp)
       checkSame(pair, [
-        answers[n],
+        responses[n],
         rows.map((row: Record<string, unknown>) => compared(Object.values(row)[0])),
       ]);
   });
@@ -81,7 +81,7 @@ export async function measure(
   };
 }
 
-/** A benchmark of a wrong answer is worth nothing: both sides must agree. */
+/** Checks that both systems return the same result, because timing a wrong result is meaningless. */
 export function checkSame(
   pair: Pick<QueryPair, 'workload' | 'what'>,
   [ours, theirs]: readonly unknown[],
@@ -93,6 +93,6 @@ export function checkSame(
   const [a, b] = [JSON.stringify(round(ours)), JSON.stringify(round(theirs))];
   if (a !== b)
     throw new Error(
-      `${pair.workload} ${pair.what}: answers differ: ${a.slice(0, 300)} and ${b.slice(0, 300)}`,
+      `${pair.workload} ${pair.what}: results differ: ${a.slice(0, 300)} and ${b.slice(0, 300)}`,
     );
 }

@@ -17,7 +17,7 @@ export const shardScans: ClusterWorkload = {
   title: 'queries over a whole collection, by the number of shards',
   async runClusters(context) {
     const results: Result[] = [];
-    const answers = new Map<string, unknown>();
+    const responses = new Map<string, unknown>();
     for (const shards of context.shards) {
       const cluster = await startThemisCluster(
         join(context.folder, `scans-${shards}`),
@@ -26,7 +26,7 @@ export const shardScans: ClusterWorkload = {
       );
       try {
         await importDocuments(cluster.client, 'large', context);
-        results.push(...(await runQueries(cluster, context, `shards: ${shards}`, answers)));
+        results.push(...(await runQueries(cluster, context, `shards: ${shards}`, responses)));
       } finally {
         await cluster.stop();
       }
@@ -35,12 +35,12 @@ export const shardScans: ClusterWorkload = {
   },
 };
 
-/** Every answer has to equal the first one to its query, which `answers` keeps. */
+/** Runs the queries. Every result must equal the first result recorded for the same query. */
 async function runQueries(
   cluster: ThemisCluster,
   context: ClusterContext,
   system: string,
-  answers: Map<string, unknown>,
+  responses: Map<string, unknown>,
 ): Promise<Result[]> {
   const results: Result[] = [];
   for (const [what, aql] of Object.entries(queries)) {
@@ -48,12 +48,12 @@ async function runQueries(
     const run = (): Promise<unknown> => cluster.client.query(aql).all();
     // This also fills the caches.
     const first = await run();
-    if (!answers.has(what)) answers.set(what, first);
+    if (!responses.has(what)) responses.set(what, first);
     const before = cluster.cpuSeconds();
     const latencies = new Latencies();
     while (latencies.count < context.rounds) {
       const startedMs = performance.now();
-      checkSame(query, [await run(), answers.get(what)]);
+      checkSame(query, [await run(), responses.get(what)]);
       latencies.add(performance.now() - startedMs);
     }
     results.push({

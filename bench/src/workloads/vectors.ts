@@ -1,7 +1,7 @@
 import { Prng } from '@themisdb/base';
 import { hasExtension } from '../postgres.ts';
 import type { Context, Result } from '../workload.ts';
-import { once, untilResident } from './prepare.ts';
+import { once, untilIndexLoaded } from './prepare.ts';
 import { measure } from './queries.ts';
 
 const clusters = 100;
@@ -9,12 +9,12 @@ const queries = 100;
 const wanted = 10;
 const recallWanted = 0.95;
 
-/** Vectors in clusters, as embeddings are; `group` has the values 0 to 99. */
+/** Clustered vectors, similar to real embeddings. `group` ranges from 0 to 99. */
 export interface VectorSet {
   readonly name: string;
   readonly dimension: number;
   readonly vectors: readonly (readonly number[])[];
-  /** Like the others, but not among them. */
+  /** Query vectors from the same distribution, which are not in the data set. */
   readonly targets: readonly (readonly number[])[];
 }
 
@@ -63,7 +63,7 @@ async function prepareThemis({ themis }: Context, set: VectorSet): Promise<void>
     await collection.import(lines.join('\n'));
   }
   const loadedMs = performance.now() - began;
-  await untilResident({ themis }, name);
+  await untilIndexLoaded({ themis }, name);
   tell('ThemisDB', set, loadedMs, performance.now() - began);
 }
 
@@ -104,7 +104,7 @@ function textOf(vector: readonly number[]): string {
   return `[${vector.join(',')}]`;
 }
 
-/** The nearest by cosine among the entities whose group is below `groups`, one search at a time. */
+/** Searches by cosine among the documents whose group is below `groups`, one search at a time. */
 export async function searchBoth(
   context: Context,
   set: VectorSet,
@@ -137,7 +137,7 @@ export async function searchBoth(
     });
     return rows.map(({ id }) => id);
   };
-  // The fastest setting that finds as much as is asked for.
+  // Use the fastest setting that reaches the target recall.
   for (const width of [20, 40, 80, 160, 320, 640]) {
     await client.query(`SET hnsw.ef_search = ${width}`);
     const found: (readonly string[])[] = [];
@@ -174,7 +174,7 @@ async function withRecall(context: Context, measured: Measured): Promise<Result>
   const short = found.filter((keys) => keys.length < wanted).length;
   return {
     ...result,
-    note: `recall ${recallOf(found, expected).toFixed(3)}${short === 0 ? '' : `, ${short} of ${found.length} answers too short`}`,
+    note: `recall ${recallOf(found, expected).toFixed(3)}${short === 0 ? '' : `, ${short} of ${found.length} results too short`}`,
   };
 }
 
@@ -186,7 +186,7 @@ function recallOf(
   return right.reduce((sum, each) => sum + each, 0) / (found.length * wanted);
 }
 
-/** The truth, by comparing all. */
+/** Computes the exact nearest neighbours by brute force. */
 function nearest(set: VectorSet, target: readonly number[], groups: number): readonly string[] {
   const length = Math.hypot(...target);
   return set.vectors

@@ -40,7 +40,10 @@ const counting = {
 
 const comparedSearches = 200;
 
-/** Both have the same stems, but PostgreSQL splits a few words in another way, such as "couldn't". */
+/**
+ * Compares match counts. Both use the same stems, but PostgreSQL tokenizes a few words differently, such
+ * as "couldn't".
+ */
 async function compared(
   { themis, postgres }: Context,
   wordsOf: (n: number) => { words: string },
@@ -67,8 +70,8 @@ async function prepare(context: Context, all: readonly string[]): Promise<Result
     return { workload: 'W10', system, what, value: perSecond, unit: 'rows/s' };
   };
   let begin = performance.now();
-  const { resident } = await texts.createIndex({ type: 'text', fields: ['text'] });
-  const memory = `${Math.round((resident?.bytes ?? 0) / 1e6)} MB`;
+  const { inMemory } = await texts.createIndex({ type: 'text', fields: ['text'] });
+  const memory = `${Math.round((inMemory?.bytes ?? 0) / 1e6)} MB`;
   const results = [{ ...result('ThemisDB', begin, 'build the index'), note: memory }];
   if (postgres === undefined) return results;
   const { pool } = postgres;
@@ -87,7 +90,10 @@ async function prepare(context: Context, all: readonly string[]): Promise<Result
   return results;
 }
 
-/** The ten best by BM25. tantivy rounds the lengths of texts and breaks ties in another way, so a few hits differ. */
+/**
+ * Compares the top ten by BM25. tantivy rounds text lengths and breaks ties differently, so a few hits
+ * differ.
+ */
 async function best(
   context: Context,
   wordsOf: (n: number) => { words: string },
@@ -97,10 +103,10 @@ async function best(
   const warmUp = 1000;
   const what = { workload: 'W10', what: `the ten best with ${match} of the words`, warmUp };
   const aql = `FOR t IN texts LET score = FULLTEXT(t.text, @words, { match: "${match}" }) FILTER score > 0 SORT score DESC LIMIT 10 RETURN t._key`;
-  const answers: (readonly string[])[] = [];
+  const responses: (readonly string[])[] = [];
   const ours = await measure(context, what, 'ThemisDB', async (n) => {
     const keys = await context.themis.client.query<string>(aql, wordsOf(n)).all();
-    if (n < warmUp) answers.push(keys);
+    if (n < warmUp) responses.push(keys);
   });
   if (tantivy === undefined) return [ours];
   let [same, all] = [0, 0];
@@ -109,8 +115,8 @@ async function best(
       wordsOf(n).words.replaceAll(' ', match === 'all' ? ' AND ' : ' OR '),
     );
     if (n >= warmUp) return;
-    same += keys.filter((key) => answers[n]!.includes(key)).length;
-    all += Math.max(keys.length, answers[n]!.length);
+    same += keys.filter((key) => responses[n]!.includes(key)).length;
+    all += Math.max(keys.length, responses[n]!.length);
   });
   const note = `${same} of ${all} hits are the same`;
   if (same < all * 0.85) throw new Error(`only ${note}`);

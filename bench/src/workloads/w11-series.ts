@@ -23,7 +23,7 @@ export const w11: Workload = {
       const results: Result[] = [];
       for (const side of sides) results.push(...(await fill(side, points)));
       for (const question of questions(days)) {
-        const answers: (readonly Column[])[] = [];
+        const responses: (readonly Column[])[] = [];
         for (const side of sides) {
           const what = {
             workload: 'W11',
@@ -33,12 +33,12 @@ export const w11: Workload = {
           };
           results.push(
             await measure(context, what, side.system, async (n) => {
-              const answer = await side.ask(question);
-              if (n === 0) answers.push(answer);
+              const response = await side.ask(question);
+              if (n === 0) responses.push(response);
             }),
           );
         }
-        mustAgree(question, answers);
+        mustAgree(question, responses);
       }
       return results;
     } finally {
@@ -59,7 +59,7 @@ interface Question {
   readonly stepMs: number;
   readonly from: number;
   readonly to: number;
-  /** How many are averaged. */
+  /** The number of points averaged. */
   readonly points: number;
 }
 
@@ -91,7 +91,7 @@ interface Side {
   ask(question: Question): Promise<readonly Column[]>;
   pid(): number;
   stop(): Promise<void>;
-  /** Everything is in files after it. */
+  /** Restarts the system, which flushes all data to files. */
   restart(): Promise<void>;
 }
 
@@ -114,7 +114,7 @@ async function fill(side: Side, points: number): Promise<Result[]> {
     what: 'write points, in batches of 100,000',
     value: total / seconds,
     unit: 'points/s',
-    note: `${cpu.toFixed(2)} s of processor time a million points`,
+    note: `${cpu.toFixed(2)} s of CPU time per million points`,
   };
   await side.restart();
   const size = Number(execFileSync('du', ['-sb', side.folder]).toString().split('\t')[0]);
@@ -127,7 +127,7 @@ function mustAgree({ what }: Question, [ours, theirs]: readonly (readonly Column
     JSON.stringify(columns?.map(({ host, averages }) => [host, averages.map((x) => x.toFixed(6))]));
   if (text(ours) === text(theirs)) return;
   throw new Error(
-    `${what}: answers differ: ${text(ours).slice(0, 200)} and ${text(theirs).slice(0, 200)}`,
+    `${what}: results differ: ${text(ours).slice(0, 200)} and ${text(theirs).slice(0, 200)}`,
   );
 }
 
@@ -136,13 +136,13 @@ async function ourSide(folder: string): Promise<Side> {
   await server.client.createCollection({ name: 'gauges', model: 'timeseries' });
   return {
     system: 'ThemisDB',
-    // Beside it stands the log, whose files of 64 MiB are used again and again.
+    // Excludes the write-ahead log, whose 64 MiB segments are recycled.
     folder: join(folder, 'state'),
     write: async (series) => {
       await server.client.tsPut({ collection: 'gauges', series });
     },
     ask: async ({ host, stepMs, from, to }) => {
-      const answer = await server.client.tsAggregate({
+      const response = await server.client.tsAggregate({
         collection: 'gauges',
         ...(host === undefined ? {} : { tags: { host } }),
         from,
@@ -151,7 +151,7 @@ async function ourSide(folder: string): Promise<Side> {
         functions: ['avg'],
       });
       return sorted(
-        answer.map(({ tags, columns }) => ({
+        response.map(({ tags, columns }) => ({
           host: String(tags['host']),
           averages: columns['avg'] as number[],
         })),
@@ -177,15 +177,15 @@ async function peerSide(folder: string): Promise<Side | undefined> {
       const lines = series.map(({ tags, times, values }) =>
         JSON.stringify({ metric: { __name__: 'gauge', ...tags }, values, timestamps: times }),
       );
-      const answer = await fetch(`${server.url}/api/v1/import`, {
+      const response = await fetch(`${server.url}/api/v1/import`, {
         method: 'POST',
         body: lines.join('\n'),
       });
-      if (!answer.ok) throw new Error(await answer.text());
+      if (!response.ok) throw new Error(await response.text());
     },
     ask: async ({ host, stepMs, from, to }) => {
       const which = host === undefined ? 'gauge' : `gauge{host="${host}"}`;
-      // Its windows are open at the start and closed at the end.
+      // VictoriaMetrics windows exclude their start and include their end.
       const at = (time: number): string => ((time - 1) / 1000).toFixed(3);
       const query = new URLSearchParams({
         query: `avg_over_time(${which}[${stepMs}ms])`,
@@ -194,9 +194,9 @@ async function peerSide(folder: string): Promise<Side | undefined> {
         step: `${stepMs}ms`,
         nocache: '1',
       });
-      const answer = await fetch(`${server.url}/api/v1/query_range?${query}`);
-      if (!answer.ok) throw new Error(await answer.text());
-      const { data } = (await answer.json()) as {
+      const response = await fetch(`${server.url}/api/v1/query_range?${query}`);
+      if (!response.ok) throw new Error(await response.text());
+      const { data } = (await response.json()) as {
         data: { result: { metric: { host: string }; values: [number, string][] }[] };
       };
       return sorted(

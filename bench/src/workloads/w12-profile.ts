@@ -9,7 +9,10 @@ import type { ClusterWorkload, Result } from '../workload.ts';
 const size = 256;
 const clients = 64;
 
-/** What the leader and the followers spend on a write of W12, at 64 clients that write at the leader. */
+/**
+ * Profiles the CPU cost of a W12 write on the leader and the followers, with 64 clients writing to the
+ * leader.
+ */
 export const w12Profile: ClusterWorkload = {
   name: 'W12-profile',
   title: `processor time of a quorum-durable write of ${size} bytes, ${clients} clients at the leader`,
@@ -36,7 +39,7 @@ export const w12Profile: ClusterWorkload = {
           main: mainThreadCpuSecondsOf(pid!),
         }));
       const endpoints = [leading.url.replace('http://', '')];
-      // The first seconds are those of a compiler at work.
+      // Warm up the JIT compiler first.
       await runLoad({ target: 'themis', endpoints, clients, seconds: 3, size });
       const [from, before] = [monotonicMicros(), cpu()];
       const report = await runLoad({
@@ -75,7 +78,7 @@ export const w12Profile: ClusterWorkload = {
   },
 };
 
-/** Seconds. */
+/** CPU times in seconds. */
 interface Cpu {
   readonly all: number;
   readonly main: number;
@@ -108,7 +111,7 @@ function resultsOf(who: string, nodes: readonly NodeTimes[], writes: number): Re
   ];
 }
 
-/** The processor time of the main threads, divided as the samples say. */
+/** Divides the main threads' CPU time among components in proportion to the profile samples. */
 function sumOf(nodes: readonly NodeTimes[]): TimeByPart {
   const sums = new Map<string, number>();
   for (const { parts, mainMicros } of nodes) {

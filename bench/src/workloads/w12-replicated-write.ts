@@ -9,8 +9,9 @@ const size = 256;
 const clientCounts = [1, 16, 64];
 
 /**
- * Both sides are loaded by the same program (bench/etcd-load), one after the other: at the leader, and
- * spread over all nodes. etcd is reached by its own gRPC client and by its JSON gateway; the first counts.
+ * The same program (bench/etcd-load) loads each system in turn, first through the leader and then
+ * through all nodes. etcd is measured with both its gRPC client and its JSON gateway; gRPC is the
+ * baseline.
  */
 export const w12: ClusterWorkload = {
   name: 'W12',
@@ -71,7 +72,7 @@ async function measureEtcd(context: ClusterContext): Promise<Result[]> {
 interface Side {
   readonly system: string;
   readonly target: LoadOptions['target'];
-  /** Undefined where several nodes lead. */
+  /** Undefined if different nodes lead different shards. */
   readonly leader: string | undefined;
   readonly all: readonly string[];
   readonly pids: readonly number[];

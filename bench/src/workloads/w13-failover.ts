@@ -8,7 +8,7 @@ import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
 const clients = 16;
 const value = 'v'.repeat(256);
 
-/** Both sides over HTTP: etcd by its JSON gateway, with its settings as they ship. */
+/** Both systems are accessed over HTTP. etcd uses its JSON gateway and its default settings. */
 export const w13: ClusterWorkload = {
   name: 'W13',
   title: `time to the next acknowledged write after kill -9 of the leader, ${clients} clients`,
@@ -110,7 +110,7 @@ function etcdSystem({ members, leader }: Etcd): FailoverSystem {
       await members[node]!.untilHealthy();
     },
     keys: async () => {
-      // A zero byte as the end of the range, and as its beginning: all keys.
+      // A zero byte as both the start and the end of the range selects all keys.
       const all = { key: 'AA==', range_end: 'AA==', keys_only: true };
       const { kvs } = await post<{ kvs: { key: string }[] }>(
         `http://${members[0]!.endpoint}/v3/kv/range`,
@@ -128,23 +128,23 @@ async function succeeds(
   signal: AbortSignal,
 ): Promise<boolean> {
   try {
-    const answer = await fetch(url, {
+    const response = await fetch(url, {
       method,
       signal,
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(body),
     });
-    await answer.arrayBuffer();
-    return answer.ok;
+    await response.arrayBuffer();
+    return response.ok;
   } catch {
-    // Refused, broken off or timed out: the client tries elsewhere.
+    // The request was refused, aborted or timed out, so the client tries another node.
     return false;
   }
 }
 
 async function post<Body>(url: string, body: object): Promise<Body> {
   const headers = { 'content-type': 'application/json' };
-  const answer = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });
-  if (!answer.ok) throw new Error(`POST ${url}: ${answer.status} ${await answer.text()}`);
-  return (await answer.json()) as Body;
+  const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });
+  if (!response.ok) throw new Error(`POST ${url}: ${response.status} ${await response.text()}`);
+  return (await response.json()) as Body;
 }

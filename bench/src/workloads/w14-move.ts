@@ -9,16 +9,19 @@ import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
 
 const [source, target] = [2, 3];
 
-/** A client writes at most so often. Old versions move, too, so clients without a limit would set the size of the move. */
+/**
+ * The minimum interval between a client's writes. Old versions move too, so unthrottled clients would
+ * inflate the move.
+ */
 const roundMs = 100;
 
 interface Balance {
   readonly state: string;
   readonly problem?: string;
-  readonly progress?: { readonly done: number; readonly left_ms?: number };
+  readonly progress?: { readonly done: number; readonly remaining_ms?: number };
 }
 
-/** What the server said during a move. */
+/** A progress estimate that the server reported during a move. */
 interface Forecast {
   readonly done: number;
   readonly atMs: number;
@@ -112,7 +115,7 @@ async function measure(cluster: ThemisCluster, context: ClusterContext): Promise
   ];
 }
 
-/** Resolves with the time at which the move was seen to be over. */
+/** Runs the move and returns the time at which its completion was observed. */
 async function merge(
   client: ThemisClient,
   from: number,
@@ -132,8 +135,8 @@ async function merge(
     if (problem !== undefined && problem !== lastProblem)
       console.log(`  the move is held up: ${problem}`);
     lastProblem = problem;
-    if (progress?.left_ms !== undefined)
-      await watch?.({ done: progress.done, atMs, leftMs: progress.left_ms });
+    if (progress?.remaining_ms !== undefined)
+      await watch?.({ done: progress.done, atMs, leftMs: progress.remaining_ms });
   }
 }
 
@@ -143,8 +146,8 @@ async function killLeader(
   forecast: Forecast,
 ): Promise<void> {
   const node = await cluster.leader(shard);
-  const answers = await Promise.all(cluster.nodes.map(({ url }) => fetch(`${url}/readyz`)));
-  if (!answers.every(({ ok }) => ok))
+  const responses = await Promise.all(cluster.nodes.map(({ url }) => fetch(`${url}/readyz`)));
+  if (!responses.every(({ ok }) => ok))
     console.log('  a node is still catching up, so writes may have to wait for it after the kill');
   await node.kill();
   console.log(`  the leader of shard ${shard} was killed at ${percent(forecast)}`);
@@ -152,7 +155,10 @@ async function killLeader(
   await node.untilReady({ path: '/livez' });
 }
 
-/** Each client writes one of its own documents and reads it back, again and again. A wrong answer ends the benchmark. */
+/**
+ * Each client repeatedly writes one of its own documents and reads it back. A wrong result aborts the
+ * benchmark.
+ */
 async function trafficDuring(
   ledger: Ledger,
   clients: number,

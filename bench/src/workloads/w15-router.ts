@@ -22,19 +22,19 @@ export const w15: ClusterWorkload = {
   title: `what a hop adds to the strong read of one document, ${shards} shards`,
   async runClusters({ folder, nodes, seconds }) {
     const cluster = await startThemisCluster(join(folder, 'w15'), Math.max(2, nodes), { shards });
-    // The SDK itself would find the leader.
+    // Use the raw transport, because the SDK would route to the leader.
     const transport = makeTransport({ connectionsMax: inFlight });
     const read: Read = async ({ entry }) => {
       const signal = new AbortController().signal;
-      const answer = await transport.send({
+      const response = await transport.send({
         method: 'GET',
         origin: entry.url,
         path: '/entity/w15/doc-0',
         headers: {},
         signal,
       });
-      const text = await answer.text();
-      if (answer.status !== 200) throw new Error(`a read failed: ${text}`);
+      const text = await response.text();
+      if (response.status !== 200) throw new Error(`a read failed: ${text}`);
     };
     try {
       const ways = await prepare(cluster);
@@ -69,7 +69,7 @@ async function throughput(way: Way, read: Read, seconds: number): Promise<Result
   await load(inFlight, seconds / 2, () => read(way));
   const before = way.entry.cpuSeconds();
   const { perSecond, calls } = await load(inFlight, seconds, () => read(way));
-  const note = `${Math.round((1e6 * (way.entry.cpuSeconds() - before)) / calls)} µs of processor time a read in that process`;
+  const note = `${Math.round((1e6 * (way.entry.cpuSeconds() - before)) / calls)} µs of CPU time per read in that process`;
   return {
     workload: 'W15',
     system: way.system,
@@ -80,7 +80,7 @@ async function throughput(way: Way, read: Read, seconds: number): Promise<Result
   };
 }
 
-/** The ways take turns, so that whatever else the machine does hits them alike. */
+/** Alternates between the routes, so that background load affects them equally. */
 async function latency(ways: readonly Way[], read: Read, seconds: number): Promise<Result[]> {
   const all = ways.map(() => new Latencies());
   await load(1, seconds, async (_, n) => {

@@ -15,7 +15,7 @@ export const w2: Workload = {
   },
 };
 
-/** Node compiles hot code for about four seconds, on the processors that are being measured. */
+/** Warms up first, because Node's JIT compiler uses the measured CPUs for about four seconds. */
 async function afterWarmUp(seconds: number, write: () => Promise<void>): ReturnType<typeof load> {
   await load(writers, seconds / 2, write);
   return load(writers, seconds, write);

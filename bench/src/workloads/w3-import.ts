@@ -1,7 +1,7 @@
 import { jsonlFile, once, readFile } from './prepare.ts';
 import type { Context, Result, Workload } from '../workload.ts';
 
-/** Seconds of the import, kept for the table; W4 to W6 read what it loaded. */
+/** Caches the import's results, because W4 to W6 also trigger the import. */
 const measured = new WeakMap<object, Result[]>();
 
 export const w3: Workload = {
@@ -27,9 +27,9 @@ async function importThemis({ themis, rows }: Context, path: string): Promise<Re
   await collection.createIndex({ name: 'by_city', fields: ['city', 'age'] });
   await collection.createIndex({ name: 'by_amount', fields: ['amount'] });
   const started = performance.now();
-  const answer = await collection.import(readFile(path));
+  const response = await collection.import(readFile(path));
   const seconds = (performance.now() - started) / 1000;
-  if (answer.created !== rows) throw new Error(`imported only ${answer.created} of ${rows}`);
+  if (response.created !== rows) throw new Error(`imported only ${response.created} of ${rows}`);
   return {
     workload: 'W3',
     system: 'ThemisDB',

@@ -38,7 +38,7 @@ export const w5: Workload = {
       },
     ];
     const results: Result[] = [];
-    // The first round includes the compiling of hot code and the filling of caches.
+    // The first round includes JIT compilation and cache warm-up.
     for (const round of ['first round', 'second round'])
       for (const pair of pairs) {
         const what = `${pair.what}, ${round}`;

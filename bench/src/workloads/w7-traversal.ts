@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import type { Context, Result, Workload } from '../workload.ts';
-import { loadBoth, untilResident } from './prepare.ts';
+import { loadBoth, untilIndexLoaded } from './prepare.ts';
 import { runPair } from './queries.ts';
 
 const edgesPerVertex = 10;
@@ -59,7 +59,7 @@ async function prepare(context: Context, vertices: number): Promise<void> {
   await themis.client
     .query(`FOR p IN people LIMIT ${Math.ceil(vertices / 50)} FOR v IN OUTBOUND p follows RETURN 1`)
     .all();
-  const megabytes = Math.round((await untilResident(context, 'follows')) / 1e6);
+  const megabytes = Math.round((await untilIndexLoaded(context, 'follows')) / 1e6);
   const seconds = ((performance.now() - began) / 1000).toFixed(1);
   console.log(`  ThemisDB: adjacency lists of ${megabytes} MB loaded in ${seconds} s`);
 }

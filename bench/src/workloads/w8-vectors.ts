@@ -1,7 +1,7 @@
 import type { Result, Workload } from '../workload.ts';
 import { makeVectors, prepareVectors, searchBoth, type VectorSet } from './vectors.ts';
 
-/** Made once: W8 and W9 search the same. */
+/** Generated once and shared by W8 and W9. */
 let sets: readonly VectorSet[] | undefined;
 
 export function vectorSets(rows: number): readonly VectorSet[] {

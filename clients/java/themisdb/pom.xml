@@ -9,6 +9,7 @@
   </parent>
 
   <artifactId>themisdb</artifactId>
+  <name>ThemisDB client</name>
   <description>Client for ThemisDB: documents, rows, graphs and places in one database, queried with AQL</description>
 
   <dependencies>

@@ -28,7 +28,7 @@ EXAMPLES = [
     queries.row_by_row,
     queries.groups,
     queries.upsert,
-    queries.earlier_moment,
+    queries.time_travel,
     models.graph,
     models.vectors,
     models.texts,

@@ -1,4 +1,4 @@
-"""Changes that belong together, and following them."""
+"""Transactions and the change feed."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ def change_feed(client: ThemisClient) -> None:
     users = client.create_collection("users")
     users.put("ada", {"age": 36})
     users.patch("ada", {"age": 37})
-    (first,) = islice(client.changes(collection="users"), 1)  # without a limit it goes on for ever
+    (first,) = islice(client.changes(collection="users"), 1)  # the feed is endless without a limit
     print(first["operation"])
-    # After a restart, go on behind the last change that was handled.
+    # After a restart, resume after the last processed change.
     (second,) = islice(client.changes(first["token"], collection="users"), 1)
     print(f"{second['operation']} to {second.get('document', {})['age']}")

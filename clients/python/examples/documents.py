@@ -1,4 +1,4 @@
-"""Documents: one, many, and what happens when two want the same."""
+"""Documents: single and batch operations, and concurrent updates."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ def write_and_read(client: ThemisClient) -> None:
 
 def many_at_once(client: ThemisClient) -> None:
     users = client.create_collection("users")
-    answer = users.batch_put([{"_key": "ada"}, {"_key": ""}, {"_key": "bob"}])
-    codes = [each["error"]["code"] for each in answer["results"] if "error" in each]
-    print(f"{answer['written']} written, failed: {', '.join(codes)}")
+    response = users.batch_put([{"_key": "ada"}, {"_key": ""}, {"_key": "bob"}])
+    codes = [each["error"]["code"] for each in response["results"] if "error" in each]
+    print(f"{response['written']} written, failed: {', '.join(codes)}")
     ada, tim = users.batch_get(["ada", "tim"])
     print(f"ada {'is there' if ada else 'is missing'}, tim {'is there' if tim else 'is missing'}")
 
 
 def bulk_import(client: ThemisClient) -> None:
     numbers = client.create_collection("numbers")
-    answer = numbers.import_documents({"_key": f"n{n}", "n": n} for n in range(1000))
-    print(f"{answer['created']} created")
+    response = numbers.import_documents({"_key": f"n{n}", "n": n} for n in range(1000))
+    print(f"{response['created']} created")
 
 
 def conditional_write(client: ThemisClient) -> None:
     users = client.create_collection("users")
     read = users.put("ada", {"age": 36})
-    users.patch("ada", {"age": 37})  # somebody else is faster
+    users.patch("ada", {"age": 37})  # a concurrent update
     try:
         users.patch("ada", {"age": 40}, if_match=read["_rev"])
     except PreconditionFailed:
@@ -43,7 +43,7 @@ def conditional_write(client: ThemisClient) -> None:
 
 def idempotent_write(client: ThemisClient) -> None:
     orders = client.create_collection("orders")
-    for _ in range(2):  # such as a button that was pressed twice
+    for _ in range(2):  # simulates a duplicate submission
         orders.insert({"item": "book"}, idempotency_key="cart-17")
     print(f"{orders.info(exact_count=True)['count']} order")
 

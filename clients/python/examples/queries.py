@@ -1,4 +1,4 @@
-"""AQL: values, pages, groups, changes, and the past."""
+"""AQL: bind parameters, paging, grouping, modifications and time travel."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def upsert(client: ThemisClient) -> None:
         print(count)
 
 
-def earlier_moment(client: ThemisClient) -> None:
+def time_travel(client: ThemisClient) -> None:
     before = client.create_collection("prices").put("tea", {"euros": 2})
     client.patch("prices/tea", {"euros": 3})
     text = "FOR p IN prices RETURN p.euros"

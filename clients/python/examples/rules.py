@@ -1,4 +1,4 @@
-"""Rules that hold for every write, and errors that say what is wrong."""
+"""Constraints and error handling."""
 
 from __future__ import annotations
 

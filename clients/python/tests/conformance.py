@@ -1,7 +1,6 @@
 """The runner of `conformance/sdk` for Python.
 
-Does the steps of the cases in the file it is given and prints one line of JSON for each case.
-`conformance/sdk/README.md` explains the steps. Run by `npm run test:sdks`.
+Runs the cases in the given file, and prints one line of JSON for each.
 """
 
 from __future__ import annotations
@@ -252,7 +251,9 @@ class Run:
                 self.run(step, scope)
 
     def do_transaction(self, _: Any, args: Step) -> Any:
-        """Runs the steps in one transaction; those with `once` outside, at the first attempt."""
+        """Runs the steps in a transaction. Steps marked `once` run outside it, on the first
+        attempt only.
+        """
         attempts = 0
 
         def body(transaction: Transaction) -> None:
@@ -288,7 +289,7 @@ def take(items: Iterable[Any], count: int) -> list[Any]:
 
 
 def series(args: Step, *more: str) -> Step:
-    """What steps that read time series have in common."""
+    """Builds the arguments shared by the time series steps."""
     names = {"from": "start", "to": "end"}
     known = ("tags", "from", "to", *more)
     return {names.get(name, name): args[name] for name in known if name in args}

@@ -1,4 +1,4 @@
-"""What only Python has; the behaviour that all clients share is tested by `conformance/sdk`."""
+"""Language-specific tests. Behavior shared by all clients is tested in `conformance/sdk`."""
 
 from __future__ import annotations
 
@@ -149,7 +149,7 @@ def test_a_feed_survives_a_server_that_is_away() -> None:
     with ThemisClient("http://127.0.0.1:9", attempts_max=1) as client:
         start = time.monotonic()
         with pytest.raises(ThemisError):
-            next(iter(client.changes(patience=0.3)))
+            next(iter(client.changes(retry_timeout=0.3)))
         assert time.monotonic() - start >= 0.3
 
 
@@ -163,7 +163,7 @@ def test_trio(url: str, protocol: Protocol) -> None:
     anyio.run(main, backend="trio")
 
 
-def test_a_late_answer_is_not_taken_for_that_of_the_next_call(client: ThemisClient) -> None:
+def test_a_late_response_is_not_taken_for_that_of_the_next_call(client: ThemisClient) -> None:
     assert client.query("RETURN 1").all() == [1]
     with pytest.raises(TimedOutError):
         client.request("POST", "/query/aql", {"query": LONG_QUERY}, timeout=0.1)

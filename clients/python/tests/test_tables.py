@@ -1,4 +1,4 @@
-"""Tables of pandas and arrays of numpy, in and out."""
+"""Tests for pandas and NumPy input and output."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ pd: Any = import_module("pandas")
 
 def test_a_table_comes_back_as_it_was(client: ThemisClient) -> None:
     table = pd.DataFrame({"_key": ["a", "b"], "n": [1, 9007199254740993], "x": [0.1, None]})
-    answer = client.create_collection("rows").import_documents(table)
-    assert (answer["created"], answer["failed"]) == (2, 0)
+    response = client.create_collection("rows").import_documents(table)
+    assert (response["created"], response["failed"]) == (2, 0)
     text = "FOR r IN rows SORT r._key RETURN {_key: r._key, n: r.n, x: r.x}"
     pd.testing.assert_frame_equal(client.query(text).to_pandas(), table)
     assert client.query("RETURN HAS(DOCUMENT('rows/b'), 'x')").first() is False

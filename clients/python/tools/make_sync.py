@@ -1,9 +1,9 @@
-"""Makes the blocking client, `themisdb/_sync`, from the asynchronous one.
+"""Generates the blocking client, `themisdb/_sync`, from the asynchronous one.
 
     python tools/make_sync.py            # write
     python tools/make_sync.py --check    # fail if it is not what this would write
 
-Needs ruff, which puts imports and long lines in order again.
+Requires ruff, to sort the imports and format the output.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 
 package = Path(__file__).parent.parent / "src" / "themisdb"
-# `runtime.py` holds what no replacement of words can express; it is written by hand on both sides.
+# `runtime.py` cannot be translated by text replacement, so both versions are handwritten.
 by_hand = {"runtime.py", "__init__.py"}
 
 replacements = [
@@ -57,7 +57,7 @@ def main() -> int:
         elif not target.exists() or target.read_text() != text:
             stale.append(target.name)
     if stale:
-        print(f"{', '.join(stale)}: not what _async says. Run: python tools/make_sync.py")
+        print(f"{', '.join(stale)}: out of date with _async. Run: python tools/make_sync.py")
     return 1 if stale else 0
 
 

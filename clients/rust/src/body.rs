@@ -1,4 +1,4 @@
-//! Bodies of requests as JSON.
+//! JSON encoding of request bodies.
 
 use std::fmt::Display;
 
@@ -7,19 +7,19 @@ use serde_json::Value;
 
 use crate::{Error, ErrorCode, Result};
 
-/// Far more than a server takes by default, and less than the stack holds.
+/// Well above the server's default nesting limit, but low enough to avoid a stack overflow.
 const DEPTH_MAX: u32 = 500;
 
-/// `value` as a tree. `serde_json` writes NaN and infinities as null; here they are
-/// `NUMBER_OUT_OF_RANGE`. Byte strings and cycles are `INVALID_FIELD`.
+/// Converts `value` to a JSON tree. Fails with `NUMBER_OUT_OF_RANGE` for NaN and infinities, which
+/// `serde_json` would write as null, and with `INVALID_FIELD` for byte strings and cycles.
 pub(crate) fn tree<T: Serialize + ?Sized>(value: &T) -> Result<Value> {
     value.serialize(Check { depth: 0 }).map_err(|Refused(code, message)| Error::new(code, message))?;
     serde_json::to_value(value).map_err(|error| {
-        Error::new(ErrorCode::InvalidField, format!("the value has no form in JSON: {error}"))
+        Error::new(ErrorCode::InvalidField, format!("the value cannot be represented in JSON: {error}"))
     })
 }
 
-/// Visits a value and refuses what JSON has no form for.
+/// A serializer that only checks for values that JSON cannot represent.
 #[derive(Clone, Copy)]
 struct Check {
     depth: u32,
@@ -31,7 +31,7 @@ impl Check {
             return Ok(Self { depth: self.depth + 1 });
         }
         Err(ser::Error::custom(
-            "a value contains itself or is nested too deep; send a key in place of the reference",
+            "a value contains itself or is nested too deeply; send a key instead of the reference",
         ))
     }
 }
@@ -80,7 +80,10 @@ impl Serializer for Check {
         if value.is_finite() {
             return Ok(());
         }
-        Err(Refused(ErrorCode::NumberOutOfRange, format!("the number {value} has no form in JSON; use None")))
+        Err(Refused(
+            ErrorCode::NumberOutOfRange,
+            format!("the number {value} cannot be represented in JSON; use None"),
+        ))
     }
 
     fn serialize_f32(self, value: f32) -> Result<(), Refused> {
@@ -88,7 +91,7 @@ impl Serializer for Check {
     }
 
     fn serialize_bytes(self, _: &[u8]) -> Result<(), Refused> {
-        Err(ser::Error::custom("bytes have no form in JSON; send text, such as base64"))
+        Err(ser::Error::custom("bytes cannot be represented in JSON; send a string, such as base64"))
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Refused> {

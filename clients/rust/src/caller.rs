@@ -13,12 +13,13 @@ use crate::endpoints::Endpoints;
 use crate::lock;
 use crate::retry::RetryPolicy;
 use crate::routes::ShardRoutes;
-use crate::transport::{Answer, Request, Transport};
+use crate::transport::{Request, Response, Transport};
 use crate::{Error, ErrorCode, Result};
 
 const MAP_TIMEOUT: Duration = Duration::from_secs(2);
 const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 86_400);
-/// A leader that steps down passes an order on, and its successor needs a new signature.
+/// The maximum number of signatures for one call. A leader that steps down forwards the request to its
+/// successor, which rejects the used signature as a replay.
 #[cfg(feature = "tls")]
 const SIGNATURES_MAX: u32 = 4;
 
@@ -34,11 +35,11 @@ pub(crate) struct Call {
     pub path: String,
     pub headers: Vec<(&'static str, String)>,
     pub body: Option<Bytes>,
-    /// Repeating the call has no further effect: reads, and writes with an idempotency key.
+    /// Whether the call is idempotent: a read, or a write with an idempotency key.
     pub is_repeatable: bool,
-    /// The call has to run on the leader; any node accepts it and forwards it.
+    /// Whether the call must run on the leader. Any other node forwards it.
     pub is_write: bool,
-    /// The entity that the call is about, where there are several shards: its leader is asked.
+    /// The UUID of the target entity, used to route the call to its shard's leader.
     pub uuid: Option<Uuid>,
     pub timeout: Option<Duration>,
     pub consistency: Option<String>,
@@ -89,19 +90,19 @@ impl Call {
     }
 }
 
-/// Sends calls: picks a node, holds the deadline, and retries where that is safe.
+/// Executes calls: picks a node, enforces the deadline, and retries when that is safe.
 pub(crate) struct Caller {
     pub routes: ShardRoutes,
     transport: Transport,
     /// A fork copies the connections, but not the threads that serve them.
     process: u32,
-    /// Holds in place of the credentials of the options.
+    /// The renewed access token, which overrides the configured credentials.
     renewed: Mutex<Option<Arc<str>>>,
     renewing: tokio::sync::Mutex<()>,
     endpoints: Endpoints,
     retry: RetryPolicy,
     options: ClientBuilder,
-    /// The newest commit that an answer told of. These tokens sort as strings.
+    /// The newest commit token seen in any response. Commit tokens sort as strings.
     seen: Mutex<String>,
 }
 
@@ -120,7 +121,7 @@ impl Caller {
         })
     }
 
-    /// The deadline of a call that names none.
+    /// The default timeout of a call.
     pub fn timeout(&self) -> Duration {
         self.options.timeout
     }
@@ -129,10 +130,11 @@ impl Caller {
         self.transport.close();
     }
 
-    /// The body of the answer.
+    /// The body of the response.
     pub async fn call(&self, call: &Call, namespace: &str, transaction: Option<&str>) -> Result<Bytes> {
         if self.process != std::process::id() {
-            let message = "the client belongs to the parent of this process; make a new one after a fork";
+            let message =
+                "the client belongs to the parent of this process; create a new client after a fork";
             return Err(Error::new(ErrorCode::BadRequest, message));
         }
         let mut scope = vec![("x-themis-namespace", namespace.to_owned())];
@@ -141,44 +143,44 @@ impl Caller {
         if let Some(tracer) = &self.options.tracer {
             let mut span = crate::tracing::CallSpan::start(tracer, call, namespace);
             scope.extend(span.header());
-            return self.in_time(call, &scope).await.inspect_err(|error| span.fail(call, error));
+            return self.with_deadline(call, &scope).await.inspect_err(|error| span.fail(call, error));
         }
-        self.in_time(call, &scope).await
+        self.with_deadline(call, &scope).await
     }
 
-    async fn in_time(&self, call: &Call, scope: &Scope) -> Result<Bytes> {
+    async fn with_deadline(&self, call: &Call, scope: &Scope) -> Result<Bytes> {
         let timeout = call.timeout.unwrap_or(self.options.timeout).min(TIMEOUT_MAX);
         let end = Instant::now() + timeout;
         if call.uuid.is_some() && self.endpoints.are_several() {
             self.refresh_routes(scope, Instant::now() + MAP_TIMEOUT.min(timeout / 4)).await;
         }
-        let mut asked = None;
-        let outcome = timeout_at(end, self.attempts(call, scope, end, &mut asked)).await;
+        let mut last_node = None;
+        let outcome = timeout_at(end, self.attempts(call, scope, end, &mut last_node)).await;
         outcome.unwrap_or_else(|_| {
-            asked.inspect(|index| self.endpoints.failed(*index));
-            let message = format!("no answer within the deadline of {timeout:?}");
+            last_node.inspect(|index| self.endpoints.failed(*index));
+            let message = format!("no response within the deadline of {timeout:?}");
             Err(Error::new(ErrorCode::RequestTimeout, message))
         })
     }
 
-    /// `asked` is set to the node of each attempt, so that one that hangs can be passed over.
+    /// Runs the retry loop. `last_node` tracks the current node, so that a timeout can mark it as failed.
     async fn attempts(
         &self,
         call: &Call,
         scope: &Scope,
         end: Instant,
-        asked: &mut Option<usize>,
+        last_node: &mut Option<usize>,
     ) -> Result<Bytes> {
         let mut renewal = self.options.renew_token.as_ref();
         let mut attempt = 1;
         loop {
             let token = lock(&self.renewed).clone();
             let leader = call.uuid.and_then(|uuid| self.routes.leader_of(uuid));
-            let index = *asked.insert(self.endpoints.pick(call.is_write, leader.as_deref()));
-            let error = match self.signed_if_asked(index, call, scope, end).await {
-                Ok(answer) => {
+            let index = *last_node.insert(self.endpoints.pick(call.is_write, leader.as_deref()));
+            let error = match self.send_signed_if_required(index, call, scope, end).await {
+                Ok(response) => {
                     self.retry.succeeded();
-                    return Ok(answer);
+                    return Ok(response);
                 }
                 Err(error) => error,
             };
@@ -186,7 +188,7 @@ impl Caller {
                 self.renew(renewal, token).await?;
                 continue;
             }
-            // After these the caller has to begin again, not this call.
+            // After these errors, the application must restart the whole transaction or query.
             let is_final = match error.code() {
                 ErrorCode::TransactionLost | ErrorCode::CursorLost => true,
                 ErrorCode::WriteConflict => scope.iter().any(|(name, _)| *name == TRANSACTION),
@@ -203,7 +205,7 @@ impl Caller {
         }
     }
 
-    /// Calls that are refused together share one renewal.
+    /// Concurrent calls that fail authentication share one token renewal.
     async fn renew(&self, renewal: &TokenRenewal, refused: Option<Arc<str>>) -> Result<()> {
         let _turn = self.renewing.lock().await;
         if *lock(&self.renewed) == refused {
@@ -215,7 +217,7 @@ impl Caller {
         Ok(())
     }
 
-    /// Keeps the old map if no new one is to be had by `end`.
+    /// Refreshes the shard map. Keeps the cached map if the request fails or times out.
     async fn refresh_routes(&self, scope: &Scope, end: Instant) {
         let Some(index) = self.routes.begin_refresh() else { return };
         let call = Call::read(Method::GET, "/v1/shard-map");
@@ -225,7 +227,13 @@ impl Caller {
         }
     }
 
-    async fn signed_if_asked(&self, index: usize, call: &Call, scope: &Scope, end: Instant) -> Result<Bytes> {
+    async fn send_signed_if_required(
+        &self,
+        index: usize,
+        call: &Call,
+        scope: &Scope,
+        end: Instant,
+    ) -> Result<Bytes> {
         match self.once(index, call, scope, end).await {
             #[cfg(feature = "tls")]
             Err(error) if error.code() == ErrorCode::SignatureRequired => {
@@ -235,7 +243,7 @@ impl Caller {
                 loop {
                     match self.once(index, &signer.sign(call, cluster)?, scope, end).await {
                         Err(error)
-                            if error.code() == ErrorCode::OrderRepeated && signatures < SIGNATURES_MAX =>
+                            if error.code() == ErrorCode::RequestReplayed && signatures < SIGNATURES_MAX =>
                         {
                             signatures += 1;
                         }
@@ -250,17 +258,17 @@ impl Caller {
     async fn once(&self, index: usize, call: &Call, scope: &Scope, end: Instant) -> Result<Bytes> {
         let request =
             Request { origin: self.endpoints.origin(index), call, headers: self.headers(call, scope, end)? };
-        let Answer { status, headers, body } =
+        let Response { status, headers, body } =
             self.transport.send(request).await.inspect_err(|_| self.endpoints.failed(index))?;
-        self.endpoints.answered(index);
+        self.endpoints.succeeded(index);
         let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
         if let Some(version) = header("x-themis-shard-map") {
-            self.routes.heard(index, version);
+            self.routes.record_version(index, version);
         }
         if let Some(leader) = header("x-themis-leader") {
-            self.endpoints.heard(leader);
+            self.endpoints.record_leader(leader);
         }
-        if let Some(token) = header("x-themis-token") {
+        if let Some(token) = header("x-themis-commit-token") {
             let mut seen = lock(&self.seen);
             if token > seen.as_str() {
                 token.clone_into(&mut seen);
@@ -272,7 +280,7 @@ impl Caller {
         if status == 503 {
             self.endpoints.failed(index);
         }
-        Err(Error::of_answer(status, &body))
+        Err(Error::of_response(status, &body))
     }
 
     fn headers(&self, call: &Call, scope: &Scope, end: Instant) -> Result<HeaderMap> {
@@ -287,7 +295,7 @@ impl Caller {
         let mut headers = HeaderMap::new();
         for (name, value) in given.chain(own.map(|(name, value)| (*name, value))) {
             let (Ok(name), Ok(mut value)) = (HeaderName::try_from(name), HeaderValue::try_from(value)) else {
-                let message = format!("the header {name} may hold printable ASCII only, and no line break");
+                let message = format!("the header {name} must contain only printable ASCII characters");
                 return Err(Error::new(ErrorCode::InvalidField, message));
             };
             value.set_sensitive(name == AUTHORIZATION);

@@ -1,4 +1,4 @@
-//! The certificates that `themis secure` makes for clients.
+//! Loads the client certificates that `themis secure` creates.
 
 use std::path::Path;
 
@@ -6,10 +6,11 @@ use reqwest::{Certificate, ClientBuilder, Identity};
 
 use crate::{Error, ErrorCode, Result};
 
-/// Trusts the authority in `root.crt`, and shows `client.crt` where the folder has one.
+/// Trusts the certificate authority in `root.crt`, and presents `client.crt` if it exists.
 pub(crate) fn with_folder(builder: ClientBuilder, folder: &Path) -> Result<ClientBuilder> {
-    let unusable =
-        |error: reqwest::Error| invalid(format!("the files in {} cannot be used: {error}", folder.display()));
+    let unusable = |error: reqwest::Error| {
+        invalid(&format!("the files in {} cannot be used: {error}", folder.display()))
+    };
     let root = Certificate::from_pem(&read(folder, "root.crt")?).map_err(unusable)?;
     let builder = builder.tls_built_in_root_certs(false).add_root_certificate(root);
     if !folder.join("client.crt").exists() {
@@ -23,10 +24,10 @@ fn read(folder: &Path, name: &str) -> Result<Vec<u8>> {
     let path = folder.join(name);
     std::fs::read(&path).map_err(|error| {
         let path = path.display();
-        invalid(format!("{path} cannot be read ({error}); `themis secure` makes such a folder"))
+        invalid(&format!("{path} cannot be read ({error}); `themis secure` creates this folder"))
     })
 }
 
-fn invalid(message: String) -> Error {
+fn invalid(message: &str) -> Error {
     Error::new(ErrorCode::ConfigInvalid, format!("certs: {message}"))
 }

@@ -11,9 +11,9 @@ use crate::session::{Session, encode};
 use crate::types::{Change, Changes};
 
 const WAIT: Duration = Duration::from_secs(25);
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Follows committed changes by long polling, for ever, also over restarts of the server.
+/// An endless change feed that uses long polling and survives server restarts.
 pub struct ChangeFeed {
     session: Session,
     collection: Option<String>,
@@ -34,13 +34,13 @@ impl ChangeFeed {
         }
     }
 
-    /// How far the feed was handled: up to the change that [`next`](Self::next) gave last. Save it, and
-    /// give it as `after` to go on from there.
+    /// Returns the resume token of the most recently returned change. Pass it as `after` to resume the
+    /// feed.
     pub fn token(&self) -> Option<&str> {
         self.token.as_deref()
     }
 
-    /// Waits until there is a change.
+    /// Waits until the next change is available.
     pub async fn next(&mut self) -> Result<Change> {
         loop {
             if let Some(change) = self.page.next() {
@@ -64,10 +64,10 @@ impl ChangeFeed {
         let start = Instant::now();
         loop {
             match read_changes(&self.session, after, collection, None, WAIT).await {
-                Err(error) if error.is_retryable() && start.elapsed() < PATIENCE + WAIT => {
+                Err(error) if error.is_retryable() && start.elapsed() < RETRY_TIMEOUT + WAIT => {
                     sleep(Duration::from_secs(2).mul_f64(fastrand::f64())).await;
                 }
-                answer => return answer,
+                response => return response,
             }
         }
     }

@@ -17,13 +17,14 @@ use crate::session::Session;
 use crate::types::Changes;
 use crate::{Error, ErrorCode, Protocol, Result, lock};
 
-/// Any error, as transactions of one's own may return it.
+/// Any error that a transaction closure can return.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 pub(crate) type TokenSource = Arc<dyn Fn() -> String + Send + Sync>;
 pub(crate) type TokenRenewal = Arc<dyn Fn() -> BoxFuture<'static, Result<String, BoxError>> + Send + Sync>;
 
-/// A client for one database. Cheap to clone; clones share their connections.
+/// A ThemisDB client. Cloning is cheap, and clones share their connections. See the [crate
+/// documentation](crate) for an example.
 #[derive(Clone)]
 pub struct ThemisClient(Session);
 
@@ -35,7 +36,7 @@ impl Deref for ThemisClient {
     }
 }
 
-/// Options of a client.
+/// Configures and creates a client.
 #[derive(Clone)]
 #[must_use]
 pub struct ClientBuilder {
@@ -52,7 +53,7 @@ pub struct ClientBuilder {
     #[cfg(feature = "opentelemetry")]
     pub(crate) tracer: Option<Arc<opentelemetry::global::BoxedTracer>>,
     #[cfg(feature = "tls")]
-    pub(crate) signer: Option<Arc<crate::orders::OrderSigner>>,
+    pub(crate) signer: Option<Arc<crate::signing::RequestSigner>>,
     pub(crate) login: Option<(String, String)>,
     pub(crate) certs: Option<std::path::PathBuf>,
     pub(crate) headers: Vec<(String, String)>,
@@ -60,57 +61,58 @@ pub struct ClientBuilder {
 }
 
 impl ClientBuilder {
-    /// Another node of the same cluster. One is used until it fails, then the next; writes go to the
-    /// leader.
+    /// Adds another node of the same cluster. The client uses one node until it fails, then fails over to
+    /// the next. Writes go to the leader.
     pub fn endpoint(mut self, address: impl Into<String>) -> Self {
         self.endpoints.push(address.into());
         self
     }
 
-    /// The namespace to use. Default `default`.
+    /// The namespace to use. Defaults to `default`.
     pub fn namespace(mut self, name: impl Into<String>) -> Self {
         self.namespace = name.into();
         self
     }
 
-    /// The deadline of a whole call, retries included. Default 30 seconds.
+    /// The timeout of a call, including retries. Defaults to 30 seconds.
     pub fn timeout(mut self, value: Duration) -> Self {
         self.timeout = value;
         self
     }
 
-    /// How often a call is sent at most. Default 5.
+    /// The maximum number of attempts for a call, including the first. Defaults to 5.
     pub fn attempts_max(mut self, count: u32) -> Self {
         self.attempts_max = count;
         self
     }
 
-    /// Reads at any node see what this client wrote or read before.
+    /// Enables session consistency: reads on any node see this client's earlier writes and reads.
     pub fn session(mut self) -> Self {
         self.reads_own_writes = true;
         self
     }
 
-    /// Read from all nodes in turn.
+    /// Distributes reads across all nodes round-robin. Off by default.
     pub fn spread_reads(mut self) -> Self {
         self.spreads_reads = true;
         self
     }
 
-    /// How fresh reads have to be: `strong` (default), `bounded`, `bounded=<milliseconds>`, `eventual`.
+    /// Sets the read consistency level: `strong` (default), `bounded`, `bounded=<milliseconds>` or
+    /// `eventual`.
     pub fn consistency(mut self, value: impl Into<String>) -> Self {
         self.consistency = Some(value.into());
         self
     }
 
-    /// Gives an API key, or the token of a login, for each request.
+    /// Sets a function that supplies an API key or access token. It is called for every request.
     pub fn token(mut self, source: impl Fn() -> String + Send + Sync + 'static) -> Self {
         self.token = Some(Arc::new(source));
         self
     }
 
-    /// Called when the server refuses the token. The call is sent again with the new one, which holds from
-    /// then on.
+    /// A function that returns a new access token when the server rejects the current one. The call is
+    /// retried with the new token, which is also used for later calls.
     pub fn renew_token<F>(mut self, source: impl Fn() -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result<String, BoxError>> + Send + 'static,
@@ -119,53 +121,54 @@ impl ClientBuilder {
         self
     }
 
-    /// A name and a password, instead of a token.
+    /// Authenticates with a username and password instead of an access token.
     pub fn login(mut self, user: &str, password: &str) -> Self {
         self.login = Some((user.to_owned(), password.to_owned()));
         self
     }
 
-    /// A folder that `themis secure` made: the authority of the nodes and, if it has one, the certificate
-    /// by which the client logs in.
+    /// Loads a certificate folder created by `themis secure`. It contains the cluster's CA certificate and
+    /// optionally a client certificate for mutual TLS.
     #[cfg(feature = "tls")]
     pub fn certs(mut self, folder: impl Into<std::path::PathBuf>) -> Self {
         self.certs = Some(folder.into());
         self
     }
 
-    /// A folder with the certificate and the key that sign the changes of a secured cluster.
+    /// Loads the operator's certificate and key, which sign administrative requests to a secured cluster.
+    /// Fails with `CONFIG_INVALID` unless the folder has `client.crt` and a P-256 `client.key`.
     #[cfg(feature = "tls")]
     pub fn operator(mut self, folder: impl AsRef<std::path::Path>) -> Result<Self> {
-        self.signer = Some(Arc::new(crate::orders::OrderSigner::new(folder.as_ref())?));
+        self.signer = Some(Arc::new(crate::signing::RequestSigner::new(folder.as_ref())?));
         Ok(self)
     }
 
-    /// How requests travel. Default [`Protocol::Auto`].
+    /// Sets the wire protocol. By default, the client switches from HTTP to frames after a few calls.
     pub fn protocol(mut self, value: Protocol) -> Self {
         self.protocol = value;
         self
     }
 
-    /// Each call becomes a span of this tracer, such as `opentelemetry::global::tracer("shop")`.
+    /// Records a span for each call with this tracer, such as `opentelemetry::global::tracer("shop")`.
     #[cfg(feature = "opentelemetry")]
     pub fn tracer(mut self, tracer: opentelemetry::global::BoxedTracer) -> Self {
         self.tracer = Some(Arc::new(tracer));
         self
     }
 
-    /// Sent with every request.
+    /// Custom headers are sent with every request.
     pub fn header(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.headers.push((name.into(), value.into()));
         self
     }
 
-    /// A client of `reqwest` with a proxy, a pool or certificates of its own; `certs` has no effect then.
+    /// Uses a custom `reqwest` client, for example with a proxy. `certs` is then ignored.
     pub fn http_client(mut self, http: reqwest::Client) -> Self {
         self.http = Some(http);
         self
     }
 
-    /// Opens no connection yet.
+    /// Creates the client. Connections are opened on first use.
     pub fn build(self) -> Result<ThemisClient> {
         let namespace = self.namespace.clone();
         let caller = Arc::new(Caller::new(self)?);
@@ -174,12 +177,13 @@ impl ClientBuilder {
 }
 
 impl ThemisClient {
-    /// A client with the usual options for a node such as `http://127.0.0.1:8080`.
+    /// Creates a client with default options, for an address such as `http://127.0.0.1:8080`. Fails with
+    /// `INVALID_FIELD` if the address is malformed.
     pub fn new(endpoint: impl Into<String>) -> Result<Self> {
         Self::builder(endpoint).build()
     }
 
-    /// Options, beginning with the address of a node.
+    /// Returns a builder for a client of the node at `endpoint`.
     pub fn builder(endpoint: impl Into<String>) -> ClientBuilder {
         ClientBuilder {
             endpoints: vec![endpoint.into()],
@@ -203,7 +207,9 @@ impl ThemisClient {
         }
     }
 
-    /// A client for another namespace that shares the connections of this one.
+    /// Returns a client for another namespace. Both clients share their connections.
+    ///
+    /// - `name`: The namespace.
     pub fn namespace(&self, name: impl Into<String>) -> Self {
         Self(Session { namespace: name.into(), ..self.0.clone() })
     }
@@ -214,13 +220,25 @@ impl ThemisClient {
         self.caller.close();
     }
 
-    /// Creates a collection; `COLLECTION_EXISTS` if there is one of that name.
+    /// Creates a collection and returns a handle for it.
+    ///
+    /// - `name`: The collection name.
+    ///
+    /// # Errors
+    ///
+    /// - `COLLECTION_EXISTS` if the name is taken.
     pub async fn create_collection(&self, name: &str) -> Result<Collection> {
         self.create_collection_with(&json!({ "name": name }), false).await
     }
 
-    /// Creates a collection from the body of `POST /collections`: `name`, `type`, `schema` … With
-    /// `if_not_exists` one that is there is left as it is.
+    /// Creates a collection and returns a handle for it.
+    ///
+    /// - `spec`: The collection definition, as in `POST /collections`: `name`, `type`, `schema` and so on.
+    /// - `if_not_exists`: Leaves an existing collection unchanged instead of failing.
+    ///
+    /// # Errors
+    ///
+    /// - `COLLECTION_EXISTS` if the name is taken and the call does not allow an existing collection.
     pub async fn create_collection_with<T>(&self, spec: &T, if_not_exists: bool) -> Result<Collection>
     where
         T: Serialize + ?Sized + Sync,
@@ -233,36 +251,59 @@ impl ThemisClient {
         Ok(self.collection(body["name"].as_str().unwrap_or_default()))
     }
 
-    /// The names of all collections, sorted.
+    /// Returns the sorted names of the collections in the namespace.
     pub async fn collections(&self) -> Result<Vec<String>> {
         #[derive(Deserialize)]
-        struct Answer {
+        struct Response {
             collections: Vec<Named>,
         }
         #[derive(Deserialize)]
         struct Named {
             name: String,
         }
-        let answer: Answer = self.call(&Call::read(Method::GET, "/collections")).await?;
-        let mut names: Vec<String> = answer.collections.into_iter().map(|each| each.name).collect();
+        let response: Response = self.call(&Call::read(Method::GET, "/collections")).await?;
+        let mut names: Vec<String> = response.collections.into_iter().map(|each| each.name).collect();
         names.sort_unstable();
         Ok(names)
     }
 
-    /// Opens a transaction. `options` is the body of the route, such as `{"isolation": "snapshot"}`.
+    /// Starts a transaction that the caller commits or rolls back. Prefer `transaction`, which also retries
+    /// after conflicts.
+    ///
+    /// - `options`: The fields of `POST /transaction/begin`, such as `isolation`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
-        // A transaction whose id never arrived stays empty, and expires.
+        // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
         let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
         let state: TransactionState = self.call(&call).await?;
         let session = Session { transaction: Some(state.id), last_uuid: Arc::default(), ..self.0.clone() };
         Ok(Transaction { session, is_open: true })
     }
 
-    /// Runs `body` in a transaction and commits it.
+    /// Runs a function in a transaction and commits it. After a write conflict or the loss of a node, the
+    /// function is retried from the start, for up to ten attempts. Any other error rolls the transaction
+    /// back and is passed to the caller.
     ///
-    /// After a conflict, or when the leader is lost, it runs `body` again from the start, up to ten
-    /// times, so `body` must have no effects outside the database. Any other error rolls back and is
-    /// returned.
+    /// Returns the result of `body`.
+    ///
+    /// - `body`: The work to do. It may run several times, so it must have no side effects outside the
+    ///   database.
+    ///
+    /// # Errors
+    ///
+    /// - `WRITE_CONFLICT` if the last attempt also conflicts.
+    /// - `UNKNOWN_OUTCOME` if the client cannot determine whether the commit succeeded.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn run(client: themisdb::ThemisClient) -> Result<(), themisdb::BoxError> {
+    /// client.transaction(async |tx| {
+    ///     tx.delete("drafts/a").await?;
+    ///     tx.put("posts/a", &serde_json::json!({ "title": "Hello" })).await?;
+    ///     Ok(())
+    /// }).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn transaction<R, F>(&self, body: F) -> Result<R, BoxError>
     where
         // With `AsyncFn` the compiler cannot prove that a closure which borrows is `Send`.
@@ -276,7 +317,8 @@ impl ThemisClient {
             let outcome = match body.clone()(&transaction).await {
                 Ok(result) => transaction.commit().await.map(|()| result).map_err(BoxError::from),
                 Err(error) => {
-                    // If it fails, the server has ended the transaction or will do so.
+                    // A failed rollback is ignored, because the server has already aborted the transaction
+                    // or will expire it.
                     let _ = transaction.rollback().await;
                     Err(error)
                 }
@@ -286,7 +328,7 @@ impl ThemisClient {
                 Err(error) => error,
             };
             options = match error.downcast_ref::<Error>().map(Error::code) {
-                // The server schedules the next attempt, so there is no need to wait here.
+                // No backoff is needed after a conflict, because the server schedules the retry.
                 Some(ErrorCode::WriteConflict) if attempt < 10 => {
                     json!({ "retry_of": id })
                 }
@@ -302,13 +344,41 @@ impl ThemisClient {
         }
     }
 
-    /// Follows committed changes. `after` is the token to go on from; `"now"` begins with the next
-    /// change, `None` with the oldest that is kept.
+    /// Follows the change feed indefinitely, reconnecting after server restarts.
+    ///
+    /// - `after`: The resume token to continue from, or `"now"` for new changes only. With `None`, starts
+    ///   at the oldest retained change.
+    /// - `collection`: The collection to follow, or `None` for all collections.
+    ///
+    /// # Errors
+    ///
+    /// - `CHANGES_TRIMMED` during iteration, if the changes after the resume token are no longer retained.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn run(client: themisdb::ThemisClient) -> Result<(), themisdb::BoxError> {
+    /// let mut feed = client.changes(Some("now"), Some("users"));
+    /// println!("{}", feed.next().await?.operation);
+    /// # Ok(()) }
+    /// ```
     pub fn changes(&self, after: Option<&str>, collection: Option<&str>) -> ChangeFeed {
         ChangeFeed::new(self.0.clone(), after, collection)
     }
 
-    /// One page of changes; empty when none came within `wait`.
+    /// Reads one page of the change feed.
+    ///
+    /// Returns the changes, which may be empty, and the next resume token.
+    ///
+    /// - `after`: The resume token to continue from, or `"now"` for new changes only. With `None`, starts
+    ///   at the oldest retained change.
+    /// - `collection`: The collection to read, or `None` for all collections.
+    /// - `limit`: The maximum number of changes, or `None` for the server's default.
+    /// - `wait`: How long to wait for a change.
+    ///
+    /// # Errors
+    ///
+    /// - `CHANGES_TRIMMED` if the changes after the resume token are no longer retained.
     pub async fn read_changes(
         &self,
         after: Option<&str>,
@@ -325,8 +395,8 @@ struct TransactionState {
     id: String,
 }
 
-/// Reads and writes of one open transaction. The server rolls back what is neither committed nor used
-/// for a minute; dropping it does so at once.
+/// An open transaction. Dropping it rolls it back. The server also rolls back a transaction that is idle
+/// for a minute.
 pub struct Transaction {
     session: Session,
     is_open: bool,
@@ -341,14 +411,20 @@ impl Deref for Transaction {
 }
 
 impl Transaction {
-    /// What was written is durable when this returns. If the answer is lost, the client asks again;
-    /// `UNKNOWN_OUTCOME` if no node can tell in time.
+    /// Commits the transaction. Its writes are durable when this returns. If the response is lost, the
+    /// commit is resent with the same idempotency key.
+    ///
+    /// # Errors
+    ///
+    /// - `WRITE_CONFLICT` if the transaction conflicts with a concurrent one.
+    /// - `TRANSACTION_LOST` if the node that held the transaction has lost it.
+    /// - `UNKNOWN_OUTCOME` if no node reports the outcome before the timeout.
     pub async fn commit(mut self) -> Result<()> {
-        // The answer is kept on a shard that takes part anyway.
-        let place = lock(&self.last_uuid).map(|uuid| format!("@{uuid}")).unwrap_or_default();
+        // The suffix stores the idempotency record on a shard that is already a participant.
+        let suffix = lock(&self.last_uuid).map(|uuid| format!("@{uuid}")).unwrap_or_default();
         let id = self.transaction.as_deref().unwrap_or_default();
         let mut call = Call::write(Method::POST, "/transaction/commit");
-        call.headers.push(("idempotency-key", format!("commit-{id}{place}")));
+        call.headers.push(("idempotency-key", format!("commit-{id}{suffix}")));
         let start = Instant::now();
         let doubt = match self.end(&call).await {
             Err(error) if is_in_doubt(&error) => error,
@@ -360,7 +436,7 @@ impl Transaction {
         };
         outcome.map_err(|error| match error.code() {
             ErrorCode::WriteConflict | ErrorCode::TransactionLost | ErrorCode::TransactionEnded => error,
-            // The failure of a later attempt says nothing about the first.
+            // The retry failed, but the first attempt may still have committed.
             _ => {
                 let advice = "the transaction may or may not have committed; read before running it again";
                 Error::new(ErrorCode::UnknownOutcome, format!("{advice} ({error})"))
@@ -368,7 +444,7 @@ impl Transaction {
         })
     }
 
-    /// Nothing of it is done.
+    /// Rolls back the transaction and discards its writes.
     pub async fn rollback(mut self) -> Result<()> {
         self.end(&Call::write(Method::POST, "/transaction/rollback")).await
     }

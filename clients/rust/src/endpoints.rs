@@ -7,11 +7,11 @@ use reqwest::Url;
 use crate::lock;
 use crate::{Error, ErrorCode, Result};
 
-/// A node that failed is passed over for this long, even where it leads a shard.
+/// How long a failed node is avoided, even if it leads a shard.
 const AVOID: Duration = Duration::from_secs(5);
 
-/// Chooses the node for each call. One node is used until it fails, then the next. Writes go directly
-/// to the leader if it is among them, which saves a hop; any other node forwards them.
+/// Chooses the node for each call. Uses one node until it fails, then fails over to the next. Writes go
+/// directly to the leader if it is a configured endpoint, which saves a forwarding hop.
 pub(crate) struct Endpoints {
     origins: Vec<String>,
     spreads_reads: bool,
@@ -27,8 +27,8 @@ struct State {
 }
 
 impl State {
-    /// After a failure single calls try the node.
-    fn admits(&mut self, index: usize) -> bool {
+    /// Whether a call may use this node. A failed node gets one probe call for each avoidance period.
+    fn is_eligible(&mut self, index: usize) -> bool {
         let Some(since) = self.avoided_since.get_mut(&index) else { return true };
         let is_due = since.elapsed() >= AVOID;
         if is_due {
@@ -62,21 +62,22 @@ impl Endpoints {
         self.origins.len() > 1
     }
 
-    /// `shard_leader` is asked if it is among the given addresses: credentials go to no others.
+    /// Picks a node. Prefers `shard_leader`, the leader of the target entity's shard, if it is a configured
+    /// endpoint. Credentials are never sent to other addresses.
     pub fn pick(&self, is_write: bool, shard_leader: Option<&str>) -> usize {
         let mut state = lock(&self.state);
         let known = self.origins.iter().position(|origin| Some(origin.as_str()) == shard_leader);
-        if let Some(index) = known.filter(|index| state.admits(*index)) {
+        if let Some(index) = known.filter(|index| state.is_eligible(*index)) {
             return index;
         }
-        if let Some(leader) = state.leader.filter(|leader| is_write && state.admits(*leader)) {
+        if let Some(leader) = state.leader.filter(|leader| is_write && state.is_eligible(*leader)) {
             return leader;
         }
         if self.spreads_reads && !is_write {
             for _ in &self.origins {
                 let index = state.turn;
                 state.turn = (index + 1) % self.origins.len();
-                if state.admits(index) {
+                if state.is_eligible(index) {
                     return index;
                 }
             }
@@ -84,7 +85,7 @@ impl Endpoints {
         state.current
     }
 
-    /// Reports that a node did not answer or cannot serve; others are tried first from now on.
+    /// Marks a node as unreachable or unavailable, so that other nodes are preferred.
     pub fn failed(&self, index: usize) {
         let mut state = lock(&self.state);
         state.avoided_since.insert(index, Instant::now());
@@ -96,19 +97,19 @@ impl Endpoints {
         }
     }
 
-    pub fn answered(&self, index: usize) {
+    pub fn succeeded(&self, index: usize) {
         lock(&self.state).avoided_since.remove(&index);
     }
 
-    /// Records the leader's address, which servers name in their answers.
-    pub fn heard(&self, leader: &str) {
+    /// Records the leader's address from a response header.
+    pub fn record_leader(&self, leader: &str) {
         if let Some(index) = self.origins.iter().position(|origin| origin == leader) {
             lock(&self.state).leader = Some(index);
         }
     }
 }
 
-/// Scheme, host and port. `localhost:8080` is short for `http://localhost:8080`.
+/// Normalizes an address to scheme, host and port. The scheme defaults to `http`.
 fn origin_of(address: &str) -> Result<String> {
     let text = address.trim();
     let full = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
@@ -118,7 +119,7 @@ fn origin_of(address: &str) -> Result<String> {
         }
         _ => Err(Error::new(
             ErrorCode::InvalidField,
-            format!("{address:?} is not the address of a server, which looks like http://127.0.0.1:8080"),
+            format!("{address:?} is not a valid server address; expected a URL like http://127.0.0.1:8080"),
         )),
     }
 }

@@ -4,36 +4,36 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::error_code::{CATALOGUE, ErrorCode};
+use crate::error_code::{CATALOG, ErrorCode};
 
-/// What an error is about, and so who can do something about it.
+/// The category of an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// The request is wrong and stays so until it is changed.
+    /// The request is invalid. Retrying it unchanged fails again.
     Invalid,
-    /// Whoever asks may not do this.
+    /// The caller is not authenticated or lacks the permission.
     Denied,
-    /// What was asked for is not there.
+    /// The requested object does not exist.
     NotFound,
-    /// The request does not fit the present state of the data.
+    /// The request conflicts with the current state of the data.
     Conflict,
-    /// Nobody could serve the request now.
+    /// No node can serve the request at the moment.
     Unavailable,
-    /// A limit or a resource was used up.
+    /// A limit was reached or a resource is exhausted.
     Exhausted,
     /// A deadline passed.
     Timeout,
     /// Stored data is damaged.
     Corruption,
-    /// This version of the server cannot do it.
+    /// This server version does not support the operation.
     Unsupported,
-    /// A defect in the server.
+    /// A bug in the server.
     Internal,
 }
 
 impl ErrorKind {
-    /// As the server writes it, such as `not-found`.
+    /// Returns the name used in the HTTP API, such as `not-found`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Invalid => "invalid",
@@ -49,7 +49,7 @@ impl ErrorKind {
         }
     }
 
-    /// For a code that this version does not know.
+    /// Derives the kind from the HTTP status, for error codes unknown to this SDK version.
     fn of_status(status: u16) -> Self {
         match status {
             401 | 403 => Self::Denied,
@@ -64,7 +64,8 @@ impl ErrorKind {
     }
 }
 
-/// A place in a text. Lines and columns count from 1, the offset from 0, in UTF-16 code units.
+/// A position in a text. `line` and `column` are one-based, and `offset` is zero-based, in UTF-16 code
+/// units.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[allow(missing_docs)]
 pub struct TextPosition {
@@ -78,10 +79,10 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// An error with a stable code.
 #[derive(Debug, Clone)]
-pub struct Error(Box<Facts>);
+pub struct Error(Box<Inner>);
 
 #[derive(Debug, Clone)]
-struct Facts {
+struct Inner {
     code: ErrorCode,
     text: String,
     kind: ErrorKind,
@@ -92,7 +93,7 @@ struct Facts {
     retry_after: Duration,
 }
 
-/// An error as it stands in answers: in a problem document, or as one item among many.
+/// The error object of an RFC 9457 response or of a batch item.
 #[derive(Debug, Deserialize)]
 pub(crate) struct ErrorBody {
     code: String,
@@ -103,7 +104,7 @@ pub(crate) struct ErrorBody {
     position: Option<TextPosition>,
 }
 
-/// RFC 9457, with the members of ThemisDB.
+/// An RFC 9457 problem document with ThemisDB's extension fields.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Problem {
     error: ErrorBody,
@@ -113,9 +114,9 @@ pub(crate) struct Problem {
 
 impl Error {
     pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        let row = CATALOGUE.iter().find(|row| row.0 == code);
-        let &(code, text, kind, is_retryable) = row.expect("every code is in the catalogue");
-        Self(Box::new(Facts {
+        let row = CATALOG.iter().find(|row| row.0 == code);
+        let &(code, text, kind, is_retryable) = row.expect("every code is in the catalog");
+        Self(Box::new(Inner {
             code,
             text: text.into(),
             kind,
@@ -139,10 +140,10 @@ impl Error {
     }
 
     pub(crate) fn of_body(body: ErrorBody, status: u16) -> Self {
-        let row = CATALOGUE.iter().find(|row| row.1 == body.code);
+        let row = CATALOG.iter().find(|row| row.1 == body.code);
         let unknown = (ErrorCode::Unknown, "", ErrorKind::of_status(status), false);
         let &(code, _, kind, is_retryable) = row.unwrap_or(&unknown);
-        Self(Box::new(Facts {
+        Self(Box::new(Inner {
             code,
             text: body.code,
             kind,
@@ -154,9 +155,9 @@ impl Error {
         }))
     }
 
-    pub(crate) fn of_answer(status: u16, content: &[u8]) -> Self {
+    pub(crate) fn of_response(status: u16, content: &[u8]) -> Self {
         let Ok(problem) = serde_json::from_slice::<Problem>(content) else {
-            return Self::foreign_answer(status);
+            return Self::unexpected_response(status);
         };
         let mut error = Self::of_body(problem.error, status);
         error.0.is_retryable = problem.retryable.unwrap_or(error.0.is_retryable);
@@ -164,45 +165,45 @@ impl Error {
         error
     }
 
-    pub(crate) fn foreign_answer(status: u16) -> Self {
+    pub(crate) fn unexpected_response(status: u16) -> Self {
         let message = format!(
-            "the answer with status {status} did not come from ThemisDB; is there a proxy in between?"
+            "the response with status {status} did not come from ThemisDB; is there a proxy in between?"
         );
         let details = serde_json::json!({ "status": status, "sent": true });
         Self::new(ErrorCode::ConnectionFailed, message).with_details(details)
     }
 
-    /// Stable; [`ErrorCode::Unknown`] for codes that only a newer server has.
+    /// Returns the stable error code, or [`ErrorCode::Unknown`] for a code that only a newer server has.
     pub fn code(&self) -> ErrorCode {
         self.0.code
     }
 
-    /// The code as the server writes it, such as `WRITE_CONFLICT`.
+    /// Returns the error code as a string, such as `WRITE_CONFLICT`.
     pub fn code_text(&self) -> &str {
         &self.0.text
     }
 
-    /// What the error is about.
+    /// Returns the category of the error.
     pub fn kind(&self) -> ErrorKind {
         self.0.kind
     }
 
-    /// Names what was given and what is allowed.
+    /// Returns the human-readable error message.
     pub fn message(&self) -> &str {
         &self.0.message
     }
 
-    /// The same call may succeed later without being changed.
+    /// Whether retrying the same call may succeed.
     pub fn is_retryable(&self) -> bool {
         self.0.is_retryable
     }
 
-    /// More facts, such as `suggestion`.
+    /// Returns structured details about the error, such as `suggestion`.
     pub fn details(&self) -> &Value {
         &self.0.details
     }
 
-    /// Where the fault is in a query or a body.
+    /// The position of the error in the query or request body, if known.
     pub fn position(&self) -> Option<TextPosition> {
         self.0.position
     }

@@ -1,223 +1,228 @@
-// Made from packages/protocol/src/errors.ts by
-// UPDATE_DOCS=1 npx vitest run packages/server/src/reference
+// Generated from packages/protocol/src/errors.ts by
+// UPDATE_DOCS=1 npx vitest run tools/generate
 
 use crate::error::ErrorKind;
 
-/// Every error a client can meet. Codes are stable.
+/// All ThemisDB error codes. Codes are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ErrorCode {
-    /// The request is malformed; the message says where.
+    /// The request is malformed. The message identifies the problem.
     BadRequest,
-    /// The body is not valid JSON (RFC 8259); the position is given.
+    /// The body is not valid JSON (RFC 8259). The error includes the position.
     BadJson,
-    /// The text is not well-formed UTF-8, or holds a lone surrogate.
+    /// The text is not well-formed UTF-8, or contains a lone surrogate.
     BadUtf8,
-    /// A number is past the doubles, or an integer beyond 64 bits that would lose digits; send it
-    /// as a string.
+    /// A number exceeds the range of a double, or an integer needs more than 64 bits and would
+    /// lose digits. Send it as a string.
     NumberOutOfRange,
-    /// An object names the same attribute twice.
+    /// An object contains the same attribute twice.
     DuplicateAttribute,
-    /// The request has a field the route does not know.
+    /// The request contains a field that the route does not accept.
     UnknownField,
-    /// A field has a value of the wrong type or outside its limits.
+    /// A field has the wrong type, or its value is out of range.
     InvalidField,
-    /// The content type is not one the route reads.
+    /// The route does not accept this content type.
     UnsupportedMediaType,
-    /// None of the formats asked for can be produced.
+    /// The route cannot produce any of the formats in the Accept header.
     NotAcceptable,
-    /// The body is larger than the limit.
+    /// The body exceeds the size limit.
     BodyTooLarge,
-    /// A document or request goes beyond a limit named in the message.
+    /// A document or request exceeds a limit. The message names the limit.
     LimitExceeded,
-    /// No such route.
+    /// No route matches the path.
     RouteNotFound,
-    /// The route does not take this method.
+    /// The route does not support this HTTP method.
     MethodNotAllowed,
     /// The request did not finish within its deadline.
     RequestTimeout,
-    /// The caller gave the request up before it was finished.
+    /// The client cancelled the request before it finished.
     RequestCancelled,
-    /// Too much work at once; try again after the given time.
+    /// The server is overloaded or a rate limit was reached. Retry after the given delay.
     TooManyRequests,
-    /// The request came by a host name or origin this server does not answer to.
+    /// The server does not allow the host name or origin of the request. See the settings `hosts`
+    /// and `origins`.
     HostNotAllowed,
-    /// The request has no valid credentials: log in again, or send an API key that exists and has
-    /// not expired.
+    /// The request has no valid credentials. Log in again, or send a valid API key.
     Unauthenticated,
-    /// The caller may not do this; the message names the permission that is missing.
+    /// The caller lacks a required permission. The message names it.
     PermissionDenied,
-    /// A secured cluster is changed only by requests that an operator has signed.
+    /// A request that changes a secured cluster must be signed by an operator.
     SignatureRequired,
-    /// The signature does not fit the request, is too old, or its certificate does not count.
+    /// The signature does not match the request, has expired, or was made with an untrusted
+    /// certificate.
     SignatureInvalid,
-    /// The certificate of the operator lacks a capability; the message names it.
+    /// The operator certificate lacks a required capability. The message names it.
     CapabilityDenied,
-    /// This signed order was accepted before, and is not carried out again.
-    OrderRepeated,
-    /// No user or API key of this name.
+    /// This signed request was already accepted and will not be executed again.
+    RequestReplayed,
+    /// The user or API key does not exist.
     UserNotFound,
-    /// A user of this name exists.
+    /// A user with this name already exists.
     UserExists,
-    /// No role of this name.
+    /// The role does not exist.
     RoleNotFound,
-    /// A role cannot be removed while a user or an API key has it.
+    /// A role cannot be removed while it is granted to a user or an API key.
     RoleInUse,
-    /// Without this user nobody could manage users any more; make another administrator first.
+    /// The change would leave no user who can manage users. Create another administrator first.
     LastAdmin,
-    /// Not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}.
+    /// The value is not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}.
     InvalidUrn,
     /// A name does not follow the naming rules.
     InvalidName,
     /// A _key must be a string of 1 to 254 bytes.
     InvalidKey,
-    /// The URN names another model than the collection has.
+    /// The model in the URN differs from the model of the collection.
     ModelMismatch,
-    /// No such namespace.
+    /// The namespace does not exist.
     NamespaceNotFound,
-    /// The entity belongs to another namespace than the request.
+    /// The entity is not in the namespace of the request.
     NamespaceMismatch,
-    /// No such collection in the namespace.
+    /// The collection does not exist in this namespace.
     CollectionNotFound,
     /// A document must be an object.
     InvalidDocument,
-    /// A point of a time series needs a time in milliseconds, a finite number as value, and tags
-    /// that are strings, numbers or booleans.
+    /// A time series point needs a time in milliseconds, a finite numeric value, and tags that
+    /// are strings, numbers or booleans.
     InvalidPoint,
-    /// The point is older than the collection keeps points.
+    /// The point is older than the retention period of the collection.
     PointTooOld,
-    /// A collection of that name exists already.
+    /// A collection with this name already exists.
     CollectionExists,
-    /// No such named graph in the namespace.
+    /// The named graph does not exist in this namespace.
     GraphNotFound,
-    /// A graph of that name with another definition exists already.
+    /// A graph with this name but a different definition already exists.
     GraphExists,
-    /// The definition of the graph is wrong; the message says where.
+    /// The graph definition is invalid. The message identifies the problem.
     InvalidGraph,
-    /// A vector is not what it has to be: an array of finite numbers, as many as the index says,
-    /// and for cosine not all zero.
+    /// A vector must be an array of finite numbers whose length is the dimension of the index.
+    /// With the cosine metric, it must not be all zeros.
     InvalidVector,
-    /// An index is still being loaded into memory after a start, and the search has waited ten
-    /// seconds for it. The details say how far it is.
+    /// An index is still being loaded into memory after startup, and the search gave up after ten
+    /// seconds. The details report the progress.
     IndexLoading,
-    /// An index that lives in memory has no room for all entities, so it answers no searches.
-    IndexOverMemory,
-    /// No such index.
+    /// An in-memory index does not fit into its memory budget and cannot serve searches.
+    IndexMemoryExceeded,
+    /// The index does not exist.
     IndexNotFound,
-    /// An index of that name with another definition exists already.
+    /// An index with this name but a different definition already exists.
     IndexExists,
-    /// The index definition is wrong or of an unsupported kind.
+    /// The index definition is invalid, or the index type is not supported.
     InvalidIndex,
-    /// No such named analyzer in the namespace.
+    /// The named analyzer does not exist in this namespace.
     AnalyzerNotFound,
-    /// An analyzer of that name with another definition exists already.
+    /// An analyzer with this name but a different definition already exists.
     AnalyzerExists,
-    /// There is no such analyzer of texts, or its definition is wrong; the message says which
-    /// there are.
+    /// The text analyzer is unknown, or its definition is invalid. The message lists the
+    /// available analyzers.
     InvalidAnalyzer,
-    /// No entity with that key.
+    /// No entity has this key.
     EntityNotFound,
-    /// An entity with that _key exists already.
+    /// An entity with this _key already exists.
     KeyExists,
     /// Another entity has the same value in a unique index.
     UniqueViolation,
-    /// If-Match, If-None-Match or _rev does not fit the current version.
+    /// The current version of the entity does not satisfy If-Match, If-None-Match or _rev.
     PreconditionFailed,
     /// A system attribute (_key, _id, _rev, _urn) cannot be changed.
     ImmutableAttribute,
-    /// An edge needs _from and _to of the form collection/key, in collections that its named
-    /// graph connects.
+    /// An edge needs _from and _to of the form collection/key, and both collections must be
+    /// allowed by its named graph.
     InvalidEdge,
-    /// The document does not follow the schema of its collection.
+    /// The document does not conform to the schema of its collection.
     SchemaViolation,
-    /// The schema itself is wrong or uses an unsupported keyword.
+    /// The schema is invalid or uses an unsupported keyword.
     InvalidSchema,
-    /// A foreign key would point to nothing, or what is removed is still referenced.
+    /// A foreign key refers to a row that does not exist, or the removed data is still
+    /// referenced.
     ForeignKeyViolation,
-    /// Another transaction changed what this one read or wrote; run it again.
+    /// A concurrent transaction changed data that this transaction read or wrote. Retry the
+    /// transaction.
     WriteConflict,
-    /// No such open transaction: it ended, expired or never was.
+    /// The transaction has ended, has expired or never existed.
     TransactionNotFound,
     /// The transaction was already committed or rolled back.
     TransactionEnded,
-    /// The node that held the transaction is gone or leads no more: nothing of it was done; begin
-    /// it again.
+    /// The node that held the transaction failed or lost its leadership. No changes were
+    /// committed. Retry the transaction.
     TransactionLost,
-    /// The transaction holds more writes than allowed; split it.
+    /// The writes of the transaction exceed the limit. Split it into smaller transactions.
     TransactionTooLarge,
-    /// The idempotency key was used before with another request.
+    /// The idempotency key was already used with a different request.
     IdempotencyMismatch,
-    /// The moment asked for is before the start of retained history.
+    /// The read timestamp is older than the retained history.
     SnapshotTooOld,
-    /// The moment asked for has not happened yet.
+    /// The read timestamp is in the future.
     SnapshotInFuture,
-    /// The changes after that token are no longer kept; read the data anew.
+    /// The changes after this resume token are no longer retained. Reload the data and start a
+    /// new feed.
     ChangesTrimmed,
-    /// The node does not lead the shard and the write was not done; try again, or ask the leader
-    /// named.
+    /// This node is not the leader of the shard, and the write was not applied. Retry, or send
+    /// the request to the leader named in the error.
     NotLeader,
-    /// No leader of the shard could be reached in time; the request had no effect and may be
-    /// repeated.
+    /// The leader of the shard could not be reached in time. The request had no effect and can be
+    /// retried.
     NoLeader,
-    /// The metadata store failed or did not answer in time. Data is still served; changes of the
-    /// topology have to wait.
+    /// The metadata store failed or timed out. Data is still served, but the topology cannot be
+    /// changed.
     MetadataUnavailable,
-    /// The change of members would leave too few replicas, names an unknown one, or another is
-    /// under way.
+    /// The membership change would leave too few replicas or names an unknown replica, or another
+    /// change is in progress.
     MemberChangeRefused,
-    /// Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a
-    /// node is full or does not answer.
+    /// The token ranges cannot be moved: a shard is unknown, another move is in progress, or a
+    /// node is full or unreachable.
     MoveRefused,
-    /// There is no job with this number; the last twenty are kept.
+    /// No job has this number. Only the last twenty jobs are kept.
     JobNotFound,
-    /// The metadata store was emptied or set back, or belongs to another cluster. Data is served,
-    /// but the cluster cannot be changed.
+    /// The metadata store was emptied or rolled back, or belongs to another cluster. Data is
+    /// still served, but the cluster cannot be changed.
     MetadataMismatch,
-    /// The node lost its disk or was started on another one; remove it from the cluster and add
-    /// it again.
-    ReplicaForgotten,
-    /// The state a replica wanted to fetch is not held any more; it asks for another.
+    /// The node lost its data or was started with a different disk. Remove it from the cluster
+    /// and add it again.
+    ReplicaDataLost,
+    /// The snapshot that a replica requested is no longer available. The replica requests a new
+    /// one.
     SnapshotGone,
-    /// The write may or may not have happened; read before writing again, or use an idempotency
-    /// key.
+    /// The write may or may not have been committed. Check the data before retrying, or use an
+    /// idempotency key.
     UnknownOutcome,
-    /// The query text is not AQL; the position is given.
+    /// The query has a syntax error. The error includes the position.
     AqlParse,
     /// The query is empty.
     AqlEmpty,
-    /// The query nests deeper or is longer than allowed.
+    /// The query is too long or too deeply nested.
     AqlTooDeep,
-    /// A number in the query, or a result, is past what numbers can be.
+    /// A number in the query, or a computed result, is out of range.
     AqlNumberOutOfRange,
     /// A name is neither a variable in scope nor a collection.
     AqlUnknownVariable,
-    /// A variable of that name is in scope already.
+    /// A variable with this name is already in scope.
     AqlVariableRedeclared,
-    /// A collection stands where a value is needed.
+    /// A collection is used where a value is expected.
     AqlCollectionInExpression,
-    /// FOR was given something that is neither a collection nor an array, or a function no array.
+    /// FOR expects a collection or an array, or a function expects an array.
     AqlArrayExpected,
-    /// No such function.
+    /// The function does not exist.
     AqlUnknownFunction,
-    /// A function was called with a wrong number of arguments.
+    /// A function was called with the wrong number of arguments.
     AqlFunctionArguments,
-    /// AGGREGATE was given something that is no aggregate function.
+    /// An AGGREGATE expression is not a call of an aggregate function.
     AqlInvalidAggregate,
     /// A bind parameter of the query has no value.
     AqlBindMissing,
-    /// A value was given for a bind parameter the query does not have.
+    /// A value was supplied for a bind parameter that the query does not use.
     AqlBindUnused,
-    /// A bind parameter has a value of the wrong type for its place.
+    /// The value of a bind parameter has the wrong type.
     AqlBindType,
-    /// A clause, option or function got a value it cannot work with.
+    /// A clause, option or function received an invalid value.
     AqlInvalidArgument,
-    /// A clause has an option it does not know or of the wrong type.
+    /// An option of a clause is unknown or has the wrong type.
     AqlInvalidOption,
-    /// A query reads a collection after having modified it; split the query.
+    /// The query reads a collection after modifying it. Split it into separate queries.
     AqlAccessAfterModification,
-    /// A collection is of the wrong type for this use.
+    /// The collection has the wrong type for this operation.
     AqlCollectionType,
-    /// The index forced by a hint cannot be used here.
+    /// The index that a hint forces cannot be used for this query.
     AqlIndexHint,
     /// A warning was raised while failOnWarning is set.
     AqlWarning,
@@ -225,17 +230,17 @@ pub enum ErrorCode {
     AqlInvalidRegex,
     /// Division by zero.
     AqlDivisionByZero,
-    /// A function got an argument of a type or value it cannot work with.
+    /// A function argument has an invalid type or value.
     AqlInvalidArgumentType,
-    /// A calculation met a value that is no number.
+    /// An arithmetic operation encountered a value that is not a number.
     AqlInvalidArithmetic,
-    /// Not a date: an ISO 8601 string or milliseconds, in the years 0000 to 9999.
+    /// A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999.
     AqlInvalidDate,
-    /// The query called WARN() with a condition that did not hold.
+    /// The condition of a WARN() call was false.
     AqlUserWarning,
-    /// The query called FAIL() or an ASSERT() did not hold.
+    /// The query called FAIL(), or the condition of an ASSERT() call was false.
     AqlFail,
-    /// Understood, but not supported by this version.
+    /// This version does not support the requested feature.
     NotImplemented,
     /// The query ran longer than maxRuntime.
     QueryTimeout,
@@ -245,28 +250,30 @@ pub enum ErrorCode {
     QueryRows,
     /// The query was killed.
     QueryKilled,
-    /// No running query with that id.
+    /// No running query has this id.
     QueryNotFound,
-    /// No such cursor: it was read to the end, expired or never was.
+    /// The cursor is exhausted, has expired or never existed.
     CursorNotFound,
-    /// The node that held the cursor is gone or was started anew; run the query again.
+    /// The node that held the cursor failed or was restarted. Run the query again.
     CursorLost,
     /// Another request is reading this cursor.
     CursorBusy,
-    /// A file named by the caller does not exist.
+    /// The file does not exist.
     FileNotFound,
-    /// No space left on the device: writes are refused, reads go on.
+    /// The disk is full. Writes are rejected, but reads still work.
     DiskFull,
     /// The operating system reported an input/output error.
     DiskIo,
-    /// The write-ahead log is damaged before its end; file and offset are given.
+    /// The write-ahead log is corrupt before its last record. The error includes the file and
+    /// offset.
     LogCorrupt,
     /// A stored record failed its checksum.
     DataCorrupt,
-    /// Attributes are encrypted, and this server has no key for them: see the setting
+    /// This server does not have the key for the encrypted attributes. See the setting
     /// `encryptionKeys`.
     EncryptionKeyMissing,
-    /// The keys of the namespace were destroyed, so its encrypted attributes are lost.
+    /// The keys of the namespace were destroyed, so its encrypted attributes can no longer be
+    /// decrypted.
     EncryptionKeyDestroyed,
     /// The data folder was written by a newer version.
     FormatUnknown,
@@ -274,30 +281,31 @@ pub enum ErrorCode {
     DataLocked,
     /// The store stopped after a fatal error and must be restarted.
     StoreFailed,
-    /// The server is stopping; try another or later.
+    /// The server is shutting down. Retry later or on another node.
     ShuttingDown,
-    /// A folder that has to be empty is not; nothing was written.
+    /// The target folder must be empty. Nothing was written.
     FolderNotEmpty,
-    /// A part of a backup is not what was written: restore from another copy.
-    BackupDamaged,
-    /// A configuration value is wrong; its source is named.
+    /// Part of the backup is corrupt. Restore from another copy.
+    BackupCorrupt,
+    /// A setting has an invalid value. The message says where it was set.
     ConfigInvalid,
-    /// Without certificates the server listens on loopback only; `themisdb secure` makes them.
+    /// Without certificates, the server listens only on loopback addresses. Create certificates
+    /// with `themisdb secure`.
     UnsafeBind,
     /// The server could not be reached or closed the connection.
     ConnectionFailed,
-    /// Two nodes do not understand each other (version, cluster or damaged frames):
-    /// details.reason says which.
+    /// Two nodes cannot communicate because of incompatible versions, different clusters or
+    /// corrupt frames. See details.reason.
     ProtocolError,
-    /// A defect in the server; the log holds the request id.
+    /// The request hit a bug in the server. Search the server log for the request id.
     Internal,
-    /// A code of a newer server; [`Error::code_text`](crate::Error::code_text) has it.
+    /// A code that only a newer server knows; [`Error::code_text`](crate::Error::code_text) returns its text.
     Unknown,
 }
 
 /// Code, text, kind, and whether the same call may succeed later.
 #[rustfmt::skip]
-pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
+pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::BadRequest, "BAD_REQUEST", ErrorKind::Invalid, false),
     (ErrorCode::BadJson, "BAD_JSON", ErrorKind::Invalid, false),
     (ErrorCode::BadUtf8, "BAD_UTF8", ErrorKind::Invalid, false),
@@ -320,7 +328,7 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::SignatureRequired, "SIGNATURE_REQUIRED", ErrorKind::Denied, false),
     (ErrorCode::SignatureInvalid, "SIGNATURE_INVALID", ErrorKind::Denied, false),
     (ErrorCode::CapabilityDenied, "CAPABILITY_DENIED", ErrorKind::Denied, false),
-    (ErrorCode::OrderRepeated, "ORDER_REPEATED", ErrorKind::Conflict, false),
+    (ErrorCode::RequestReplayed, "REQUEST_REPLAYED", ErrorKind::Conflict, false),
     (ErrorCode::UserNotFound, "USER_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::UserExists, "USER_EXISTS", ErrorKind::Conflict, false),
     (ErrorCode::RoleNotFound, "ROLE_NOT_FOUND", ErrorKind::NotFound, false),
@@ -342,7 +350,7 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::InvalidGraph, "INVALID_GRAPH", ErrorKind::Invalid, false),
     (ErrorCode::InvalidVector, "INVALID_VECTOR", ErrorKind::Invalid, false),
     (ErrorCode::IndexLoading, "INDEX_LOADING", ErrorKind::Unavailable, true),
-    (ErrorCode::IndexOverMemory, "INDEX_OVER_MEMORY", ErrorKind::Exhausted, false),
+    (ErrorCode::IndexMemoryExceeded, "INDEX_MEMORY_EXCEEDED", ErrorKind::Exhausted, false),
     (ErrorCode::IndexNotFound, "INDEX_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::IndexExists, "INDEX_EXISTS", ErrorKind::Conflict, false),
     (ErrorCode::InvalidIndex, "INVALID_INDEX", ErrorKind::Invalid, false),
@@ -374,7 +382,7 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::MoveRefused, "MOVE_REFUSED", ErrorKind::Conflict, false),
     (ErrorCode::JobNotFound, "JOB_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::MetadataMismatch, "METADATA_MISMATCH", ErrorKind::Conflict, false),
-    (ErrorCode::ReplicaForgotten, "REPLICA_FORGOTTEN", ErrorKind::Corruption, false),
+    (ErrorCode::ReplicaDataLost, "REPLICA_DATA_LOST", ErrorKind::Corruption, false),
     (ErrorCode::SnapshotGone, "SNAPSHOT_GONE", ErrorKind::Unavailable, true),
     (ErrorCode::UnknownOutcome, "UNKNOWN_OUTCOME", ErrorKind::Unavailable, false),
     (ErrorCode::AqlParse, "AQL_PARSE", ErrorKind::Invalid, false),
@@ -425,7 +433,7 @@ pub(crate) const CATALOGUE: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::StoreFailed, "STORE_FAILED", ErrorKind::Unavailable, false),
     (ErrorCode::ShuttingDown, "SHUTTING_DOWN", ErrorKind::Unavailable, true),
     (ErrorCode::FolderNotEmpty, "FOLDER_NOT_EMPTY", ErrorKind::Invalid, false),
-    (ErrorCode::BackupDamaged, "BACKUP_DAMAGED", ErrorKind::Corruption, false),
+    (ErrorCode::BackupCorrupt, "BACKUP_CORRUPT", ErrorKind::Corruption, false),
     (ErrorCode::ConfigInvalid, "CONFIG_INVALID", ErrorKind::Invalid, false),
     (ErrorCode::UnsafeBind, "UNSAFE_BIND", ErrorKind::Denied, false),
     (ErrorCode::ConnectionFailed, "CONNECTION_FAILED", ErrorKind::Unavailable, true),

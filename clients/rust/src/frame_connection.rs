@@ -13,17 +13,17 @@ use tokio::task::AbortHandle;
 use tokio::time::timeout;
 
 use crate::frames::{self, Frame, Peer};
-use crate::transport::{Answer, Request, no_answer};
+use crate::transport::{Request, Response, no_response};
 use crate::{Error, Result, lock};
 
-/// A server that is silent for this long is pinged, and after as long again given up.
+/// The idle time before a ping. If the server stays silent for as long again, the connection is closed.
 const SILENCE: Duration = Duration::from_secs(15);
 
-/// One connection that carries the calls of all tasks to a node. Dropping it closes it.
+/// A frame protocol connection to one node, multiplexed across all tasks. Closed on drop.
 pub(crate) struct FrameConnection {
     peer: Peer,
-    /// Headers that hold for each request that has no others.
-    lasting: HeaderMap,
+    /// Default headers, which apply unless a request overrides them.
+    defaults: HeaderMap,
     shared: Arc<Shared>,
     task: AbortHandle,
 }
@@ -35,14 +35,14 @@ struct Shared {
 
 #[derive(Default)]
 struct Calls {
-    waiting: HashMap<u32, oneshot::Sender<Result<Answer>>>,
+    waiting: HashMap<u32, oneshot::Sender<Result<Response>>>,
     last: u32,
     is_closed: bool,
 }
 
 impl FrameConnection {
-    /// Says hello; `None` if the other side does not.
-    pub async fn open(stream: Upgraded, lasting: HeaderMap) -> Option<Self> {
+    /// Performs the handshake. Returns `None` if it fails.
+    pub async fn open(stream: Upgraded, defaults: HeaderMap) -> Option<Self> {
         let (input, output) = tokio::io::split(stream);
         let mut input = BufReader::new(input);
         let peer = frames::decode_hello(Frame::read(&mut input).await.ok()?.body.into())?;
@@ -53,24 +53,26 @@ impl FrameConnection {
         let task = tokio::spawn(async move {
             select(pin!(reader.run(input)), pin!(write(output, queue))).await;
         });
-        Some(Self { peer, lasting, shared, task: task.abort_handle() })
+        Some(Self { peer, defaults, shared, task: task.abort_handle() })
     }
 
     pub fn is_open(&self) -> bool {
         !lock(&self.shared.calls).is_closed
     }
 
-    /// `None` if the request has to go over HTTP. Dropping the future cancels the call.
-    pub async fn exchange(&self, request: &Request<'_>) -> Option<Result<Answer>> {
-        let body = frames::encode_request(request, &self.lasting, &self.peer)?;
-        let (sender, answer) = oneshot::channel();
+    /// Sends a request, or returns `None` if it must use HTTP. Dropping the future cancels the call.
+    pub async fn exchange(&self, request: &Request<'_>) -> Option<Result<Response>> {
+        let body = frames::encode_request(request, &self.defaults, &self.peer)?;
+        let (sender, response) = oneshot::channel();
         let call = self.register(sender)?;
         self.shared.send(Frame { kind: frames::REQUEST, flags: frames::END, call, body });
         let _cancel = CancelOnDrop(&self.shared, call);
-        Some(answer.await.unwrap_or_else(|_| Err(no_answer(request.origin, "the connection broke", true))))
+        Some(
+            response.await.unwrap_or_else(|_| Err(no_response(request.origin, "the connection broke", true))),
+        )
     }
 
-    fn register(&self, sender: oneshot::Sender<Result<Answer>>) -> Option<u32> {
+    fn register(&self, sender: oneshot::Sender<Result<Response>>) -> Option<u32> {
         let mut calls = lock(&self.shared.calls);
         let call = calls.last % u32::MAX + 1;
         calls.last = call;
@@ -91,7 +93,7 @@ impl Drop for FrameConnection {
 
 impl Shared {
     fn send(&self, frame: Frame) {
-        // If the connection has ended, its reader tells those who wait.
+        // If the connection has closed, the reader fails the pending calls.
         let _ = self.outgoing.send(frame);
     }
 }
@@ -107,7 +109,7 @@ impl Drop for CancelOnDrop<'_> {
     }
 }
 
-/// Sends what has queued up in one write.
+/// Batches the queued frames into one write.
 async fn write(mut output: WriteHalf<Upgraded>, mut queue: mpsc::UnboundedReceiver<Frame>) -> io::Result<()> {
     let mut frames = Vec::new();
     while queue.recv_many(&mut frames, 16).await > 0 {
@@ -119,13 +121,13 @@ async fn write(mut output: WriteHalf<Upgraded>, mut queue: mpsc::UnboundedReceiv
     Ok(())
 }
 
-/// Hands out answers. However it ends, even with its runtime, all calls that still wait fail.
+/// Dispatches responses to pending calls. Dropping it, even during runtime shutdown, fails those calls.
 struct Reader(Arc<Shared>);
 
 impl Reader {
-    /// Returns when the connection is of no more use.
+    /// Reads frames until the connection closes or fails.
     async fn run(&self, mut input: BufReader<ReadHalf<Upgraded>>) -> Option<()> {
-        // One long message is under way at a time; other frames may stand between its parts.
+        // At most one fragmented message is in flight, but other frames may arrive between its fragments.
         let mut long: Option<Frame> = None;
         loop {
             if timeout(SILENCE, input.fill_buf()).await.is_err() {
@@ -141,22 +143,24 @@ impl Reader {
                 _ if has_more => long = Some(frame),
                 frames::PING => self.0.send(Frame::empty(frames::PONG, 0)),
                 frames::PONG => {}
-                frames::ANSWER => self.finish(frame.call, Ok(frames::decode_answer(frame.body.into())?))?,
+                frames::RESPONSE => {
+                    self.finish(frame.call, Ok(frames::decode_response(frame.body.into())?))?;
+                }
                 frames::ERROR => {
                     let error = Error::of_body(serde_json::from_slice(&frame.body).ok()?, 503);
                     self.finish(frame.call, Err(error))?;
                 }
-                // A goodbye, or a frame that is out of place.
+                // A GOODBYE frame or an unexpected frame type.
                 _ => return None,
             }
         }
     }
 
-    fn finish(&self, call: u32, outcome: Result<Answer>) -> Option<()> {
+    fn finish(&self, call: u32, outcome: Result<Response>) -> Option<()> {
         let mut calls = lock(&self.0.calls);
-        // A server that stops says so, and still answers the calls under way.
-        calls.is_closed |= outcome.as_ref().is_ok_and(|answer| answer.headers.contains_key(CONNECTION));
-        // The caller may have given up.
+        // A server that is shutting down sends `connection: close`, but completes the calls in flight.
+        calls.is_closed |= outcome.as_ref().is_ok_and(|response| response.headers.contains_key(CONNECTION));
+        // The caller may have cancelled the call.
         let _ = calls.waiting.remove(&call)?.send(outcome);
         Some(())
     }

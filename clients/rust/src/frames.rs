@@ -1,4 +1,4 @@
-//! The bytes of frames, as docs/internals/frames.md describes them.
+//! Encodes and decodes the frame protocol. See `docs/internals/frames.md`.
 
 use std::io;
 
@@ -6,7 +6,7 @@ use bytes::{Buf, BufMut, Bytes};
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use crate::transport::{Answer, Request};
+use crate::transport::{Request, Response};
 
 pub const PROTOCOL: &str = "themis-frames";
 const HELLO: u8 = 0x01;
@@ -15,7 +15,7 @@ pub const PONG: u8 = 0x04;
 pub const CONTINUATION: u8 = 0x05;
 pub const REQUEST: u8 = 0x11;
 pub const CANCEL: u8 = 0x13;
-pub const ANSWER: u8 = 0x20;
+pub const RESPONSE: u8 = 0x20;
 pub const ERROR: u8 = 0x22;
 pub const END: u8 = 0x01;
 pub const MORE: u8 = 0x02;
@@ -35,7 +35,7 @@ const HEADER_NAMES: [&str; 16] = [
     "x-themis-consistency",
     "x-themis-leader",
     "x-themis-namespace",
-    "x-themis-token",
+    "x-themis-commit-token",
     "x-themis-transaction",
     "etag",
     "location",
@@ -73,17 +73,17 @@ impl Frame {
     }
 }
 
-/// What a server says in its hello.
+/// The server's handshake parameters.
 pub struct Peer {
     body_bytes_max: usize,
     pub calls_max: usize,
-    /// The number of the operation `request`.
+    /// The ID of the `request` operation.
     operation: u16,
 }
 
 pub fn hello() -> Frame {
     let mut body = MAGIC.to_vec();
-    // Lowest and highest version, node; limits of frame, message, window and calls.
+    // Minimum and maximum version, node ID, then the frame, message, window and call limits.
     body.put_u16(1);
     body.put_u16(1);
     body.put_u64(0);
@@ -98,7 +98,7 @@ pub fn hello() -> Frame {
     Frame { body, ..Frame::empty(HELLO, 0) }
 }
 
-/// `None` if the server speaks another version.
+/// Decodes the server's handshake. Returns `None` if the protocol version is incompatible.
 pub fn decode_hello(mut input: Bytes) -> Option<Peer> {
     let fixed = take(&mut input, 36)?;
     if !fixed.starts_with(MAGIC) || fixed.slice(8..).get_u16() > 1 {
@@ -115,23 +115,24 @@ pub fn decode_hello(mut input: Bytes) -> Option<Peer> {
     None
 }
 
-/// `None` if the request does not fit a frame. `lasting` are the headers of the connection.
-pub fn encode_request(request: &Request, lasting: &HeaderMap, peer: &Peer) -> Option<Vec<u8>> {
+/// Encodes a request, omitting the connection's default headers. Returns `None` if the request cannot be
+/// sent as a frame.
+pub fn encode_request(request: &Request, defaults: &HeaderMap, peer: &Peer) -> Option<Vec<u8>> {
     let Request { call, headers, .. } = request;
     if !call.path.bytes().all(|byte| byte.is_ascii_graphic()) {
         return None;
     }
-    let own = || headers.iter().filter(|(name, value)| lasting.get(*name) != Some(value));
+    let own = || headers.iter().filter(|(name, value)| defaults.get(*name) != Some(value));
     let mut out = Vec::with_capacity(256);
     out.put_u16(peer.operation);
     out.put_u32(0);
-    out.put_u8(place_in(&METHODS, call.method.as_str())?);
+    out.put_u8(index_of(&METHODS, call.method.as_str())?);
     put_text(&mut out, call.path.as_bytes())?;
     out.put_u8(own().count().try_into().ok()?);
     for (name, value) in own() {
-        let place = place_in(&HEADER_NAMES, name.as_str());
-        out.put_u8(place.map_or(0, |place| place + 1));
-        if place.is_none() {
+        let index = index_of(&HEADER_NAMES, name.as_str());
+        out.put_u8(index.map_or(0, |index| index + 1));
+        if index.is_none() {
             put_text(&mut out, name.as_ref())?;
         }
         put_text(&mut out, value.as_bytes())?;
@@ -140,7 +141,7 @@ pub fn encode_request(request: &Request, lasting: &HeaderMap, peer: &Peer) -> Op
     (out.len() + body.len() <= peer.body_bytes_max).then(|| [&out, body].concat())
 }
 
-pub fn decode_answer(mut input: Bytes) -> Option<Answer> {
+pub fn decode_response(mut input: Bytes) -> Option<Response> {
     let status = take(&mut input, 2)?.get_u16();
     let mut headers = HeaderMap::new();
     for _ in 0..take(&mut input, 1)?[0] {
@@ -150,10 +151,10 @@ pub fn decode_answer(mut input: Bytes) -> Option<Answer> {
         };
         headers.insert(name, HeaderValue::from_maybe_shared(text(&mut input, 2)?).ok()?);
     }
-    Some(Answer { status, headers, body: input })
+    Some(Response { status, headers, body: input })
 }
 
-fn place_in(names: &[&str], name: &str) -> Option<u8> {
+fn index_of(names: &[&str], name: &str) -> Option<u8> {
     names.iter().position(|each| *each == name)?.try_into().ok()
 }
 

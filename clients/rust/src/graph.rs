@@ -10,7 +10,7 @@ use crate::caller::Call;
 use crate::session::Session;
 use crate::types::GraphPath;
 
-/// Which way edges are followed.
+/// The direction in which edges are followed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[allow(missing_docs)]
 pub enum Direction {
@@ -32,22 +32,23 @@ impl Direction {
 macro_rules! graph_options {
     ($type:ident) => {
         impl $type {
-            /// Only the edges of a named graph.
+            /// Follows only the edges of a named graph.
             pub fn graph(self, name: &str) -> Self {
                 self.with("graph", json!(name))
             }
 
-            /// Only these edge collections.
+            /// Follows only the edges in these collections.
             pub fn edges(self, collections: &[&str]) -> Self {
                 self.with("edges", json!(collections))
             }
 
-            /// Only an edge collection, or edges with this value in their attribute `type`.
+            /// Follows only the edge collection with this name, or edges whose `type` attribute has this
+            /// value.
             pub fn edge_type(self, name: &str) -> Self {
                 self.with("edge_type", json!(name))
             }
 
-            /// Default: outbound.
+            /// Sets the direction in which edges are followed. Defaults to outbound.
             pub fn direction(self, value: Direction) -> Self {
                 self.with("direction", json!(value.as_str()))
             }
@@ -60,14 +61,14 @@ macro_rules! graph_options {
     };
 }
 
-/// A walk over a graph. It is sent when awaited.
+/// A graph traversal. It is sent when awaited.
 #[must_use = "a walk is sent when it is awaited"]
 pub struct Traversal {
     session: Session,
     body: Value,
 }
 
-/// A search for paths. It is sent when awaited, and gives the best one first.
+/// A shortest-path search. It is sent when awaited, and returns the shortest path first.
 #[must_use = "a search is sent when it is awaited"]
 pub struct ShortestPaths {
     session: Session,
@@ -89,12 +90,12 @@ impl ShortestPaths {
         Self { session, body: json!({ "start": start, "target": target }) }
     }
 
-    /// The attribute with the weight of an edge; without it each edge counts 1.
+    /// Sets the edge attribute that holds the weight. By default, every edge has weight 1.
     pub fn weight(self, attribute: &str) -> Self {
         self.with("weight", json!(attribute))
     }
 
-    /// As many paths at most, by rising weight. Default 1.
+    /// Sets the maximum number of paths, which are ordered by weight. Defaults to 1.
     pub fn k(self, count: u32) -> Self {
         self.with("k", json!(count))
     }
@@ -106,12 +107,12 @@ impl IntoFuture for Traversal {
 
     fn into_future(self) -> Self::IntoFuture {
         #[derive(Deserialize)]
-        struct Answer {
+        struct Response {
             nodes: Vec<String>,
         }
         Box::pin(async move {
             let call = Call::read(Method::POST, "/graph/traverse").json(&self.body);
-            self.session.call::<Answer>(&call).await.map(|answer| answer.nodes)
+            self.session.call::<Response>(&call).await.map(|response| response.nodes)
         })
     }
 }
@@ -122,12 +123,12 @@ impl IntoFuture for ShortestPaths {
 
     fn into_future(self) -> Self::IntoFuture {
         #[derive(Deserialize)]
-        struct Answer {
+        struct Response {
             paths: Vec<GraphPath>,
         }
         Box::pin(async move {
             let call = Call::read(Method::POST, "/graph/shortest-path").json(&self.body);
-            self.session.call::<Answer>(&call).await.map(|answer| answer.paths)
+            self.session.call::<Response>(&call).await.map(|response| response.paths)
         })
     }
 }

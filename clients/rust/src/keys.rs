@@ -1,4 +1,4 @@
-//! Names of entities, computed as the server computes them.
+//! URNs, UUIDs and ring tokens, computed exactly as the server computes them.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use crate::{Error, ErrorCode, Result};
 
 const MODELS: [&str; 5] = ["relational", "document", "graph", "vector", "timeseries"];
 
-/// The location-free name of an entity: `urn:themis:{model}:{namespace}:{collection}:{uuid}`.
+/// An entity's location-independent name: `urn:themis:{model}:{namespace}:{collection}:{uuid}`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 #[allow(missing_docs)]
 pub struct Urn {
@@ -28,11 +28,11 @@ impl fmt::Display for Urn {
 impl std::str::FromStr for Urn {
     type Err = Error;
 
-    /// `INVALID_URN` names the place of the fault and what is allowed there.
+    /// Parses a URN. Fails with `INVALID_URN`, which reports the position and the expected syntax.
     fn from_str(text: &str) -> Result<Self> {
         let parts: Vec<&str> = text.split(':').collect();
         let part = |index: usize| parts.get(index).copied().unwrap_or("");
-        let fault = |index: usize, why: &str| {
+        let invalid = |index: usize, why: &str| {
             let before: usize = parts[..index.min(parts.len())].iter().map(|part| part.len() + 1).sum();
             let offset = before.min(text.len());
             let form = "urn:themis:{model}:{namespace}:{collection}:{uuid}";
@@ -40,28 +40,31 @@ impl std::str::FromStr for Urn {
             Err(Error::new(ErrorCode::InvalidUrn, message).at(offset))
         };
         if !part(0).eq_ignore_ascii_case("urn") {
-            return fault(0, "it must start with \"urn:\"");
+            return invalid(0, "it must start with \"urn:\"");
         }
         if !part(1).eq_ignore_ascii_case("themis") {
-            return fault(1, "the namespace identifier must be \"themis\"");
+            return invalid(1, "the namespace identifier must be \"themis\"");
         }
         if !MODELS.contains(&part(2)) {
-            return fault(2, "the model must be relational, document, graph, vector or timeseries");
+            return invalid(2, "the model must be relational, document, graph, vector or timeseries");
         }
         if parts.len() == 5 {
-            return fault(4, "the short form without a collection is not supported");
+            return invalid(4, "the short form without a collection is not supported");
         }
         if !is_name(part(3)) {
-            return fault(3, "the namespace must be 1 to 256 letters, digits, _ or -, a letter or _ first");
+            return invalid(3, "the namespace must be 1 to 256 letters, digits, _ or -, a letter or _ first");
         }
         if !is_name(part(4)) {
-            return fault(4, "the collection must be 1 to 256 letters, digits, _ or -, a letter or _ first");
+            return invalid(
+                4,
+                "the collection must be 1 to 256 letters, digits, _ or -, a letter or _ first",
+            );
         }
         let Some(uuid) = uuid_in(part(5)) else {
-            return fault(5, "the last part must be a UUID of 36 characters");
+            return invalid(5, "the last part must be a UUID of 36 characters");
         };
         if parts.len() > 6 {
-            return fault(6, "nothing may follow the uuid");
+            return invalid(6, "nothing may follow the uuid");
         }
         let owned = |index: usize| part(index).to_owned();
         Ok(Self { model: owned(2), namespace: owned(3), collection: owned(4), uuid })
@@ -80,7 +83,8 @@ fn uuid_in(text: &str) -> Option<Uuid> {
     if text.len() == 36 { Uuid::try_parse(text).ok() } else { None }
 }
 
-/// The uuid of an entity: its `_key` if that is a UUID, else a `UUIDv5` made from it.
+/// Returns an entity's UUID: its `_key` if that is a UUID, and otherwise a version 5 UUID derived from the
+/// namespace, collection and key.
 pub fn uuid_of_key(namespace: &str, collection: &str, key: &str) -> Uuid {
     uuid_in(key).unwrap_or_else(|| {
         let root = Uuid::new_v5(&Uuid::NAMESPACE_DNS, b"themisdb.org");
@@ -89,7 +93,7 @@ pub fn uuid_of_key(namespace: &str, collection: &str, key: &str) -> Uuid {
     })
 }
 
-/// The token that places an entity on the hash ring: xxh64 of its uuid's text, seed 0.
+/// Returns an entity's ring token: the unsigned XXH64 hash of its UUID string, with seed 0.
 pub fn token_of_uuid(uuid: &str) -> u64 {
     xxhash_rust::xxh64::xxh64(uuid.as_bytes(), 0)
 }

@@ -9,7 +9,7 @@
 //! # }
 //! ```
 //!
-//! [`ThemisClient`] and [`Transaction`] dereference to [`Session`], which has what both can do.
+//! [`ThemisClient`] and [`Transaction`] dereference to [`Session`], which has their shared operations.
 
 mod body;
 mod caller;
@@ -26,14 +26,14 @@ mod frame_connection;
 mod frames;
 mod graph;
 mod keys;
-#[cfg(feature = "tls")]
-mod orders;
 mod query;
 mod retry;
 mod routes;
 mod search;
 mod series;
 mod session;
+#[cfg(feature = "tls")]
+mod signing;
 #[cfg(feature = "opentelemetry")]
 mod tracing;
 mod transport;
@@ -60,12 +60,12 @@ pub use types::{
 };
 pub use write::Write;
 
-/// What these locks guard is whole after each statement, so a panic elsewhere does no harm.
+/// Ignores poisoning, because the guarded state is consistent after every statement.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Runs `work` if there is a runtime; without one the server cleans up after a minute.
+/// Spawns cleanup work if a runtime is available. Otherwise the server cleans up after a minute.
 fn in_background(work: impl Future<Output = ()> + Send + 'static) {
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         runtime.spawn(work);

@@ -12,7 +12,8 @@ use crate::caller::Call;
 use crate::session::{Session, encode};
 use crate::{Error, ErrorCode, Result};
 
-/// A query and how it is run. It is sent when it is awaited or its first row is asked for.
+/// An AQL query with its parameters and options. It is sent when it is awaited or its first row is
+/// requested.
 #[must_use = "a query is sent when it is awaited or its rows are read"]
 pub struct Query {
     session: Session,
@@ -21,7 +22,7 @@ pub struct Query {
     options: Map<String, Value>,
     consistency: Option<String>,
     timeout: Option<Duration>,
-    fault: Option<Error>,
+    bind_error: Option<Error>,
 }
 
 impl Query {
@@ -33,54 +34,54 @@ impl Query {
             options: Map::new(),
             consistency: None,
             timeout: None,
-            fault: None,
+            bind_error: None,
         }
     }
 
-    /// The value of the bind parameter `@name`, which never becomes part of the text. A collection
-    /// `@@name` is `"@name"`.
+    /// Binds a value to the parameter `@name`. Use the name `"@name"` for the collection parameter
+    /// `@@name`.
     pub fn bind<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         match tree(value) {
             Ok(value) => drop(self.params.insert(name.to_owned(), value)),
-            Err(error) => self.fault = Some(error),
+            Err(error) => self.bind_error = Some(error),
         }
         self
     }
 
-    /// Rows of a page; more wait behind a cursor.
+    /// The maximum number of rows in a page. Further rows are fetched through a cursor.
     pub fn batch_size(self, rows: u32) -> Self {
         self.option("batchSize", rows)
     }
 
-    /// `QUERY_TIMEOUT` when it is over.
+    /// Limits the execution time. The query fails with `QUERY_TIMEOUT` if it runs longer.
     pub fn max_runtime(self, value: Duration) -> Self {
         self.option("maxRuntime", value.as_secs_f64())
     }
 
-    /// `QUERY_ROWS` when the query gives more.
+    /// The maximum number of result rows. The query fails with `QUERY_ROWS` if it returns more.
     pub fn max_rows(self, rows: u64) -> Self {
         self.option("maxRows", rows)
     }
 
-    /// Any option of `POST /query/aql`.
+    /// Sets any option of `POST /query/aql` by name.
     pub fn option(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.options.insert(name.to_owned(), value.into());
         self
     }
 
-    /// How fresh the data has to be; overrides the client's setting.
+    /// Overrides the client's read consistency level.
     pub fn consistency(mut self, value: impl Into<String>) -> Self {
         self.consistency = Some(value.into());
         self
     }
 
-    /// For each request; overrides the client's setting.
+    /// Overrides the client's timeout for each request of this query.
     pub fn timeout(mut self, value: Duration) -> Self {
         self.timeout = Some(value);
         self
     }
 
-    /// The rows page by page, with statistics.
+    /// Returns a cursor that reads the rows one page at a time and exposes statistics.
     pub fn rows<T: DeserializeOwned>(self) -> Rows<T> {
         Rows {
             query: self,
@@ -93,7 +94,7 @@ impl Query {
         }
     }
 
-    /// The rows one by one. Dropping the stream closes the cursor on the server.
+    /// Returns the rows as a stream. Dropping the stream closes the server-side cursor.
     pub fn stream<T: DeserializeOwned + Send + 'static>(self) -> BoxStream<'static, Result<T>> {
         let pages = stream::try_unfold(self.rows::<T>(), |mut rows| async move {
             let page = rows.next_page().await?;
@@ -102,7 +103,7 @@ impl Query {
         pages.try_flatten().boxed()
     }
 
-    /// All rows.
+    /// Runs the query and collects all rows.
     pub async fn all<T: DeserializeOwned>(self) -> Result<Vec<T>> {
         let mut rows = self.rows();
         let mut all = Vec::new();
@@ -112,22 +113,22 @@ impl Query {
         Ok(all)
     }
 
-    /// The first row. The others are given up.
+    /// Returns the first row, if any, and closes the cursor.
     pub async fn first<T: DeserializeOwned>(self) -> Result<Option<T>> {
         let page = self.rows().next_page().await?;
         Ok(page.and_then(|page| page.into_iter().next()))
     }
 
-    /// The plan of the query, without running it.
+    /// Returns the execution plan without running the query.
     pub async fn explain(self) -> Result<Value> {
-        if let Some(fault) = self.fault {
-            return Err(fault);
+        if let Some(bind_error) = self.bind_error {
+            return Err(bind_error);
         }
         let body = json!({ "query": self.text, "params": self.params });
         self.session.call(&Call::read(Method::POST, "/query/aql/explain").json(&body)).await
     }
 
-    /// A false match is harmless: the read then goes to the leader.
+    /// Detects modifying queries. A false positive only sends a read to the leader.
     fn is_modifying(&self) -> bool {
         let modifying = ["insert", "update", "replace", "remove", "upsert"];
         let words = self.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
@@ -167,8 +168,8 @@ struct Page<T> {
 }
 
 impl<T: DeserializeOwned> Rows<T> {
-    /// The next page; `None` after the last one. After a call that failed or was dropped, a page may be
-    /// missing, so all later ones fail with `CURSOR_LOST`.
+    /// Returns the next page, or `None` after the last one. If a call fails or is dropped, a page may be
+    /// lost, so later calls fail with `CURSOR_LOST`.
     pub async fn next_page(&mut self) -> Result<Option<Vec<T>>> {
         while !self.is_started || self.id.is_some() {
             let rows = self.fetch().await?;
@@ -203,8 +204,8 @@ impl<T: DeserializeOwned> Rows<T> {
 
     async fn start(&mut self) -> Result<Page<T>> {
         let query = &mut self.query;
-        if let Some(fault) = query.fault.take() {
-            return Err(fault);
+        if let Some(bind_error) = query.bind_error.take() {
+            return Err(bind_error);
         }
         let body = json!({ "query": query.text, "params": query.params, "options": query.options });
         let mut call = Call::read(Method::POST, "/query/aql").json(&body).timeout(query.timeout);
@@ -215,12 +216,12 @@ impl<T: DeserializeOwned> Rows<T> {
 }
 
 impl<T> Rows<T> {
-    /// Statistics of the last page fetched; they are final after the last row.
+    /// The query statistics as of the last page fetched. They are final after the last row.
     pub fn stats(&self) -> &Value {
         &self.stats
     }
 
-    /// What the query met that is no error, such as a division by zero.
+    /// Returns the query's warnings, such as a division by zero.
     pub fn warnings(&self) -> &Value {
         &self.warnings
     }

@@ -25,7 +25,7 @@ impl RetryPolicy {
         *budget = (*budget + 0.1).min(BUDGET_MAX);
     }
 
-    /// How long to wait before attempt `attempt + 1`; `None` if there must not be one.
+    /// Returns the delay before the next attempt, or nothing if the call must not be retried.
     pub fn delay(&self, attempt: u32, error: &Error, is_repeatable: bool) -> Option<Duration> {
         if attempt >= self.attempts_max || !may_retry(error, is_repeatable) {
             return None;
@@ -42,26 +42,27 @@ impl RetryPolicy {
     }
 }
 
-/// All calls under way fail together with their node, so their first retry is free. A status means that a
-/// proxy answered, perhaps because of overload.
+/// Whether the node itself was lost. That fails all in-flight calls at once, so their first retry is exempt
+/// from the retry budget. An HTTP status means that a proxy responded, possibly because of overload, and is
+/// not exempt.
 fn is_node_lost(error: &Error) -> bool {
     let is_broken = error.code() == ErrorCode::ConnectionFailed && error.details()["status"].is_null();
     is_broken || error.code() == ErrorCode::ShuttingDown
 }
 
-/// Whether the call was cut off and may have taken effect.
+/// Whether the call was interrupted and may have taken effect.
 pub(crate) fn is_in_doubt(error: &Error) -> bool {
     may_retry(error, true) && !may_retry(error, false)
 }
 
-/// After errors such as `WRITE_CONFLICT` the call had no effect, so any call may be sent again. After a
-/// broken connection only a repeatable one may: a read, or a write with an idempotency key.
+/// After errors such as `WRITE_CONFLICT` the call had no effect, so it is always safe to retry. After a
+/// connection failure, only idempotent calls are safe to retry.
 fn may_retry(error: &Error, is_repeatable: bool) -> bool {
     let is = |name: &str, value: bool| error.details()[name].as_bool() == Some(value);
     match error.code() {
         ErrorCode::UnknownOutcome => is_repeatable,
         _ if !error.is_retryable() => false,
-        // A call that was interrupted by a stop may have taken effect in part.
+        // A call that a shutdown interrupted may have partly taken effect.
         ErrorCode::ShuttingDown => is_repeatable || is("started", false),
         ErrorCode::ConnectionFailed => is_repeatable || is("sent", false),
         _ => error.kind() != ErrorKind::Timeout || is_repeatable,

@@ -7,11 +7,11 @@ use uuid::Uuid;
 
 use crate::{Urn, lock, token_of_uuid, uuid_of_key};
 
-/// While a range moves the map changes with every step; it is fetched at most this often.
+/// The minimum interval between refreshes. The shard map changes often during a range move.
 const REFRESH: Duration = Duration::from_secs(1);
 
-/// The client's copy of the shard map. Any node answers any request, so an outdated copy costs a hop and
-/// nothing else. Each answer names the version that its node knows; another version makes the client fetch it.
+/// The client's cached shard map. A stale map only costs a forwarding hop, because any node can serve any
+/// request. Responses carry the map's version, and a mismatch triggers a refresh.
 #[derive(Default)]
 pub(crate) struct ShardRoutes(Mutex<State>);
 
@@ -19,7 +19,7 @@ pub(crate) struct ShardRoutes(Mutex<State>);
 struct State {
     is_sharded: bool,
     map: ShardMap,
-    /// The node that named another version.
+    /// The node that reported a different shard map version.
     source: Option<usize>,
     refreshed: Option<Instant>,
 }
@@ -32,14 +32,14 @@ pub(crate) struct ShardMap {
 
 #[derive(Deserialize)]
 struct Range {
-    /// 16 hexadecimal digits, which sort as the tokens do.
+    /// The first ring token, as 16 hexadecimal digits, so that string order equals numeric order.
     first: String,
     leader_url: Option<String>,
 }
 
 impl ShardRoutes {
-    /// Records the header `X-Themis-Shard-Map` of an answer.
-    pub fn heard(&self, node: usize, version: &str) {
+    /// Records the shard map version from a response's `X-Themis-Shard-Map` header.
+    pub fn record_version(&self, node: usize, version: &str) {
         let mut state = lock(&self.0);
         state.is_sharded = true;
         if state.map.version != version {
@@ -47,7 +47,7 @@ impl ShardRoutes {
         }
     }
 
-    /// The node to fetch the map from, if that is due.
+    /// Returns the node to fetch the shard map from, or `None` if no refresh is due.
     pub fn begin_refresh(&self) -> Option<usize> {
         let mut state = lock(&self.0);
         if state.source.is_none() || state.refreshed.is_some_and(|at| at.elapsed() < REFRESH) {
@@ -63,7 +63,8 @@ impl ShardRoutes {
         state.source = None;
     }
 
-    /// `None` with one shard, where nobody needs it, and for a reference that names nothing.
+    /// Returns the UUID of the referenced entity, or `None` if there is only one shard or the reference is
+    /// malformed.
     pub fn uuid_of(&self, namespace: &str, reference: &str) -> Option<Uuid> {
         if !lock(&self.0).is_sharded {
             return None;

@@ -10,7 +10,7 @@ use crate::caller::Call;
 use crate::session::Session;
 use crate::types::SearchHit;
 
-/// A search by a vector or by words. It is sent when awaited, and gives the best first.
+/// A vector, full-text or hybrid search. It is sent when awaited, and returns the best hit first.
 #[must_use = "a search is sent when it is awaited"]
 pub struct Search {
     session: Session,
@@ -23,18 +23,19 @@ impl Search {
         Self { session, path, body }
     }
 
-    /// May be left out where only one collection has a fitting index.
+    /// Sets the collection to search. Optional if only one collection has a suitable index.
     pub fn collection(self, name: &str) -> Self {
         self.option("collection", name)
     }
 
-    /// What entities must have: `{"lang": "de", "year": {"gte": 2020}}`, with `eq`, `ne`, `gt`, `gte`,
-    /// `lt`, `lte` and `in`.
+    /// Filters hits by attribute, as in `{"lang": "de", "year": {"gte": 2020}}`. The operators are `eq`,
+    /// `ne`, `gt`, `gte`, `lt`, `lte` and `in`.
     pub fn filter(self, value: Value) -> Self {
         self.option("filter", value)
     }
 
-    /// Any other member of the route's body, such as `recall` of vectors or `limit` of words.
+    /// Sets any other request field, such as `recall` for a vector search or `limit` for a full-text
+    /// search.
     pub fn option(mut self, name: &str, value: impl Into<Value>) -> Self {
         if let Ok(body) = &mut self.body {
             body[name] = value.into();
@@ -49,12 +50,12 @@ impl IntoFuture for Search {
 
     fn into_future(self) -> Self::IntoFuture {
         #[derive(Deserialize)]
-        struct Answer {
+        struct Response {
             results: Vec<SearchHit>,
         }
         Box::pin(async move {
             let call = Call::read(Method::POST, self.path).json(&self.body?);
-            self.session.call::<Answer>(&call).await.map(|answer| answer.results)
+            self.session.call::<Response>(&call).await.map(|response| response.results)
         })
     }
 }

@@ -10,19 +10,19 @@ use crate::caller::Call;
 use crate::session::Session;
 use crate::{Document, Result};
 
-/// Points of one time series. Times are milliseconds since 1970.
+/// The points of one time series, with timestamps in milliseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[allow(missing_docs)]
 pub struct Series {
     pub tags: Document,
     pub times: Vec<i64>,
     pub values: Vec<f64>,
-    /// There are more points in the range than were asked for.
+    /// Whether the limit cut off further points in the range.
     pub has_more: bool,
 }
 
-/// Aggregates of a group of series: the start of each bucket in milliseconds since 1970, and a column for
-/// each function.
+/// The aggregates of a group of series. `times` has the start of each bucket in milliseconds since the Unix
+/// epoch, and `columns` has one column for each function. A bucket without a value holds `None`.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[allow(missing_docs)]
 pub struct SeriesColumns {
@@ -31,38 +31,39 @@ pub struct SeriesColumns {
     pub columns: std::collections::HashMap<String, Vec<Option<f64>>>,
 }
 
-/// A read of time series: their points, or aggregates of them. It is sent when awaited.
+/// A time series query for points or aggregates. It is sent when awaited.
 #[must_use = "a read is sent when it is awaited"]
 pub struct SeriesRead<T> {
     session: Session,
     path: &'static str,
     body: Map<String, Value>,
-    answer: std::marker::PhantomData<fn() -> T>,
+    response: std::marker::PhantomData<fn() -> T>,
 }
 
 impl<T> SeriesRead<T> {
     pub(crate) fn new(session: Session, path: &'static str, collection: &str) -> Self {
         let body = Map::from_iter([("collection".to_owned(), json!(collection))]);
-        Self { session, path, body, answer: std::marker::PhantomData }
+        Self { session, path, body, response: std::marker::PhantomData }
     }
 
-    /// Only series with this tag; a list means any of its values.
+    /// Selects series by tag value. A list matches any of its values.
     pub fn tag(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.body.entry("tags").or_insert_with(|| json!({}))[name] = value.into();
         self
     }
 
-    /// The first time: an ISO 8601 text, or milliseconds since 1970.
+    /// Sets the inclusive start of the time range, as an ISO 8601 string or milliseconds since the Unix
+    /// epoch.
     pub fn from(self, time: impl Into<Value>) -> Self {
         self.option("from", time)
     }
 
-    /// The first time after the range.
+    /// Sets the end of the time range, exclusive.
     pub fn to(self, time: impl Into<Value>) -> Self {
         self.option("to", time)
     }
 
-    /// Any other member of the route's body, such as `limit` and `keep` of points or `by` and `fill` of
+    /// Sets any other request field, such as `limit` and `keep` for points, or `by` and `fill` for
     /// aggregates.
     pub fn option(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.body.insert(name.to_owned(), value.into());
@@ -71,7 +72,8 @@ impl<T> SeriesRead<T> {
 }
 
 impl SeriesRead<SeriesColumns> {
-    /// The size of a bucket: an ISO 8601 duration such as `PT1H`, or milliseconds. Default: one bucket.
+    /// Sets the bucket size, as an ISO 8601 duration such as `PT1H` or in milliseconds. Defaults to a
+    /// single bucket.
     pub fn every(self, size: impl Into<Value>) -> Self {
         self.option("every", size)
     }
@@ -83,12 +85,12 @@ impl<T: DeserializeOwned + 'static> IntoFuture for SeriesRead<T> {
 
     fn into_future(self) -> Self::IntoFuture {
         #[derive(Deserialize)]
-        struct Answer<T> {
+        struct Response<T> {
             series: Vec<T>,
         }
         Box::pin(async move {
             let call = Call::read(Method::POST, self.path).json(&Value::Object(self.body));
-            self.session.call::<Answer<T>>(&call).await.map(|answer| answer.series)
+            self.session.call::<Response<T>>(&call).await.map(|response| response.series)
         })
     }
 }

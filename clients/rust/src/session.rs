@@ -14,7 +14,7 @@ use crate::graph::{ShortestPaths, Traversal};
 use crate::query::Query;
 use crate::search::Search;
 use crate::series::{Series, SeriesColumns, SeriesRead};
-use crate::types::{BatchResult, FoundAnswer, SeriesPutAnswer, SeriesPutResult, WrittenAnswer};
+use crate::types::{BatchResult, FoundResponse, SeriesPutResponse, SeriesPutResult, WrittenResponse};
 use crate::write::Write;
 use crate::{Error, ErrorCode, Result, lock};
 
@@ -24,25 +24,43 @@ pub(crate) fn encode(part: &str) -> String {
     utf8_percent_encode(part, KEPT).to_string()
 }
 
-/// What a client and a transaction have in common: both dereference to this.
+/// The operations shared by clients and transactions, which both dereference to this type.
 ///
-/// A reference names an entity: its URN, or `collection/key`.
+/// Entities are referenced by URN or `collection/key`.
 #[derive(Clone)]
 pub struct Session {
     pub(crate) caller: Arc<Caller>,
     pub(crate) namespace: String,
     pub(crate) transaction: Option<String>,
-    /// In a transaction on several shards: the entity that it named last.
+    /// The entity that the transaction accessed last, if the database has several shards.
     pub(crate) last_uuid: Arc<Mutex<Option<Uuid>>>,
 }
 
 impl Session {
-    /// One collection.
+    /// Returns a handle for a collection. Sends no request, so the collection is not checked for existence.
+    ///
+    /// - `name`: The collection name.
     pub fn collection(&self, name: &str) -> Collection {
         Collection::new(self.clone(), name)
     }
 
-    /// The entity, if there is one: as a [`Document`](crate::Document), or as a type of your own.
+    /// Reads one entity.
+    ///
+    /// Returns the entity, or `None` if it does not exist.
+    ///
+    /// - `reference`: The entity's URN, or `collection/key`.
+    ///
+    /// # Errors
+    ///
+    /// - `COLLECTION_NOT_FOUND` if the collection does not exist.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn run(client: themisdb::ThemisClient) -> Result<(), themisdb::BoxError> {
+    /// let ada: Option<themisdb::Document> = client.get("users/ada").await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn get<T: DeserializeOwned>(&self, reference: &str) -> Result<Option<T>> {
         let call =
             Call::read(Method::GET, format!("/entity/{}", encode(reference))).about(self.uuid_of(reference));
@@ -54,21 +72,64 @@ impl Session {
     }
 
     /// Creates or replaces an entity.
+    ///
+    /// Returns the entity's identifiers and new revision.
+    ///
+    /// - `reference`: The entity's URN, or `collection/key`.
+    /// - `document`: The document to store.
+    ///
+    /// # Errors
+    ///
+    /// - `PRECONDITION_FAILED` if a precondition does not hold.
+    /// - `UNIQUE_VIOLATION` if the write would violate a unique index.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn run(client: themisdb::ThemisClient) -> Result<(), themisdb::BoxError> {
+    /// client.put("users/ada", &serde_json::json!({ "name": "Ada" })).if_absent().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn put<T: Serialize + ?Sized>(&self, reference: &str, document: &T) -> Write {
         Write::new(self, Method::PUT, reference, Some(tree(document)))
     }
 
-    /// Merges `changes` into an existing entity.
+    /// Merges attributes into an existing entity.
+    ///
+    /// Returns the entity's identifiers and new revision.
+    ///
+    /// - `reference`: The entity's URN, or `collection/key`.
+    /// - `changes`: The attributes to set. Objects are merged and arrays are replaced.
+    ///
+    /// # Errors
+    ///
+    /// - `ENTITY_NOT_FOUND` if the entity does not exist.
+    /// - `PRECONDITION_FAILED` if the entity does not have the expected revision.
     pub fn patch<T: Serialize + ?Sized>(&self, reference: &str, changes: &T) -> Write {
         Write::new(self, Method::PATCH, reference, Some(tree(changes)))
     }
 
-    /// Removes an entity. `ENTITY_NOT_FOUND` if there is none.
+    /// Deletes an entity.
+    ///
+    /// - `reference`: The entity's URN, or `collection/key`.
+    ///
+    /// # Errors
+    ///
+    /// - `ENTITY_NOT_FOUND` if the entity does not exist.
+    /// - `PRECONDITION_FAILED` if the entity does not have the expected revision.
     pub fn delete(&self, reference: &str) -> Write {
         Write::new(self, Method::DELETE, reference, None)
     }
 
-    /// Reads many entities in one request; `None` for each that does not exist.
+    /// Reads several entities in one request.
+    ///
+    /// Returns the entities in request order, with `None` for each missing one.
+    ///
+    /// - `references`: URNs or `collection/key` references.
+    ///
+    /// # Errors
+    ///
+    /// - `COLLECTION_NOT_FOUND` if a collection does not exist.
     pub async fn batch_get<T, R>(&self, references: &[R]) -> Result<Vec<Option<T>>>
     where
         T: DeserializeOwned,
@@ -77,51 +138,106 @@ impl Session {
         let items: Vec<&str> = references.iter().map(AsRef::as_ref).collect();
         let call = Call::read(Method::POST, "/batch/get").json(&json!({ "items": items }));
         let call = call.about(items.first().and_then(|first| self.uuid_of(first)));
-        self.call::<FoundAnswer<T>>(&call).await?.entities()
+        self.call::<FoundResponse<T>>(&call).await?.entities()
     }
 
-    /// Removes many entities in one transaction; the result has an error for each that failed.
+    /// Deletes several entities in one transaction. An item that fails does not prevent the others.
+    ///
+    /// Returns a result or an error for each item, in request order.
+    ///
+    /// - `references`: URNs or `collection/key` references.
     pub async fn batch_delete<R: AsRef<str> + Sync>(&self, references: &[R]) -> Result<BatchResult> {
         let items: Vec<&str> = references.iter().map(AsRef::as_ref).collect();
         self.batch("/batch/delete", &json!(items), None).await
     }
 
-    /// Runs AQL: bind values, choose options, then read the rows.
+    /// Creates an AQL query. Bind parameters are sent separately from the text, which prevents injection.
+    ///
+    /// Returns a handle for reading the rows, which are fetched page by page.
+    ///
+    /// - `text`: The AQL text.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn run(client: themisdb::ThemisClient) -> Result<(), themisdb::BoxError> {
+    /// let query = client.query("FOR u IN users FILTER u.age > @age RETURN u.name");
+    /// let names: Vec<String> = query.bind("age", &25).all().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn query(&self, text: &str) -> Query {
         Query::new(self.clone(), text)
     }
 
-    /// URNs of the nodes within `max_depth` edges of `start`, nearest first.
+    /// Finds the vertices that are reachable from a start vertex.
+    ///
+    /// Returns the URNs of the vertices, nearest first, excluding the start vertex.
+    ///
+    /// - `start`: The URN or `collection/key` of the start vertex.
+    /// - `max_depth`: The maximum number of edges from the start vertex.
     pub fn graph_traverse(&self, start: &str, max_depth: u32) -> Traversal {
         Traversal::new(self.clone(), start, max_depth)
     }
 
-    /// The shortest path between two entities; none if there is no way.
+    /// Finds the shortest paths between two vertices.
+    ///
+    /// Returns the paths, shortest first. Empty if the target is unreachable.
+    ///
+    /// - `start`: The URN or `collection/key` of the start vertex.
+    /// - `target`: The URN or `collection/key` of the target vertex.
     pub fn shortest_path(&self, start: &str, target: &str) -> ShortestPaths {
         ShortestPaths::new(self.clone(), start, target)
     }
 
-    /// The `top_k` entities whose vectors are nearest to `embedding`.
+    /// Runs a nearest-neighbor search on a vector index.
+    ///
+    /// Returns the hits, nearest first.
+    ///
+    /// - `embedding`: The query vector, with the dimension of the index.
+    /// - `top_k`: The maximum number of results.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn run(client: themisdb::ThemisClient) -> Result<(), themisdb::BoxError> {
+    /// let hits = client.vector_search(&[1.0, 0.0], 5).collection("words").await?;
+    /// # Ok(()) }
+    /// ```
     pub fn vector_search(&self, embedding: &[f32], top_k: u32) -> Search {
         let body = tree(embedding).map(|embedding| json!({ "embedding": embedding, "k": top_k }));
         Search::new(self.clone(), "/vector/search", body)
     }
 
-    /// The entities whose texts fit some words best: `solar "flat roof" panel* -wind`.
+    /// Runs a full-text search.
+    ///
+    /// Returns the hits, most relevant first.
+    ///
+    /// - `query`: Terms, phrases, prefixes and exclusions, as in `solar "flat roof" panel* -wind`.
     pub fn search(&self, query: &str) -> Search {
         Search::new(self.clone(), "/search/fulltext", Ok(json!({ "query": query })))
     }
 
-    /// The `top_k` entities that fit some words and a vector best together.
+    /// Runs a full-text search and a vector search, and merges the two rankings.
+    ///
+    /// Returns the hits, best first.
+    ///
+    /// - `query`: The full-text query, as in `search`.
+    /// - `embedding`: The query vector, with the dimension of the index.
+    /// - `top_k`: The maximum number of results.
     pub fn hybrid_search(&self, query: &str, embedding: &[f32], top_k: u32) -> Search {
         let body =
             tree(embedding).map(|embedding| json!({ "query": query, "embedding": embedding, "k": top_k }));
         Search::new(self.clone(), "/search/hybrid", body)
     }
 
-    /// Writes points of one time series, named by its tags, such as `{"city": "Berlin"}`; all or none.
-    /// A point is a time in milliseconds since 1970 and a value; of two for one time the later written one
-    /// holds.
+    /// Writes time series points atomically. A point overwrites an earlier one with the same timestamp, so
+    /// the call is idempotent.
+    ///
+    /// Returns the number of points written, and the points rejected as older than the retention period.
+    ///
+    /// - `collection`: The time series collection.
+    /// - `tags`: The tags that identify the series, such as its city. The first point creates the series.
+    /// - `points`: Pairs of a timestamp, in milliseconds since the Unix epoch, and a value.
     pub async fn ts_put(
         &self,
         collection: &str,
@@ -132,24 +248,39 @@ impl Session {
         let series = json!([{ "tags": tags, "times": times, "values": tree(&values)? }]);
         let body = json!({ "collection": collection, "series": series });
         let call = Call::write(Method::POST, "/ts/put").json(&body).repeatable();
-        self.call::<SeriesPutAnswer>(&call).await.map(Into::into)
+        self.call::<SeriesPutResponse>(&call).await.map(Into::into)
     }
 
-    /// The points of each series; the first 1000 of each by default.
+    /// Reads the points of each matching time series, by default the first 1,000 of each.
+    ///
+    /// - `collection`: The time series collection.
     pub fn ts_query(&self, collection: &str) -> SeriesRead<Series> {
         SeriesRead::new(self.clone(), "/ts/query", collection)
     }
 
-    /// Aggregates by buckets of time: a column for each function, such as `avg`, `max` or `p99`.
+    /// Aggregates time series into time buckets, with one result column for each function.
+    ///
+    /// - `collection`: The time series collection.
+    /// - `functions`: `avg`, `min`, `max`, `sum`, `count`, `first`, `last`, `stddev`, `increase`, `rate`,
+    ///   `median`, or a percentile such as `p99`.
     pub fn ts_aggregate(&self, collection: &str, functions: &[&str]) -> SeriesRead<SeriesColumns> {
         SeriesRead::new(self.clone(), "/ts/aggregate", collection).option("functions", functions)
     }
 
-    /// Calls any route of the HTTP API. `path` includes the query string. Only GET requests are sent
-    /// again when the connection breaks.
+    /// Calls any endpoint of the HTTP API. Only GET requests are retried after a connection failure.
+    ///
+    /// Returns the parsed response body.
+    ///
+    /// - `method`: The HTTP method.
+    /// - `path`: The path, including the query string.
+    /// - `json`: The JSON request body, or `None`.
+    ///
+    /// # Errors
+    ///
+    /// - `INVALID_FIELD` if the path does not start with a slash or contains control characters.
     pub async fn request(&self, method: &str, path: &str, json: Option<&Value>) -> Result<Value> {
         let method = Method::from_bytes(method.as_bytes())
-            .map_err(|_| Error::new(ErrorCode::BadRequest, format!("{method:?} is no HTTP method")))?;
+            .map_err(|_| Error::new(ErrorCode::BadRequest, format!("{method:?} is not an HTTP method")))?;
         if !path.starts_with('/') || path.contains(char::is_control) {
             let message = format!("the path {path:?} must begin with a slash and have no control characters");
             return Err(Error::new(ErrorCode::InvalidField, message));
@@ -158,7 +289,7 @@ impl Session {
         self.call(&json.iter().fold(call, |call, json| call.json(json))).await
     }
 
-    /// What a call about this entity is routed by. A transaction stays on its node.
+    /// Returns the UUID to route a call by, or `None` inside a transaction, which is pinned to one node.
     pub(crate) fn uuid_of(&self, reference: &str) -> Option<Uuid> {
         let uuid = self.caller.routes.uuid_of(&self.namespace, reference);
         if self.transaction.is_none() {
@@ -175,8 +306,8 @@ impl Session {
         idempotency_key: Option<String>,
     ) -> Result<BatchResult> {
         let call = Call::write(Method::POST, path).json(&json!({ "items": items }));
-        let answer: WrittenAnswer = self.write(call, idempotency_key).await?;
-        Ok(answer.into())
+        let response: WrittenResponse = self.write(call, idempotency_key).await?;
+        Ok(response.into())
     }
 
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: &Call) -> Result<T> {
@@ -184,25 +315,24 @@ impl Session {
         let content: &[u8] = if body.is_empty() { b"null" } else { &body };
         serde_json::from_slice(content).map_err(|error| {
             if error.is_data() {
-                let message = format!("the answer does not fit the type asked for: {error}");
+                let message = format!("the response does not match the requested type: {error}");
                 Error::new(ErrorCode::InvalidField, message)
             } else {
-                Error::foreign_answer(200)
+                Error::unexpected_response(200)
             }
         })
     }
 
-    /// Sends a write under an idempotency key. Inside a transaction only the commit needs protection, so
-    /// there is no key.
+    /// Writes get an idempotency key, except inside a transaction, where only the commit needs one.
     pub(crate) async fn write<T: DeserializeOwned>(
         &self,
         mut call: Call,
         idempotency_key: Option<String>,
     ) -> Result<T> {
         if self.transaction.is_none() {
-            // The server keeps the answer to a key that ends in a uuid on the shard of that entity.
-            let place = call.uuid.map(|uuid| format!("@{uuid}")).unwrap_or_default();
-            let key = idempotency_key.unwrap_or_else(|| format!("{}{place}", Uuid::new_v4()));
+            // The `@uuid` suffix makes the server store the idempotency record on that entity's shard.
+            let suffix = call.uuid.map(|uuid| format!("@{uuid}")).unwrap_or_default();
+            let key = idempotency_key.unwrap_or_else(|| format!("{}{suffix}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));
         }
         call.is_repeatable = self.transaction.is_none();

@@ -1,4 +1,4 @@
-//! Spans of OpenTelemetry, which tell of no keys and no values.
+//! OpenTelemetry integration. Spans contain no keys or values.
 
 use opentelemetry::KeyValue;
 use opentelemetry::global::{BoxedSpan, BoxedTracer};
@@ -29,7 +29,7 @@ impl CallSpan {
     }
 
     pub fn fail(&mut self, call: &Call, error: &Error) {
-        // To find nothing is an ordinary result of a read.
+        // A read that finds no entity is not an error.
         if error.code() != ErrorCode::EntityNotFound || call.is_write {
             self.0.set_attribute(KeyValue::new("error.type", error.code_text().to_owned()));
             self.0.set_status(Status::error(""));

@@ -18,22 +18,23 @@ use crate::client::ClientBuilder;
 use crate::frame_connection::FrameConnection;
 use crate::{Error, ErrorCode, Result, frames, lock};
 
-/// Programs that ask less than this are not worth a second connection.
+/// The number of HTTP requests before upgrading. Short-lived programs would not benefit from a second
+/// connection.
 const REQUESTS_BEFORE_FRAMES: usize = 8;
-/// After this time a host that takes no connection is given up for the next node.
+/// The time to wait for a connection before failing over to the next node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const OPENING_MAX: Duration = Duration::from_secs(5);
 const AFTER_REFUSAL: Duration = Duration::from_secs(60);
 const AFTER_FAILURE: Duration = Duration::from_secs(1);
 
-/// How requests travel. Where frames do not get through, a client stays with HTTP.
+/// The wire protocol. The client falls back to HTTP if the binary frame protocol is unavailable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
-    /// HTTP for the first few calls, then frames, which take less time.
+    /// Starts with HTTP and switches to the faster frame protocol after a few calls.
     Auto,
-    /// Frames from the first call on.
+    /// Uses the frame protocol from the first call.
     Frames,
-    /// Never frames.
+    /// Uses only HTTP.
     Http,
 }
 
@@ -44,16 +45,16 @@ pub(crate) struct Request<'a> {
     pub headers: HeaderMap,
 }
 
-pub(crate) struct Answer {
+pub(crate) struct Response {
     pub status: u16,
     pub headers: HeaderMap,
     pub body: Bytes,
 }
 
-/// Gives a connection, or the time at which to try again.
+/// Resolves to a connection, or to the earliest time for the next attempt.
 type Opening = Shared<BoxFuture<'static, Result<Arc<FrameConnection>, Instant>>>;
 
-/// Frames where the server takes them, and HTTP for all else.
+/// Sends requests over the frame protocol when possible, and otherwise over HTTP.
 pub(crate) struct Transport {
     /// `None` once the client is closed.
     http: Mutex<Option<reqwest::Client>>,
@@ -76,15 +77,15 @@ impl Transport {
         })
     }
 
-    /// Each connection ends with the last request that uses it.
+    /// Closes each connection once its in-flight requests have finished.
     pub fn close(&self) {
         *lock(&self.http) = None;
         lock(&self.openings).clear();
     }
 
-    pub async fn send(&self, request: Request<'_>) -> Result<Answer> {
+    pub async fn send(&self, request: Request<'_>) -> Result<Response> {
         let Some(http) = lock(&self.http).clone() else {
-            return Err(Error::new(ErrorCode::BadRequest, "the client was closed; make a new one"));
+            return Err(Error::new(ErrorCode::BadRequest, "the client was closed; create a new one"));
         };
         let connection = match self.protocol {
             Protocol::Frames => self.opening(&http, &request).await.ok(),
@@ -105,7 +106,7 @@ impl Transport {
     async fn by_http(
         http: &reqwest::Client,
         Request { origin, call, headers }: Request<'_>,
-    ) -> reqwest::Result<Answer> {
+    ) -> reqwest::Result<Response> {
         let mut request =
             http.request(call.method.clone(), format!("{origin}{}", call.path)).headers(headers);
         if let Some(body) = &call.body {
@@ -113,7 +114,7 @@ impl Transport {
         }
         let mut response = request.send().await?;
         let (status, headers) = (response.status().as_u16(), std::mem::take(response.headers_mut()));
-        Ok(Answer { status, headers, body: response.bytes().await? })
+        Ok(Response { status, headers, body: response.bytes().await? })
     }
 
     fn opening(&self, http: &reqwest::Client, request: &Request) -> Opening {
@@ -126,15 +127,15 @@ impl Transport {
         if let Some(opening) = current {
             return opening.clone();
         }
-        // Every later request has these too, with the same value or its own.
-        let lasting = request
+        // These headers are on all of a client's requests, so they can be connection defaults.
+        let defaults = request
             .headers
             .iter()
             .filter(|(name, _)| matches!(name.as_str(), "authorization" | "x-themis-namespace"));
-        let lasting = lasting.map(|(name, value)| (name.clone(), value.clone())).collect();
-        let asking = upgrade(http.get(format!("{}/frames", request.origin)), lasting);
+        let defaults = defaults.map(|(name, value)| (name.clone(), value.clone())).collect();
+        let upgrading = upgrade(http.get(format!("{}/frames", request.origin)), defaults);
         let task = tokio::spawn(async move {
-            let outcome = timeout(OPENING_MAX, asking).await.unwrap_or(Err(AFTER_REFUSAL));
+            let outcome = timeout(OPENING_MAX, upgrading).await.unwrap_or(Err(AFTER_REFUSAL));
             outcome.map(Arc::new).map_err(|pause| Instant::now() + pause)
         });
         let opening = task.map(|joined| joined.unwrap_or_else(|_| Err(Instant::now()))).boxed().shared();
@@ -143,13 +144,14 @@ impl Transport {
     }
 }
 
-/// Fails with the pause before the next attempt. If the server is away, the call over HTTP says so.
-async fn upgrade(request: reqwest::RequestBuilder, lasting: HeaderMap) -> Result<FrameConnection, Duration> {
+/// Opens a frame connection, or returns the backoff delay. If the server is down, the HTTP fallback reports
+/// it.
+async fn upgrade(request: reqwest::RequestBuilder, defaults: HeaderMap) -> Result<FrameConnection, Duration> {
     let request =
-        request.headers(lasting.clone()).header(CONNECTION, "Upgrade").header(UPGRADE, frames::PROTOCOL);
+        request.headers(defaults.clone()).header(CONNECTION, "Upgrade").header(UPGRADE, frames::PROTOCOL);
     let response = request.send().await.map_err(|_| AFTER_FAILURE)?;
     let stream = response.upgrade().await.map_err(|_| AFTER_REFUSAL)?;
-    FrameConnection::open(stream, lasting).await.ok_or(AFTER_REFUSAL)
+    FrameConnection::open(stream, defaults).await.ok_or(AFTER_REFUSAL)
 }
 
 fn default_http(certs: Option<&Path>) -> Result<reqwest::Client> {
@@ -161,7 +163,7 @@ fn default_http(certs: Option<&Path>) -> Result<reqwest::Client> {
     #[cfg(not(feature = "tls"))]
     debug_assert!(certs.is_none());
     builder.redirect(reqwest::redirect::Policy::none()).build().map_err(|error| {
-        Error::new(ErrorCode::ConfigInvalid, format!("no HTTP client could be made: {error}"))
+        Error::new(ErrorCode::ConfigInvalid, format!("cannot create the HTTP client: {error}"))
     })
 }
 
@@ -174,23 +176,26 @@ fn connection_failed(origin: &str, error: &reqwest::Error) -> Error {
         source = cause.source();
     }
     let sent = !(error.is_connect() || error.is_builder());
-    no_answer(origin, &reason, sent)
+    no_response(origin, &reason, sent)
 }
 
-/// `sent`: the request may have reached the server.
-pub(crate) fn no_answer(origin: &str, reason: &str, sent: bool) -> Error {
+/// Creates a `CONNECTION_FAILED` error. `sent` is true if the request may have reached the server.
+pub(crate) fn no_response(origin: &str, reason: &str, sent: bool) -> Error {
     let message = if reason.contains("invalid peer certificate") {
-        format!("the certificate of {origin} is not trusted ({reason}): give its authority by `certs`")
+        format!(
+            "the certificate of {origin} is not trusted ({reason}): specify its certificate authority with `certs`"
+        )
     } else {
         let advice =
             if sent || reason.contains("corrupt message") { scheme_advice(origin) } else { String::new() };
-        format!("no answer from {origin} ({reason}); is the server running there?{advice}")
+        format!("no response from {origin} ({reason}); is the server running there?{advice}")
     };
     let details = json!({ "origin": origin, "reason": reason, "sent": sent });
     Error::new(ErrorCode::ConnectionFailed, message).with_details(details)
 }
 
-/// For a port that takes connections and gives no answer, as when only one side speaks TLS.
+/// Returns a hint for a server that accepts connections but does not respond, which often means that only
+/// one side uses TLS.
 fn scheme_advice(origin: &str) -> String {
     match origin.strip_prefix("https:") {
         Some(rest) => format!(" If it runs without TLS, use http:{rest}"),

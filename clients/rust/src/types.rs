@@ -4,10 +4,10 @@ use serde_json::{Map, Value};
 use crate::error::ErrorBody;
 use crate::{Error, ErrorCode, Result};
 
-/// A document as it is read, with `_key`, `_id`, `_rev` and `_urn`.
+/// A stored document, including `_key`, `_id`, `_rev` and `_urn`.
 pub type Document = Map<String, Value>;
 
-/// The entity that was written or removed, and its version.
+/// The identifiers and revision of a written or deleted entity.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[allow(missing_docs)]
 pub struct WriteResult {
@@ -19,12 +19,12 @@ pub struct WriteResult {
     pub rev: String,
     #[serde(rename = "_urn")]
     pub urn: String,
-    /// Whether a batch made a new entity.
+    /// Whether a batch write created the entity.
     #[serde(default)]
     pub created: bool,
 }
 
-/// What became of a batch; the items are in the order of the request.
+/// The outcome of a batch write. The items are in request order.
 #[derive(Debug)]
 #[allow(missing_docs)]
 pub struct BatchResult {
@@ -33,7 +33,7 @@ pub struct BatchResult {
     pub failed: u64,
 }
 
-/// What became of the lines of an import. `errors` has the first ones, with their lines.
+/// The outcome of an import. `errors` holds only the first errors, with their line numbers.
 #[derive(Debug)]
 #[allow(missing_docs)]
 pub struct ImportResult {
@@ -45,7 +45,7 @@ pub struct ImportResult {
     pub errors: Vec<(u64, Error)>,
 }
 
-/// URNs from the start to the target, and what the way costs.
+/// A path: the URNs of its vertices and edges from start to target, and its total weight.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[allow(missing_docs)]
 pub struct GraphPath {
@@ -54,16 +54,16 @@ pub struct GraphPath {
     pub weight: f64,
 }
 
-/// An entity that was found.
+/// A search hit. A higher `score` is a better match.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct SearchHit {
-    /// The name of the entity.
+    /// The entity's URN.
     pub urn: String,
-    /// Higher the better it fits.
+    /// The relevance score. Higher is better.
     pub score: f64,
     /// The entity itself.
     pub entity: Document,
-    /// For each text that was searched, its best part with what was found between `<em>` and `</em>`.
+    /// The best excerpt of each searched attribute, with matches enclosed in `<em>` tags.
     #[serde(default)]
     pub highlights: Document,
 }
@@ -79,7 +79,7 @@ pub struct Change {
     pub namespace: String,
     pub collection: String,
     pub urn: Option<String>,
-    /// The entity as it became.
+    /// The entity after the change.
     pub document: Option<Document>,
     pub previous_rev: Option<String>,
 }
@@ -89,13 +89,13 @@ pub struct Change {
 #[allow(missing_docs)]
 pub struct Changes {
     pub changes: Vec<Change>,
-    /// Where to go on, even if there are no changes.
+    /// The resume token for the next page, even if this page is empty.
     pub next: String,
     pub has_more: bool,
 }
 
 #[derive(Deserialize)]
-pub(crate) struct FoundAnswer<T> {
+pub(crate) struct FoundResponse<T> {
     results: Vec<FoundItem<T>>,
 }
 
@@ -105,7 +105,7 @@ struct FoundItem<T> {
     error: Option<ErrorBody>,
 }
 
-impl<T> FoundAnswer<T> {
+impl<T> FoundResponse<T> {
     pub fn entities(self) -> Result<Vec<Option<T>>> {
         let entity = |item: FoundItem<T>| match item.error.map(|error| Error::of_body(error, 400)) {
             Some(error) if error.code() != ErrorCode::EntityNotFound => Err(error),
@@ -116,7 +116,7 @@ impl<T> FoundAnswer<T> {
 }
 
 #[derive(Deserialize)]
-pub(crate) struct WrittenAnswer {
+pub(crate) struct WrittenResponse {
     results: Vec<WrittenItem>,
     written: u64,
     failed: u64,
@@ -129,18 +129,18 @@ enum WrittenItem {
     Written(WriteResult),
 }
 
-impl From<WrittenAnswer> for BatchResult {
-    fn from(answer: WrittenAnswer) -> Self {
-        let items = answer.results.into_iter().map(|item| match item {
+impl From<WrittenResponse> for BatchResult {
+    fn from(response: WrittenResponse) -> Self {
+        let items = response.results.into_iter().map(|item| match item {
             WrittenItem::Written(result) => Ok(result),
             WrittenItem::Failed { error } => Err(Error::of_body(error, 400)),
         });
-        Self { items: items.collect(), written: answer.written, failed: answer.failed }
+        Self { items: items.collect(), written: response.written, failed: response.failed }
     }
 }
 
 #[derive(Deserialize)]
-pub(crate) struct ImportAnswer {
+pub(crate) struct ImportResponse {
     lines: u64,
     created: u64,
     updated: u64,
@@ -155,16 +155,16 @@ struct LineError {
     error: ErrorBody,
 }
 
-impl From<ImportAnswer> for ImportResult {
-    fn from(answer: ImportAnswer) -> Self {
-        let ImportAnswer { lines, created, updated, ignored, failed, errors } = answer;
+impl From<ImportResponse> for ImportResult {
+    fn from(response: ImportResponse) -> Self {
+        let ImportResponse { lines, created, updated, ignored, failed, errors } = response;
         let errors = errors.into_iter().map(|each| (each.line, Error::of_body(each.error, 400)));
         Self { lines, created, updated, ignored, failed, errors: errors.collect() }
     }
 }
 
-/// What became of points. `refused` has those older than the collection keeps them, by their place among
-/// the points given.
+/// The outcome of a time series write. `refused` lists the input positions of points that are older than
+/// the retention period.
 #[derive(Debug)]
 #[allow(missing_docs)]
 pub struct SeriesPutResult {
@@ -173,7 +173,7 @@ pub struct SeriesPutResult {
 }
 
 #[derive(Deserialize)]
-pub(crate) struct SeriesPutAnswer {
+pub(crate) struct SeriesPutResponse {
     written: u64,
     refused: Vec<RefusedPoint>,
 }
@@ -184,8 +184,8 @@ struct RefusedPoint {
     error: ErrorBody,
 }
 
-impl From<SeriesPutAnswer> for SeriesPutResult {
-    fn from(SeriesPutAnswer { written, refused }: SeriesPutAnswer) -> Self {
+impl From<SeriesPutResponse> for SeriesPutResult {
+    fn from(SeriesPutResponse { written, refused }: SeriesPutResponse) -> Self {
         let refused = refused.into_iter().map(|each| (each.point, Error::of_body(each.error, 400)));
         Self { written, refused: refused.collect() }
     }

@@ -31,26 +31,26 @@ impl Write {
         Self { session: session.clone(), call, body, idempotency_key: None }
     }
 
-    /// Only if the entity has this `_rev`; `PRECONDITION_FAILED` if it has another one.
+    /// Writes only if the entity has this `_rev`, and otherwise fails with `PRECONDITION_FAILED`.
     pub fn if_match(mut self, rev: &str) -> Self {
         self.call.headers.push(("if-match", format!("\"{rev}\"")));
         self
     }
 
-    /// Only if there is no such entity yet; `PRECONDITION_FAILED` if it exists.
+    /// Writes only if the entity does not exist, and otherwise fails with `PRECONDITION_FAILED`.
     pub fn if_absent(mut self) -> Self {
         self.call.headers.push(("if-none-match", "*".to_owned()));
         self
     }
 
-    /// A call repeated with the same key takes effect once and gets the same answer. By default each
-    /// call has a new one.
+    /// Calls with the same idempotency key take effect once and return the same result. By default, each
+    /// call generates its own key.
     pub fn idempotency_key(mut self, key: &str) -> Self {
         self.idempotency_key = Some(key.to_owned());
         self
     }
 
-    /// The deadline of the whole call, retries included.
+    /// The timeout of the call, including retries.
     pub fn timeout(mut self, value: Duration) -> Self {
         self.call.timeout = Some(value);
         self

@@ -28,10 +28,10 @@ async function send(
   options?: RequestOptions,
 ): Promise<Body> {
   const http = new HttpClient({ endpoints: [nodes[node]!.url], first: 0, timeoutMs: 120_000 });
-  const answer = await http.send(method, path, options).finally(() => http.close());
-  if (answer.type !== 'answer') throw new Error(`the request was ${answer.type}`);
-  if (answer.status < 300) return answer.body as Body;
-  throw new Error(`${answer.code}: ${(answer.body as { error: Error }).error.message}`);
+  const response = await http.send(method, path, options).finally(() => http.close());
+  if (response.type !== 'response') throw new Error(`the request was ${response.type}`);
+  if (response.status < 300) return response.body as Body;
+  throw new Error(`${response.code}: ${(response.body as { error: Error }).error.message}`);
 }
 
 /** On a busy machine an election can refuse any request. */
@@ -99,7 +99,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('a moment in the future is refused, and does not become the present', async () => {
+test('a read timestamp in the future is refused and does not advance the clock', async () => {
   const read = (): Promise<Body> =>
     query(1, `RETURN LENGTH(${name})`, { asOf: '2101-01-01T00:00:00Z' });
   await expectRefusal(read, /^SNAPSHOT_IN_FUTURE/);
@@ -107,7 +107,7 @@ test('a moment in the future is refused, and does not become the present', async
   await expectRefusal(read, /^SNAPSHOT_IN_FUTURE/);
 });
 
-test('of three commits of one transaction at once, one commits and two are told so', async () => {
+test('of three concurrent commits of one transaction, only one succeeds', async () => {
   const outcomes = await eventually(async () => {
     const commit = await openWith(setTo(1));
     const commits = [0, 0, 1].map(commit);
@@ -132,7 +132,7 @@ test('a transaction cannot get past a unique index that was made after it wrote'
   expect(await sumAt(2)).toBe(0);
 });
 
-test('a shard without a majority is named, and transactions on the others go on', async () => {
+test('a shard without a majority is named, and transactions on the others continue', async () => {
   const alive: string[] = [];
   for (const key of keys) {
     const { shard_id } = await eventually(() =>

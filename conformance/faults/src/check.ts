@@ -1,12 +1,15 @@
 import { checkLinearizability, checkTransactions, registerModel } from '@themisdb/simulator';
-import type { History, ListTransaction, RegisterOperation } from './history.ts';
+import type { History, ListTransaction, RegisterOperation } from './clients/history.ts';
 
 export interface Verdict {
   readonly isGood: boolean;
   readonly text: string;
 }
 
-/** What packages/simulator makes of the histories; the files can be checked again by `npm run check-history`. */
+/**
+ * Runs the simulator's checkers on the histories. `npm run check-history` can check the files again
+ * later.
+ */
 export function checkHistories(
   registers: History<RegisterOperation>,
   lists: History<ListTransaction>,

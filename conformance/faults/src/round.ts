@@ -1,14 +1,26 @@
 import { Prng } from '@themisdb/base';
 import { Bank } from './clients/bank.ts';
-import { HttpClient, type Answer } from './clients/http-client.ts';
+import { HttpClient, type Response } from './clients/http-client.ts';
 import { useLists } from './clients/lists.ts';
 import { probe, watch, type ProbeLog } from './clients/probe.ts';
 import { useRegisters } from './clients/registers.ts';
-import { placeOf, sleep, strong, type Place, type WorkerOptions } from './clients/worker.ts';
+import {
+  placeOf,
+  sleep,
+  strong,
+  type RoundCollections,
+  type WorkerOptions,
+} from './clients/worker.ts';
 import type { ClusterUnderTest } from './cluster/cluster-under-test.ts';
 import type { DamageLedger } from './damage/ledger.ts';
-import type { FaultKind, Scene, Violation } from './faults/kind.ts';
-import { now, type History, type ListTransaction, type RegisterOperation } from './history.ts';
+import type { Violation } from './clients/violation.ts';
+import type { FaultKind, FaultContext } from './faults/kind.ts';
+import {
+  now,
+  type History,
+  type ListTransaction,
+  type RegisterOperation,
+} from './clients/history.ts';
 
 export interface RoundOptions {
   readonly cluster: ClusterUnderTest;
@@ -24,10 +36,12 @@ export interface RoundOptions {
 }
 
 export interface RoundResult {
-  readonly place: Place;
+  readonly place: RoundCollections;
   readonly acks: ReadonlySet<string>;
   readonly refused: ReadonlySet<string>;
-  /** From the fault to the end of the first write begun after it, for each client that got one. */
+  /**
+   * For each client, the time from the fault to the completion of its first write that began afterwards.
+   */
   readonly failoverMs: readonly number[];
   readonly strongReads: number;
   /** Only with several shards. */
@@ -38,10 +52,10 @@ export interface RoundResult {
 
 const settleMs = 1000;
 const attemptTimeoutMs = 1000;
-/** The clients of the bank outwait a fault, to hear what the server says of a commit that it has hit. */
+/** Long enough to outlast a fault, so that bank clients learn the outcome of the commits it affects. */
 const bankTimeoutMs = 15_000;
 
-/** Load, a fault in the middle of it, its end, and a look at what is there afterwards. */
+/** Runs one round: starts the load, injects the fault, heals it, and verifies the data. */
 export async function runRound(options: RoundOptions): Promise<RoundResult> {
   const { cluster, kind } = options;
   const place = placeOf(options.round);
@@ -50,7 +64,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   }
   const notes: string[] = [];
   const bank = options.shards > 1 ? new Bank() : undefined;
-  const scene: Scene = {
+  const scene: FaultContext = {
     cluster,
     folder: options.folder,
     prng: new Prng(options.seed * 1000 + options.round),
@@ -92,7 +106,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   return { ...result, violations: [...result.violations, ...found] };
 }
 
-/** However slow the machine is, the fault has to strike transactions that are getting through. */
+/** Waits for successful transfers, so that the fault hits live transactions even on a slow machine. */
 async function untilBusy(bank: Bank): Promise<void> {
   const end = performance.now() + 120_000;
   while (bank.receipts.done.length < 10 || bank.audits === 0) {
@@ -101,11 +115,15 @@ async function untilBusy(bank: Bank): Promise<void> {
   }
 }
 
-/** Writes every account, which a lock that was left behind would prevent, and audits at every node. */
-async function closeBooks({ urls }: ClusterUnderTest, place: Place, bank: Bank): Promise<void> {
+/** Writes every account to detect leaked locks, then audits on every node. */
+async function closeBooks(
+  { urls }: ClusterUnderTest,
+  place: RoundCollections,
+  bank: Bank,
+): Promise<void> {
   const http = new HttpClient({ endpoints: urls, first: 0, timeoutMs: 60_000 });
-  const ask = (json: object): Promise<Answer> =>
-    insist(http, () => http.send('POST', '/query/aql', { headers: strong, json }), {});
+  const ask = (json: object): Promise<Response> =>
+    retryUntilSuccess(http, () => http.send('POST', '/query/aql', { headers: strong, json }), {});
   try {
     await ask({
       query: `FOR d IN ${place.bank} UPDATE d WITH { isClosed: true } IN ${place.bank}`,
@@ -125,11 +143,11 @@ function failoverOf(log: ProbeLog, struck: number): number[] {
 }
 
 interface Load {
-  /** Ends it and waits for the last answers. */
+  /** Stops the load and waits for the last responses. */
   stop(): Promise<ProbeLog[]>;
 }
 
-function startLoad(options: RoundOptions, place: Place, bank: Bank | undefined): Load {
+function startLoad(options: RoundOptions, place: RoundCollections, bank: Bank | undefined): Load {
   const { cluster, clients } = options;
   let isOver = false;
   const prng = new Prng(options.seed * 1_000_000 + options.round);
@@ -179,7 +197,7 @@ function startLoad(options: RoundOptions, place: Place, bank: Bank | undefined):
   };
 }
 
-/** Strong reads at every node: all that was acknowledged is there, nothing is that was refused. */
+/** Checks with strong reads on every node that all acknowledged writes exist and no rejected ones do. */
 export async function verify(
   cluster: ClusterUnderTest,
   { place, acks, refused }: Pick<RoundResult, 'place' | 'acks' | 'refused'>,
@@ -207,7 +225,7 @@ export async function keysAt(
   url: string,
   collection: string,
   headers: Readonly<Record<string, string>>,
-  patienceMs = 60_000,
+  retryLimitMs = 60_000,
 ): Promise<Set<string>> {
   const http = new HttpClient({ endpoints: [url], first: 0, timeoutMs: 60_000 });
   try {
@@ -215,9 +233,13 @@ export async function keysAt(
       query: `FOR d IN ${collection} FILTER d.value == d._key RETURN d._key`,
       options: { batchSize: 100_000 },
     };
-    const { body } = await insist(http, () => http.send('POST', '/query/aql', { headers, json }), {
-      patienceMs,
-    });
+    const { body } = await retryUntilSuccess(
+      http,
+      () => http.send('POST', '/query/aql', { headers, json }),
+      {
+        retryLimitMs,
+      },
+    );
     const { results, has_more: hasMore } = body as { results: string[]; has_more: boolean };
     if (hasMore) throw new Error('one page was not enough');
     return new Set(results);
@@ -228,29 +250,29 @@ export async function keysAt(
 
 async function createCollection(cluster: ClusterUnderTest, name: string): Promise<void> {
   const http = new HttpClient({ endpoints: cluster.urls, first: 0, timeoutMs: 10_000 });
-  await insist(http, () => http.send('POST', '/collections', { json: { name } }), {
+  await retryUntilSuccess(http, () => http.send('POST', '/collections', { json: { name } }), {
     alsoGood: [409],
   });
   http.close();
 }
 
-/** Until it works, going round the nodes. */
-async function insist(
+/** Retries on each node in turn until the request succeeds. */
+async function retryUntilSuccess(
   http: HttpClient,
-  send: () => Promise<Answer>,
+  send: () => Promise<Response>,
   {
     alsoGood = [],
-    patienceMs = 60_000,
-  }: { readonly alsoGood?: readonly number[]; readonly patienceMs?: number },
-): Promise<Answer & { type: 'answer' }> {
-  const end = performance.now() + patienceMs;
+    retryLimitMs = 60_000,
+  }: { readonly alsoGood?: readonly number[]; readonly retryLimitMs?: number },
+): Promise<Response & { type: 'response' }> {
+  const end = performance.now() + retryLimitMs;
   for (;;) {
-    const answer = await send();
-    if (answer.type === 'answer') {
-      if (answer.status < 300 || alsoGood.includes(answer.status)) return answer;
+    const response = await send();
+    if (response.type === 'response') {
+      if (response.status < 300 || alsoGood.includes(response.status)) return response;
     }
     if (performance.now() > end) {
-      throw new Error(`no success within ${patienceMs} ms: ${JSON.stringify(answer)}`);
+      throw new Error(`no success within ${retryLimitMs} ms: ${JSON.stringify(response)}`);
     }
     http.next();
     await sleep(50);

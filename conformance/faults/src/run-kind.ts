@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { checkHistories, type Verdict } from './check.ts';
 import { ClusterUnderTest } from './cluster/cluster-under-test.ts';
 import { DamageLedger } from './damage/ledger.ts';
-import type { FaultKind, Violation } from './faults/kind.ts';
+import type { Violation } from './clients/violation.ts';
+import type { FaultKind } from './faults/kind.ts';
 import { spread } from './figures.ts';
-import { History, type ListTransaction, type RegisterOperation } from './history.ts';
+import { History, type ListTransaction, type RegisterOperation } from './clients/history.ts';
 import { runRound, verify, type RoundResult } from './round.ts';
 
 export interface RunOptions {
@@ -20,7 +21,7 @@ export interface RunOptions {
   readonly print: (line: string) => void;
 }
 
-/** All rounds of one kind of fault on one cluster. The number of violations. */
+/** Runs all rounds of one fault kind on one cluster, and returns the number of violations. */
 export async function runKind(options: RunOptions): Promise<number> {
   const { kind, nodes, shards, print } = options;
   const reason =

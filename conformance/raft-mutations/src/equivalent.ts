@@ -1,6 +1,6 @@
 const LAST_STATEMENT = 'a function that ends returns undefined as well';
 const LAST_CASE = 'the next case of the switch does nothing and leads to the same result';
-const OVERWRITTEN = 'the constructor goes through becomeFollower, which sets it anew';
+const OVERWRITTEN = 'the constructor calls becomeFollower, which overwrites it';
 const FILLER = 'a slot of the ring beyond the messages in it is written before it is read';
 
 /**
@@ -9,10 +9,10 @@ const FILLER = 'a slot of the ring beyond the messages in it is written before i
  */
 export const EQUIVALENT: Readonly<Record<string, string>> = {
   'acknowledgements.ts advanceState: progress.becomeProbe(); -> ;':
-    'becomeReplicate enters its state and sets next anew; the commit index told while a snapshot is ' +
-    'on its way never lies past the end that becomeProbe would cut it to',
+    'becomeReplicate resets the state and next; the commit index sent while a snapshot is in flight ' +
+    'never exceeds the bound that becomeProbe would clamp it to',
   "candidate.ts stepCandidate: return 'ok'; -> ;":
-    'the next case looks at answers to votes only, and this message is none',
+    'the next case handles only vote responses, and this message is not one',
   "candidate.ts stepCandidate: return 'ok'; -> ; (3)": LAST_CASE,
   'confchange/changer.ts #apply: break; -> ; (3)': LAST_CASE,
   'confchange/codec.ts decodeConfChange: return undefined; -> ;': LAST_STATEMENT,
@@ -50,8 +50,8 @@ export const EQUIVALENT: Readonly<Record<string, string>> = {
     'nothing has been handed out at a start, so there are no bytes to give back, and fewer than none ' +
     'count as none',
   'raft.ts constructor: this.tracker = new ProgressTracker(this.settings); -> ;':
-    'loadMembership makes another one before anybody looks',
-  'read-only.ts answered: <= -> <': 'no request is confirmed, and none is taken out',
+    'loadMembership replaces it before it is read',
+  'read-only.ts recordAck: <= -> <': 'no request is confirmed, and none is taken out',
   'read-only.ts encodeRound: < -> <=': 'a write past the end of a typed array does nothing',
   'size.ts limitSize: return entries; -> ;':
     'without a limit the loop runs through and returns the same; leaving early is for speed',

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { TrialRunner } from './trial-runner.ts';
 import { ROOT, type Workspace } from './workspace.ts';
 
-/** What every trial needs: the library's folder and recorded scenarios. */
+/** The inputs of every trial: the folder of etcd's library and the recorded scenarios. */
 export interface Material {
   readonly library: string;
   readonly traces: string;
@@ -24,7 +24,7 @@ export function recordMaterial(library: string, generator: string, count: number
   return { library, traces, remove: () => rmSync(dir, { recursive: true, force: true }) };
 }
 
-/** `equal` lets the change pass; everything else catches it. */
+/** `equal` means that the mutant survived. Any other verdict means that it was caught. */
 export type Verdict = 'equal' | 'differs' | 'time-out' | 'not run';
 
 export interface TrialVerdict {
@@ -33,9 +33,9 @@ export interface TrialVerdict {
   readonly scenarios: number;
 }
 
-/** Processor time of one run of the tests, of which an unchanged core needs a fraction. */
+/** The CPU limit for one test run. An unchanged core needs a fraction of it. */
 const TESTS_CPU_SECONDS = 15;
-/** For what waits instead of working. */
+/** The wall clock limit, for tests that hang without using CPU. */
 const TESTS_TIMEOUT_MS = 180_000;
 
 /** All gates, for the core of one workspace. */
@@ -79,7 +79,7 @@ export class Gates {
     const limited = `ulimit -t ${TESTS_CPU_SECONDS}; exec "$0" "$@"`;
     const args = ['-c', limited, process.execPath, vitest, 'run', ...options, filter];
     return new Promise((resolve, reject) => {
-      // A group of its own: a time-out ends the children of the child too.
+      // Use a separate process group, so that a timeout also kills the grandchildren.
       const child = spawn('sh', args, { cwd: this.#dir, stdio: 'ignore', detached: true });
       const timer = setTimeout(() => {
         if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
@@ -93,7 +93,7 @@ export class Gates {
     });
   }
 
-  /** A core that is not changed must pass, or a gate that cannot run at all would catch everything. */
+  /** Checks that the unchanged core passes. Otherwise a broken gate would appear to catch every mutant. */
   async checkUnchanged(): Promise<void> {
     const { g1, g3 } = await this.tryGates('all');
     const tests = await this.tryTests();

@@ -11,9 +11,8 @@ interface LoadedModule {
 type Body = (exports: unknown, module: LoadedModule, require: (name: string) => unknown) => void;
 
 /**
- * Loads the modules of a `Workspace` as often as one likes in one process, each time anew and as they
- * are then on disk; the engine keeps what it knows of those that have not changed. Everything outside
- * the workspace is loaded once, by Node.
+ * Reloads the modules of a `Workspace` from disk any number of times within one process. Compiled code
+ * is reused for unchanged modules. Modules outside the workspace are loaded once, by Node.
  */
 export class Loader {
   readonly #dir: string;
@@ -59,7 +58,10 @@ export class Loader {
   }
 }
 
-/** Linked packages resolve to their real places; what is left in such a folder is not ours. */
+/**
+ * Linked packages resolve to their real paths, so a path still inside `node_modules` is a third-party
+ * package.
+ */
 function isInstalled(path: string): boolean {
   return path.split(sep).includes('node_modules');
 }

@@ -29,7 +29,7 @@ const SCORE_MIN = 0.95;
 /** Enough for most of thousands of mutants, and for each of a few known bugs. */
 const SCENARIOS = values.scenarios ?? (values.score ? '100' : '300');
 
-/** The gates as compiled; loaded by path, because they are no package. */
+/** The compiled gates, which are loaded by path because they are not a package. */
 interface Conformance {
   fetchRaftModule(): { ok: true; dir: string } | { ok: false; reason: string };
   buildGenerator(): { ok: true; program: string } | { ok: false; reason: string };

@@ -5,7 +5,10 @@ export interface Mutant {
   readonly file: string;
   readonly line: number;
   readonly operator: string;
-  /** The function it is in, the text changed and what it became: stable while other lines move. */
+  /**
+   * Identifies the mutant by its function, original text and replacement, so that it survives line
+   * number changes.
+   */
   readonly key: string;
   readonly before: string;
   readonly after: string;
@@ -13,8 +16,8 @@ export interface Mutant {
 }
 
 /**
- * All mutants of a file. Left alone are types, assertions and log lines: they say what should be true
- * or what happened, and change no behaviour.
+ * Returns all mutants of a file. Types, assertions and log lines are not mutated, because they do not
+ * affect behaviour.
  */
 export function mutantsOf(file: string, source: string): Mutant[] {
   const tree = ts.createSourceFile(file, source, ts.ScriptTarget.ES2023, true);

@@ -111,7 +111,7 @@ export const PLANTED: readonly PlantedBug[] = [
     replace: '} else if (raft.isLeader && hasUnappliedConfChange(raft)) {',
   },
   {
-    name: 'two membership changes under way',
+    name: 'two concurrent membership changes',
     file: 'proposals.ts',
     find: 'if (raft.pendingConfIndex > applied) {',
     replace: 'if (raft.pendingConfIndex > raft.log.committed) {',
@@ -137,7 +137,7 @@ export const PLANTED: readonly PlantedBug[] = [
   {
     name: 'read acknowledgements out of order',
     file: 'read-only.ts',
-    find: 'Math.max(round, this.#answered.get(id) ?? 0)',
+    find: 'Math.max(round, this.#ackedRounds.get(id) ?? 0)',
     replace: 'round',
   },
   {
@@ -206,7 +206,9 @@ export const PLANTED: readonly PlantedBug[] = [
   },
 ];
 
-/** The patched text; fails where the patch no longer fits, so that none is silently skipped. */
+/**
+ * Returns the patched source. Throws if the patch no longer applies, so that no bug is silently skipped.
+ */
 export function applyBug({ name, file, find, replace }: PlantedBug, source: string): string {
   const count = source.split(find).length - 1;
   if (count !== 1) {

@@ -3,7 +3,7 @@ import { Gates, type Material, type TrialVerdict } from './gates.ts';
 import { type Mutant, mutantsOf } from './mutants.ts';
 import { coreFiles, readCore, Workspace } from './workspace.ts';
 
-/** Files without consensus logic: vocabulary, texts, checks, a storage for tests. */
+/** Files without consensus logic: types, formatting, checks and the test storage. */
 const LEFT_OUT: ReadonlySet<string> = new Set([
   'describe.ts',
   'index.ts',
@@ -12,7 +12,7 @@ const LEFT_OUT: ReadonlySet<string> = new Set([
   'quorum/describe.ts',
   'quote.ts',
   'status.ts',
-  'types.ts',
+  'contract/types.ts',
 ]);
 
 export interface ScoreOptions {
@@ -68,7 +68,7 @@ export async function measureScore(material: Material, options: ScoreOptions): P
         } else caughtBy.set(catcher, (caughtBy.get(catcher) ?? 0) + 1);
         if (tried % 50 === 0) console.log(`${tried} of ${total} mutants tried`);
       }
-      // Had the surroundings broken on the way, everything after would have counted as caught.
+      // If the environment broke during the run, all later mutants would wrongly count as caught.
       await gates.checkUnchanged();
     } finally {
       gates.close();

@@ -2,7 +2,7 @@ import { Gates, type Material, type Verdict } from './gates.ts';
 import { applyBug, PLANTED } from './planted.ts';
 import { readCore, Workspace } from './workspace.ts';
 
-/** Plants each bug in turn and tells which gates catch it; the number of bugs that none does. */
+/** Plants each bug in turn, prints which gates catch it, and returns the number of bugs missed. */
 export async function runPlanted(material: Material, workers: number): Promise<number> {
   const queue = PLANTED.map((bug, at) => ({ bug, at, text: applyBug(bug, readCore(bug.file)) }));
   const rows = new Map<number, Row>();

@@ -6,10 +6,12 @@ import type { Workspace } from './workspace.ts';
 
 export type TrialOutcome = TrialReport | 'time-out' | 'crashed';
 
-/** An unchanged core needs a fraction of it: a busy machine catches no change. */
+/**
+ * The CPU limit of one trial. It is generous, so that a busy machine does not make a mutant look caught.
+ */
 const CPU_SECONDS = 4;
 
-/** Runs trials in a process that stays until one of them takes too long or takes it down. */
+/** Runs trials in a child process, which is reused until a trial times out or crashes it. */
 export class TrialRunner {
   readonly #workspace: Workspace;
   readonly #material: Material;

@@ -4,10 +4,10 @@ import { Worker } from 'node:worker_threads';
 import { Loader } from './loader.ts';
 
 /**
- * Trials of changed cores, in a process of its own inside a `Workspace`: a change may loop for ever or
- * take the process down. Arguments: the workspace, the library's folder, a file of recorded traces, and
- * the seconds of processor time that one trial may take. Every message with a `TrialMode` is a trial of
- * the core as it is then, answered by a `TrialReport`; one that takes too long ends the process.
+ * The child process that tests mutated cores, which may loop forever or crash. Its arguments are the
+ * workspace, the folder of etcd's library, a file of recorded traces, and the CPU seconds allowed per
+ * trial. Each `TrialMode` message tests the current core and gets a `TrialReport` in response. A trial
+ * that exceeds its limit ends the process.
  */
 export type TrialMode = 'all' | 'first';
 
@@ -27,7 +27,7 @@ interface ReplayGate {
   replayScenario(raft: unknown, trace: Uint8Array): { readonly difference: unknown };
 }
 
-/** Scenarios before G1, where the first gate that catches is enough: most changes fail in them. */
+/** The number of scenarios to run before G1 in `first` mode. They catch most mutants. */
 const SCENARIOS_FIRST = 4;
 
 const MODULES = [
@@ -88,7 +88,7 @@ function readTraces(file: string): Uint8Array[] {
   return frames.slice(1);
 }
 
-/** A thread of its own, because the trial itself may never come back. */
+/** The watchdog runs in a separate thread, because a trial may never yield. */
 const WATCHDOG = `
   const { workerData } = require('node:worker_threads');
   const cell = new Float64Array(workerData);
@@ -102,7 +102,7 @@ const shared = new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT);
 const endsAt = new Float64Array(shared);
 new Worker(WATCHDOG, { eval: true, workerData: shared });
 console.log = () => {};
-// What happens once in the process is no part of a trial.
+// Warm up, so that one-time loading does not count towards a trial.
 loader.load(...MODULES);
 
 process.on('message', (mode: TrialMode) => {

@@ -17,8 +17,8 @@ export const ROOT: string = join(import.meta.dirname, '..', '..', '..');
 const CORE = join('packages', 'raft', 'src');
 
 /**
- * The core, what imports it, and what these import: a run takes long, and work on the tree beside it must
- * not pass for a caught change.
+ * The core with its importers and their dependencies. They are copied so that edits to the working tree
+ * during a long run cannot be mistaken for a caught mutant.
  */
 const COPIED = ['base', 'kv', 'protocol', 'raft', 'testing'];
 const CONFORMANCE = ['raft-scripts', 'raft-oracle'];
@@ -99,7 +99,7 @@ function copyTree(dir: string): void {
   linkModules(dir);
 }
 
-/** Everything installed, except that the copied packages are the copies. */
+/** Links all installed modules, pointing the copied packages at their copies. */
 function linkModules(dir: string): void {
   const modules = join(dir, 'node_modules');
   const scope = join(modules, '@themisdb');

@@ -29,7 +29,7 @@ func (e *encoder) bytes(v []byte) {
 	e.b = append(e.b, v...)
 }
 
-// optional keeps nil and empty apart: an entry's encoded size, which limits count, differs.
+// optional distinguishes nil from empty, because they give an entry different encoded sizes.
 func (e *encoder) optional(v []byte) {
 	if v == nil {
 		e.u8(0)
@@ -39,7 +39,7 @@ func (e *encoder) optional(v []byte) {
 	e.bytes(v)
 }
 
-// Stand-ins for the two reserved ids, which do not fit the other side's numbers.
+// Substitutes for the two reserved ids, which are too large for JavaScript numbers.
 const (
 	appendThreadName = 1_000_001
 	applyThreadName  = 1_000_002

@@ -12,8 +12,8 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// disk is what survives a crash. The configuration is the application's: it matches the applied index
-// a node is restarted with.
+// disk is the state that survives a crash. Its configuration matches the applied index that a node
+// is restarted with.
 type disk struct {
 	*raft.MemoryStorage
 	hard              *pb.HardState
@@ -43,8 +43,8 @@ func (d *disk) snapshotIndex() uint64 {
 	return must(d.MemoryStorage.Snapshot()).GetMetadata().GetIndex()
 }
 
-// persist writes what a Ready or a storage message demands: all of it, as one atomic batch. What need
-// not be durable (a commit index alone) is lost in some crashes.
+// persist writes a Ready or a storage message as one atomic batch. A write that needs no sync (only
+// a commit index) is lost in some crashes.
 func (d *disk) persist(snapshot *pb.Snapshot, entries []*pb.Entry, hard *pb.HardState, durably bool) {
 	if !raft.IsEmptySnap(snapshot) {
 		check(d.ApplySnapshot(snapshot))
@@ -71,19 +71,19 @@ type host struct {
 	rn       *raft.RawNode // nil while the node is down
 	settings settings
 
-	// First members of the group, until they are on disk.
+	// The initial members of the group, until they are on disk.
 	firstMembers []uint64
 
 	// The application: what it has applied, and the configurations it can go back to.
 	applied uint64
 	confs   []confAt
 
-	// Without asynchronous storage writes: the Ready being worked off.
+	// With synchronous storage writes: the Ready being processed.
 	rd        *raft.Ready
 	persisted bool
 	delivered bool // to the application
 
-	// With them: work of the storage threads, and responses of finished work, each in order.
+	// With asynchronous writes: the storage threads' queues, and the responses of completed work.
 	appendWork, applyWork []*pb.Message
 	appendDone, applyDone []*pb.Message
 
@@ -93,7 +93,7 @@ type host struct {
 	last observed
 }
 
-// observed is what the marks compare before and after an operation.
+// observed is the state that the marks compare before and after an operation.
 type observed struct {
 	state      raft.StateType
 	lead       uint64
@@ -209,8 +209,8 @@ func cancelled(change pb.ConfChangeI) pb.ConfChangeI {
 	return c
 }
 
-// changed asks the library itself what a change leads to, on a configuration of our own: an
-// impossible change that is applied makes it panic, so an application has to refuse it.
+// changed has the library compute the result of a change on a scratch configuration. Applying an
+// impossible change makes it panic, so the application must reject those.
 func changed(conf *pb.ConfState, change *pb.ConfChangeV2) (*pb.ConfState, bool) {
 	changer := confchange.Changer{Tracker: tracker.MakeProgressTracker(1, 0), LastIndex: 1}
 	cfg, progress, err := confchange.Restore(changer, conf)

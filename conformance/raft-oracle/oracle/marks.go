@@ -7,8 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// mark counts how often a rare event has happened. A run in which one of them stays at zero has not
-// tested what it is for.
+// mark counts occurrences of a rare event. A mark that stays at zero is a gap in coverage.
 type mark int
 
 const (

@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// recipes bring about, on purpose, what a random walk hardly ever meets. Each starts from wherever the
-// walk has led and gives up quietly where that place does not suit it.
+// recipes provoke situations that a random walk rarely reaches. Each starts from the current state,
+// and does nothing if that state is unsuitable.
 var recipes = []func(w *world){
 	readOnFreshLeader,
 	retryReads,
@@ -42,7 +42,7 @@ func to(id uint64) func(m *pb.Message) bool {
 	return func(m *pb.Message) bool { return m.GetTo() == id }
 }
 
-// other is a random node that is up, has the leader's configuration name it, and is not the leader.
+// other returns a random running follower that is in the leader's configuration.
 func (w *world) other(l *host) *host {
 	var can []*host
 	for _, id := range members(l.conf()) {
@@ -93,7 +93,7 @@ func readOnFreshLeader(w *world) {
 	w.settle(nil, 4)
 }
 
-// The same context is asked for again while its first round is under way, and answers come late.
+// A read context is reused while its first round is in flight, and the responses arrive late.
 func retryReads(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -127,7 +127,7 @@ func retryReads(w *world) {
 	w.settle(nil, 2)
 }
 
-// Several rounds of reads are under way, and every follower's answers arrive newest first.
+// Several read rounds are in flight, and every follower's responses arrive newest first.
 func answerReadsBackwards(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -311,7 +311,7 @@ func catchUpBySnapshot(w *world) {
 	w.settle(nil, 3)
 }
 
-// The leader is removed or demoted, simply or by way of a joint state, and goes on.
+// The leader is removed or demoted, directly or through a joint configuration, and keeps running.
 func removeLeader(w *world) {
 	l := w.anyLeader()
 	if l == nil || len(l.conf().GetVoters()) < 2 {
@@ -381,7 +381,7 @@ func changeLeaderInJointState(w *world) {
 	}
 }
 
-// The log is cut right behind, at, or just before what a slow follower holds.
+// The log is compacted just after, at, or just before a slow follower's last entry.
 func compactBehindSlowFollower(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -544,7 +544,7 @@ func rejoinAfterPartition(w *world) {
 	w.settle(nil, 4)
 }
 
-// A leader that nobody answers gives up, or serves on where it does not check.
+// A leader that gets no responses steps down, or continues if check-quorum is off.
 func loseQuorum(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -687,8 +687,7 @@ func restartInJointState(w *world) {
 	w.settle(nil, 3)
 }
 
-// Leaders that reach nobody leave uncommitted tails of different terms, which later leaders probe
-// their way through.
+// Isolated leaders leave uncommitted tails of different terms, which later leaders must probe.
 func splitLogs(w *world) {
 	for round := 0; round < 2+w.rng.IntN(3) && !w.isDead; round++ {
 		l := w.anyLeader()
@@ -719,8 +718,8 @@ func splitLogs(w *world) {
 	w.settle(nil, 5)
 }
 
-// A leader that was cut off has a tail nobody else has; the next leader replaces it, piece by piece where
-// messages are small, with commit indexes far ahead of each piece.
+// An isolated leader has an unreplicated tail. The next leader overwrites it, in several small
+// messages whose commit indexes are far ahead of their entries.
 func replaceTail(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -751,8 +750,8 @@ func replaceTail(w *world) {
 	w.settle(nil, 3)
 }
 
-// A node loses its disk and comes back under its old id. That is against the rules, and mostly ends in
-// a panic; both sides have to behave alike all the same.
+// A node loses its disk and returns under its old id. This violates the contract and usually ends in
+// a panic, but both implementations must still behave alike.
 func wipe(w *world) {
 	if !chance(w.rng, 0.1) {
 		return
@@ -787,11 +786,11 @@ func crashMany(w *world) {
 	}
 }
 
-// strangerID belongs to no node: what is sent to it is lost.
+// strangerID is not the id of any node, so messages to it are lost.
 const strangerID = 99
 
-// craftedMessage hands a node a message that no healthy node sends just now: old, strange, or for
-// nobody.
+// craftedMessage delivers a message that no healthy node would send now: stale, malformed or
+// misaddressed.
 func (w *world) craftedMessage(h *host) {
 	// Term 0 marks a local message; nothing from a network has it.
 	term := max(1, h.last.term)
@@ -810,7 +809,7 @@ func (w *world) craftedMessage(h *host) {
 	var m *pb.Message
 	switch w.rng.IntN(15) {
 	case 14:
-		// A report of storage work that was none.
+		// A response to storage work that was never requested.
 		w.step(h, pick(w.rng,
 			&pb.Message{Type: pb.MsgStorageApplyResp.Enum(), To: new(h.id), From: new(raft.LocalApplyThread)},
 			&pb.Message{Type: pb.MsgStorageAppendResp.Enum(), To: new(h.id), From: new(raft.LocalAppendThread), Term: new(term)},
@@ -827,7 +826,7 @@ func (w *world) craftedMessage(h *host) {
 	case 2:
 		m = make(pick(w.rng, pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap, pb.MsgTimeoutNow, pb.MsgReadIndexResp), lower)
 	case 3:
-		// With a made-up log, so the vote must go to nobody who could use it.
+		// The log is fabricated, so the vote must not go to a node that could use it.
 		from = strangerID
 		m = make(pick(w.rng, pb.MsgVote, pb.MsgPreVote), func(m *pb.Message) {
 			m.Term = new(max(1, term+uint64(w.rng.IntN(3))))

@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// weather is how the network treats messages in one scenario.
+// weather describes the network faults of one scenario.
 type weather struct {
 	loss, duplication, delay, reorder float64
 	delayMax                          int
@@ -15,8 +15,8 @@ type weather struct {
 
 const idMax = 7
 
-// scenario plays one seed: a group, a walk of random operations with recipes for rare events strewn
-// in, and an end that is healed, misused or simply cut off.
+// scenario runs one seed: it creates a group, performs random operations mixed with recipes for rare
+// events, and ends by healing the group, misusing the library or simply stopping.
 func (w *world) scenario() {
 	w.setUp()
 	walk := w.makeWalk()
@@ -76,7 +76,7 @@ func (w *world) setUpFromSnapshot(size int, index uint64) {
 	snapshot := &pb.Snapshot{Data: []byte{0}, Metadata: meta}
 	for _, h := range w.hosts {
 		isMember := slices.Contains(members(conf), h.id)
-		// At index 0 the log tells nothing about the first configuration: who joins must know it.
+		// At index 0 the log lacks the initial configuration, so a joining node must be given it.
 		if isMember || index == 0 {
 			w.giveDisk(h, snapshot)
 			w.start(h, h.settings, hard, index, chance(w.rng, 0.5))
@@ -118,8 +118,8 @@ func (w *world) setUpByBootstrap(size int) {
 	}
 }
 
-// walk is a choice of actions with weights drawn per scenario (a swarm): leaving some out altogether
-// leads to places that an even mixture never reaches.
+// walk chooses actions with weights drawn per scenario (swarm testing). Omitting some actions
+// entirely reaches states that a uniform mix never does.
 type walk struct {
 	w       *world
 	actions []func()
@@ -489,7 +489,7 @@ func (w *world) singleChange(h *host) *pb.ConfChangeSingle {
 	return single(pb.ConfChangeAddNode, id)
 }
 
-// Mishaps.
+// Faults.
 
 func (w *world) someCrash() {
 	if h := w.hosts[w.rng.IntN(len(w.hosts))]; h.up() {
@@ -508,8 +508,8 @@ func (w *world) someRestart() {
 	}
 }
 
-// restart starts a node from what its disk holds. The application may have lost its last steps, and
-// the disk a commit index that came without anything that had to be durable.
+// restart starts a node from its disk. The application may have lost its last steps, and the disk
+// may have lost a commit index that was written without a sync.
 func (w *world) restart(h *host) {
 	first, snapshot := h.disk.first(), h.disk.snapshotIndex()
 	tell := chance(w.rng, 0.85)
@@ -557,7 +557,7 @@ func (w *world) snapshotAndCompact(h *host, behind uint64) {
 	if !h.up() || w.isDead {
 		return
 	}
-	// What the node has not been told to be applied it may still read.
+	// The node may still read entries that it does not know to be applied.
 	applied := min(h.applied, h.rn.BasicStatus().Applied, h.disk.last())
 	lowest := h.disk.snapshotIndex() + 1
 	if behind > 0 {

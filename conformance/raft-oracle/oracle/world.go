@@ -44,7 +44,7 @@ const (
 	opApplyConf
 )
 
-// What became of an operation.
+// The outcome of an operation.
 const (
 	outcomeOK byte = iota
 	outcomeDropped
@@ -190,7 +190,7 @@ func (w *world) store(h *host) {
 	w.out.bytes(w.scratch.b)
 }
 
-// Life of a node.
+// Node lifecycle.
 
 func (w *world) giveDisk(h *host, snapshot *pb.Snapshot) {
 	w.op(opDisk, h)
@@ -471,7 +471,7 @@ func (w *world) applyThread(h *host) {
 	h.applyDone = append(h.applyDone, m.GetResponses()...)
 }
 
-// applyEntries is the application at work: it applies configuration changes and counts the rest.
+// applyEntries simulates the application: it applies configuration changes and counts other entries.
 func (w *world) applyEntries(h *host, entries []*pb.Entry) {
 	var decisions []byte
 	// The decisions are an input of the operation, so they are taken before it: each is worked out on
@@ -531,7 +531,7 @@ func (w *world) respond(h *host, code byte, queue *[]*pb.Message) {
 	w.do(h, func() error { return h.rn.Step(clone(m)) })
 }
 
-// applyConf applies a change that nobody has committed.
+// applyConf applies a change that was never committed.
 func (w *world) applyConf(h *host, change pb.ConfChangeI) {
 	typ, data, err := pb.MarshalConfChange(change)
 	check(err)

@@ -2,7 +2,7 @@ import { Op, opName, Outcome, outcomeName } from './operations.ts';
 import type { Difference } from './replay.ts';
 import { TraceReader } from './trace-reader.ts';
 
-/** A result in the trace's form as lines of text, for people who look for a difference. */
+/** Formats an encoded result as readable lines, for debugging a difference. */
 export function describeResult(op: number, result: Uint8Array): string[] {
   const reader = new TraceReader(result);
   const outcome = reader.u8();

@@ -33,7 +33,7 @@ export const Op = {
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 
-/** What became of an operation: the first byte of every result. */
+/** The outcome of an operation, which is the first byte of every result. */
 export const Outcome = {
   Ok: 0,
   Dropped: 1,
@@ -41,11 +41,11 @@ export const Outcome = {
   PeerNotFound: 3,
   /** The library panicked, our core failed an assertion: the end of the scenario. */
   Panic: 4,
-  /** Ours only: an error that is no failed assertion. Equals nothing. */
+  /** An error other than a failed assertion. Only our core produces it, so it never matches. */
   Crash: 5,
 } as const;
 
-/** What the application does with a committed configuration change; an input of the operation. */
+/** The application's decision on a committed configuration change. It is an input of the operation. */
 export const Decision = { Apply: 0, Cancel: 1, Refuse: 2, Skip: 3 } as const;
 
 const OP_NAMES: ReadonlyMap<number, string> = new Map(

@@ -18,7 +18,7 @@ export interface Difference {
   /** Election timeouts drawn by the library, and how many the core drew. */
   readonly draws: Uint8Array;
   readonly drawn: number;
-  /** What the core failed with, if it did. */
+  /** The error that the core threw, if any. */
   readonly error: unknown;
 }
 
@@ -50,7 +50,7 @@ class Replay {
   readonly #observe: Observer | undefined;
   readonly #seed: number;
   readonly #replicas = new Map<number, Replica>();
-  /** Messages put on the network, by number: they are delivered by it, any number of times. */
+  /** All sent messages, by number. A trace may deliver each any number of times. */
   readonly #messages: Message[] = [];
   readonly #writer = new ResultWriter();
   #step = 0;
@@ -128,7 +128,7 @@ class Replay {
     return writer.result;
   }
 
-  /** Reads an operation's arguments; what it returns performs it and writes its result. */
+  /** Reads an operation's arguments, and returns a function that performs it and writes its result. */
   #read(op: number): Action {
     const trace = this.#trace;
     const ask =
@@ -155,7 +155,8 @@ class Replay {
       case Op.Disk: {
         const snapshot = trace.snapshot();
         return store((replica) => {
-          // A node that comes back without its log breaks the rules that invariants rest on.
+          // A node that restarts without its log violates Raft's assumptions, so the invariants no
+          // longer hold.
           if (replica.hasDisk) invariants.enabled = false;
           replica.hasDisk = true;
           replica.disk = new Disk(this.#raft);
@@ -286,7 +287,10 @@ class Replay {
     };
   }
 
-  /** The next election timeout the library drew; one too many is told by the count. */
+  /**
+   * Returns the next election timeout that the library drew. An extra draw is detected by comparing
+   * counts.
+   */
   #draw(bound: number, electionTicks: number): number {
     if (bound !== electionTicks) throw new Error(`a timeout drawn below ${bound}`);
     return this.#draws[this.#drawn++] ?? 0;
@@ -323,7 +327,7 @@ class Replay {
     return outcome;
   }
 
-  /** The application at work: configuration changes are applied as the trace says. */
+  /** Applies committed entries, handling configuration changes as the trace specifies. */
   #apply(node: RawNode, entries: readonly Entry[], decisions: Uint8Array): void {
     let at = 0;
     for (const entry of entries) {
@@ -350,10 +354,10 @@ function cancelled(change: AnyConfChange): AnyConfChange {
   return { ...change, changes: change.changes.map(({ type }) => ({ type, nodeId: 0 })) };
 }
 
-/** An outcome that is none fails: it equals nothing the library does. */
+/** Encodes an outcome. An unknown one throws, because it cannot match the library. */
 function outcomeOf(outcome: StepOutcome): number {
   const code = OUTCOMES.get(outcome);
-  if (code === undefined) throw new Error(`the core answered ${String(outcome)}`);
+  if (code === undefined) throw new Error(`the core returned ${String(outcome)}`);
   return code;
 }
 

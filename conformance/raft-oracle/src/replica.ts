@@ -16,7 +16,7 @@ export type RaftModule = typeof raftModule;
 
 const NO_HARD_STATE: HardState = { term: 0, vote: 0, commit: 0 };
 
-/** What survives a crash: the package's own memory storage, with the host's hard state and membership. */
+/** A node's durable state: the package's memory storage, plus the host's hard state and membership. */
 export class Disk implements Storage {
   readonly log: MemoryStorage;
   hardState: HardState = NO_HARD_STATE;
@@ -69,7 +69,7 @@ export class Replica {
   disk: Disk;
   hasDisk: boolean = false;
   node: RawNode | undefined;
-  /** Without asynchronous storage writes: the Ready being worked off. */
+  /** The Ready being processed, when storage writes are synchronous. */
   ready: Ready | undefined;
   isAsync: boolean = false;
   readonly appendWork: Message[] = [];

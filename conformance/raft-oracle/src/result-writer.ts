@@ -14,7 +14,7 @@ import { APPEND_THREAD_NAME, APPLY_THREAD_NAME } from './trace-reader.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Writes what our core did in the form the trace gives what the library did. */
+/** Encodes our core's results in the format that the trace uses for the library's results. */
 export class ResultWriter {
   #bytes = new Uint8Array(1 << 12);
   #length = 0;

@@ -19,7 +19,7 @@ import {
 export const APPEND_THREAD_NAME = 1_000_001;
 export const APPLY_THREAD_NAME = 1_000_002;
 
-/** What a trace says of a node's configuration. */
+/** A node's configuration as recorded in a trace. */
 export type TraceSettings = Omit<RaftConfig, 'id' | 'storage' | 'random' | 'applied'>;
 
 /**

@@ -10,8 +10,8 @@ import {
 import { scriptArg, type ScriptCommand, type ScriptHandler } from '@themisdb/testing';
 
 /**
- * Commands of the membership change scripts: `simple`, `enter-joint`, `leave-joint`. The end of the log
- * moves on by one with each command, so that `next` tells when a progress was made.
+ * Handles the commands of the membership change scripts: `simple`, `enter-joint` and `leave-joint`. The
+ * last log index increases with each command, so `next` shows when a progress record was created.
  */
 export function makeConfChangeHandler(): ScriptHandler {
   const tracker = new ProgressTracker({ inflightMessagesMax: 10, inflightBytesMax: NO_LIMIT });

@@ -10,21 +10,21 @@ export type FetchResult =
   { readonly ok: true; readonly dir: string } | { readonly ok: false; readonly reason: string };
 
 /**
- * Fetches the library as an ordinary Go module and tells where the module cache holds it. Nothing of
- * it is copied; its scripts are read where they lie.
+ * Downloads etcd's library as a Go module and returns its location in the module cache. Its scripts are
+ * read in place.
  */
 export function fetchRaftModule(): FetchResult {
   if (!hasGo()) return { ok: false, reason: 'the go command is not installed' };
   const scratch = mkdtempSync(join(tmpdir(), 'raft-scripts-'));
   try {
     writeFileSync(join(scratch, 'go.mod'), 'module scratch\n\ngo 1.22\n');
-    const answer = execFileSync('go', ['mod', 'download', '-json', `${MODULE}@${VERSION}`], {
+    const output = execFileSync('go', ['mod', 'download', '-json', `${MODULE}@${VERSION}`], {
       cwd: scratch,
       encoding: 'utf8',
       env: { ...process.env, GOFLAGS: '-mod=mod' },
       stdio: ['ignore', 'pipe', 'inherit'],
     });
-    return { ok: true, dir: dirOf(answer) };
+    return { ok: true, dir: dirOf(output) };
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
@@ -40,8 +40,8 @@ function hasGo(): boolean {
   }
 }
 
-function dirOf(answer: string): string {
-  const parsed: unknown = JSON.parse(answer);
+function dirOf(output: string): string {
+  const parsed: unknown = JSON.parse(output);
   if (typeof parsed === 'object' && parsed !== null && 'Dir' in parsed) return String(parsed.Dir);
   throw new Error(`go mod download told no directory for ${MODULE}@${VERSION}`);
 }

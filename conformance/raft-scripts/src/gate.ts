@@ -52,7 +52,7 @@ function check(root: string, path: string): FileResult {
   return { commands: commands.length, equal: commands.length - mismatches.length };
 }
 
-/** What a folder's scripts are about; state lives as long as one file. */
+/** Returns the handler for a folder's scripts. Its state lasts for one file. */
 function handlerFor(name: string): ScriptHandler {
   const area = basename(dirname(dirname(join(sep, name))));
   if (area === 'quorum') return runQuorum;

@@ -24,7 +24,7 @@ export function runQuorum(command: ScriptCommand): string {
   return isJoint ? committedJoint(incoming, outgoing, indexes) : committed(incoming, indexes);
 }
 
-/** Anything but the plain answer means that another way of computing it disagreed. */
+/** Prints the committed index. Any additional output means that an alternative computation disagreed. */
 function committed(config: MajorityConfig, indexes: ReadonlyMap<number, number>): string {
   const acked: AckedIndex = (id) => indexes.get(id);
   const index = config.committedIndex(acked);

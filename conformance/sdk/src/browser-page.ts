@@ -1,4 +1,4 @@
 import { runCase } from './typescript-run.ts';
 
-// What a page gets: `browser-runner.ts` bundles it for the browser, with the client as a browser gets it.
+// The browser entry point, which `browser-runner.ts` bundles with the browser build of the client.
 Object.assign(globalThis, { runCase });

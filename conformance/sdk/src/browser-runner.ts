@@ -5,8 +5,8 @@ import { chromium } from 'playwright-core';
 import { rolldown } from 'rolldown';
 import { parseJson, stringifyJson } from '@themisdb/protocol';
 
-// Runs the cases with the TypeScript client in a page of Chromium. The page comes from the server itself, as no
-// other may talk to it.
+// Runs the cases with the TypeScript client in Chromium. The page is loaded from the server under
+// test, because cross-origin requests are blocked.
 
 const { CHROMIUM: given, PATH = '' } = process.env;
 const executablePath =
@@ -34,7 +34,7 @@ try {
   await page.goto(`${cases[0]!.endpoints[0]!}/livez`);
   await page.addScriptTag({ content: await bundle() });
   for (const each of cases) {
-    // The page has the function from the bundle.
+    // The bundle defines `runCase` in the page.
     const call = `runCase(${JSON.stringify(stringifyJson(each))})`;
     process.stdout.write(`${await page.evaluate<string>(call)}\n`);
   }

@@ -3,17 +3,17 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Value, ValueObject } from '@themisdb/base';
 import { parseJson } from '@themisdb/protocol';
-import type { ScriptedAnswer } from './script.ts';
+import type { ScriptedResponse } from './script.ts';
 
 /** One call of the client. `do` names it; the other members are its arguments. See README.md. */
 export interface Step {
   readonly do: string;
-  /** What the result must have; without it any result but an error will do. */
+  /** The expected result. If omitted, any result other than an error passes. */
   readonly want?: Value;
   readonly [argument: string]: Value | undefined;
 }
 
-/** As it stands in a file. */
+/** A case as written in its JSON file. */
 interface CaseSource {
   readonly name: string;
   /** Which server the client talks to. Default: a real one. */
@@ -21,7 +21,7 @@ interface CaseSource {
     | 'scripted'
     | 'two scripted'
     | 'self-signed'
-    | 'nobody'
+    | 'unreachable'
     | 'not http'
     | 'cluster'
     | 'sharded'
@@ -30,15 +30,15 @@ interface CaseSource {
   readonly wrong_scheme?: boolean;
   /** Kills the leader of the cluster when the attribute `n` of `things/counter` has this value. */
   readonly leader_dies_at?: number;
-  /** What the scripted server answers, one request after the other. */
-  readonly answers?: readonly ScriptedAnswer[];
+  /** The responses that the scripted server sends, in order. */
+  readonly responses?: readonly ScriptedResponse[];
   /** The scripted server speaks HTTP only, as a proxy may. */
   readonly refuses_frames?: boolean;
   /** The client of a scripted server has the key of an operator. */
   readonly signs?: boolean;
   /** The requests that the scripted server must have seen. */
   readonly seen?: readonly ValueObject[];
-  /** Options of the client. `as` says who it is on the secured server. */
+  /** Client options. `as` selects the identity to use on the secured server. */
   readonly client?: ValueObject;
   readonly steps: readonly Step[];
   /** Languages that cannot express the case, each with the reason. */

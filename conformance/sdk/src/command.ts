@@ -7,7 +7,7 @@ import { root, type Command, type Language } from './languages.ts';
 /** A command that hangs fails its language instead of holding up all others. */
 const timeout = 20 * 60_000;
 
-/** Runs a command of the language with its output on ours; true if it succeeded. */
+/** Runs a command with inherited output, and returns whether it succeeded. */
 export async function succeeds(
   { folder }: Language,
   [program, ...args]: Command,

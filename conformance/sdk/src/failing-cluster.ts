@@ -47,8 +47,8 @@ export class FailingCluster {
   async #counter(namespace: string): Promise<number> {
     try {
       const headers = { 'x-themis-namespace': namespace };
-      const answer = await fetch(`${this.urls[0]}/entity/things/counter`, { headers });
-      return ((await answer.json()) as { n?: number }).n ?? 0;
+      const response = await fetch(`${this.urls[0]}/entity/things/counter`, { headers });
+      return ((await response.json()) as { n?: number }).n ?? 0;
     } catch {
       return 0;
     }

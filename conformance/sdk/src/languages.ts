@@ -12,7 +12,7 @@ export interface Language {
   readonly name: string;
   /** Where the commands run, below the root of the repository. */
   readonly folder: string;
-  /** Commands that succeed where the toolchain is there, each with what it needs. */
+  /** Commands that detect the toolchain, each with a description of the requirement. */
   readonly needs: readonly (readonly [Command, string])[];
   /**
    * Builds the client as a package, installs it into an empty project, and runs the tests that only this
@@ -20,11 +20,11 @@ export interface Language {
    */
   readonly checks: readonly Command[];
   readonly overFrames?: boolean;
-  /** Servers it cannot reach; their cases are left out. */
+  /** The server types that this runtime cannot connect to. Their cases are skipped. */
   readonly cannotReach?: readonly Case['server'][];
   /** Runs all examples; `THEMIS_URL` is the address of a server. They print the same in each language. */
   readonly examples?: Command;
-  /** Does the steps of the cases in the file that is added as the last argument. */
+  /** Runs the cases in the file that is appended as the last argument. */
   readonly runner: Command;
 }
 
@@ -35,7 +35,7 @@ const overHttp: readonly Language[] = [
     name: 'typescript',
     folder: 'conformance/sdk',
     needs: [],
-    // Most of its tests run with all others, by `npm test`.
+    // Most TypeScript client tests run as part of `npm test`.
     checks: [[process.execPath, 'dist/typescript-checks.js']],
     examples: [process.execPath, tour],
     runner: [process.execPath, 'dist/typescript-runner.js'],
@@ -45,7 +45,7 @@ const overHttp: readonly Language[] = [
     folder: 'conformance/sdk',
     needs: [[['bun', '--version'], 'Bun']],
     checks: [],
-    // Its fetch takes no certificates.
+    // Bun's fetch does not accept the client's certificates.
     cannotReach: ['secured'],
     examples: ['bun', tour],
     runner: ['bun', 'dist/typescript-runner.js'],
@@ -68,7 +68,7 @@ const overHttp: readonly Language[] = [
       'scripted',
       'two scripted',
       'self-signed',
-      'nobody',
+      'unreachable',
       'not http',
       'cluster',
       'sharded',
@@ -127,7 +127,10 @@ const overHttp: readonly Language[] = [
 
 const speakFrames = ['typescript', 'python', 'java', 'rust'];
 
-/** A client that speaks frames runs the cases a second time, from the package that the first run built. */
+/**
+ * Clients that support the frame protocol run the cases a second time, reusing the first run's
+ * build.
+ */
 export const languages: readonly Language[] = overHttp.flatMap((language) => {
   if (!speakFrames.includes(language.name)) return [language];
   const { name, folder, needs, runner } = language;
@@ -137,7 +140,7 @@ export const languages: readonly Language[] = overHttp.flatMap((language) => {
   ];
 });
 
-/** What the language lacks on this machine, or undefined. */
+/** Returns the first missing toolchain requirement, if any. */
 export function missingTool({ needs }: Language): string | undefined {
   return needs.find(
     ([[program, ...args]]) => spawnSync(program, args, { stdio: 'ignore' }).status !== 0,

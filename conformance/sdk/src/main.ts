@@ -31,7 +31,7 @@ const unknown = positionals.filter((given) => !languages.some((each) => means(gi
 if (values.help || unknown.length > 0) {
   if (unknown.length > 0) {
     const known = languages.map(({ name }) => name).join(', ');
-    console.error(`There is no client for ${unknown.join(', ')}; there are: ${known}.\n`);
+    console.error(`Unknown client ${unknown.join(', ')}; available: ${known}.\n`);
   }
   console.error(usage);
   process.exit(values.help ? 0 : 2);
@@ -51,7 +51,7 @@ async function withServer<R>(name: string, use: (url: string) => Promise<R>): Pr
   }
 }
 
-/** Another program may take the port between the search for one and the start, so this tries again. */
+/** Retries, because another process may take the free port before the server binds it. */
 async function startServer(place: string, attempts = 3): Promise<ServerProcess> {
   const [port] = await freePorts(1);
   const options = { folder: place, port: port!, config: { engine: 'memory' } };
@@ -95,14 +95,12 @@ async function test(language: Language): Promise<boolean> {
       notIn[name.split(' ')[0]!] === undefined && !language.cannotReach?.includes(server),
   );
   if (mine.length === 0) return true;
-  const faults = await withServer(name, (url) =>
+  const failures = await withServer(name, (url) =>
     runCases(language, { cases: mine, url, folder, reference }),
   );
-  for (const fault of faults) console.log(fault);
-  console.log(
-    `${name}: ${mine.length - faults.length} of ${mine.length} cases give what they should`,
-  );
-  return faults.length === 0;
+  for (const fault of failures) console.log(fault);
+  console.log(`${name}: ${mine.length - failures.length} of ${mine.length} cases passed`);
+  return failures.length === 0;
 }
 
 const failed: string[] = [];

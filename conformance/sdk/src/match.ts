@@ -1,8 +1,9 @@
 import { compareValues, type Value, type ValueObject } from '@themisdb/base';
 
 /**
- * Where `got` is not what a case wants, or undefined. Objects may have more members than wanted, and an
- * absent member is null. `{"$contains": "part"}` wants a text with that part; all else is equal.
+ * Describes the first mismatch between `want` and `got`, or returns undefined. Objects may have
+ * extra properties, and a missing property equals null. `{"$contains": "part"}` matches a
+ * substring.
  */
 export function difference(want: Value, got: Value | undefined, path = ''): string | undefined {
   const actual = got ?? null;
@@ -22,13 +23,15 @@ export function difference(want: Value, got: Value | undefined, path = ''): stri
   return `${path === '' ? '' : `${path} is `}${show(actual)}, not ${show(want)}`;
 }
 
-// They differ from run to run.
+// The names of properties whose values differ between runs.
 const volatile =
   /^(_rev|_old_rev|token|timestamp|next|id|message|executionTimeMs|peakMemoryUsage|planCached|previous_rev|position|details|created|ref|version|leader_url)$/;
 
 const randomUuid = /[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 
-/** `value` without what differs from run to run: equal in all languages. */
+/**
+ * Removes nondeterministic parts from `value`, so that results can be compared across languages.
+ */
 export function stable(value: Value): Value {
   if (Array.isArray(value)) return value.map(stable);
   if (typeof value === 'string') return value.replaceAll(randomUuid, 'a random uuid');

@@ -17,7 +17,7 @@ export interface CasesRun {
   readonly cases: readonly Case[];
   /** Address of a real server without data. */
   readonly url: string;
-  /** For the file that the runner reads. */
+  /** The folder for the runner's input file. */
   readonly folder: string;
   /** The results of the language that ran first, by case. Others must give the same. */
   readonly reference: Map<string, { readonly language: string; readonly results: Value }>;
@@ -31,29 +31,29 @@ interface Stage {
   stop?(): Promise<void> | void;
 }
 
-/** Runs the cases in one language, one kind of server after the other; returns a sentence for each that failed. */
+/** Runs the cases in one language, grouped by server type. Returns a message for each failure. */
 export async function runCases(language: Language, run: CasesRun): Promise<string[]> {
-  const faults: string[] = [];
+  const failures: string[] = [];
   for (const kind of new Set(run.cases.map(({ server }) => server))) {
     const cases = run.cases.filter(({ server }) => server === kind);
     const part = { ...run, cases, folder: mkdtempSync(join(run.folder, 'cases-')) };
     const stage = await startStage(kind, part);
     try {
-      faults.push(...(await runOn(stage, language, part)));
+      failures.push(...(await runOn(stage, language, part)));
     } finally {
       await stage.stop?.();
       rmSync(part.folder, { recursive: true, force: true });
     }
   }
-  return faults;
+  return failures;
 }
 
 async function startStage(kind: Case['server'], { cases, url, folder }: CasesRun): Promise<Stage> {
   switch (kind) {
     case undefined:
       return { urls: [url] };
-    case 'nobody':
-      // The port of a service that nobody runs any more.
+    case 'unreachable':
+      // The obsolete discard port, which should refuse connections.
       return { urls: ['http://127.0.0.1:9'] };
     case 'not http': {
       const server = createServer((socket) =>
@@ -125,7 +125,7 @@ function faultOf(
   language: Language,
   run: CasesRun,
 ): string | undefined {
-  if (results === undefined) return 'the runner ended before it';
+  if (results === undefined) return 'the runner exited before this case';
   return (
     wrongResult(each, results) ??
     wrongRequests(each, seen) ??
@@ -134,7 +134,7 @@ function faultOf(
   );
 }
 
-/** The case without what it wants, which is no business of the runner. */
+/** Strips the expectations from a case, because runners only report results. */
 function forRunner({ id, namespace, steps }: Case): object {
   return { id, namespace, steps: steps.map(({ want: _, ...step }) => step) };
 }
@@ -174,7 +174,7 @@ function wrongRequests({ seen }: Case, requests: readonly ValueObject[]): string
   return difference(seen, capped, 'requests');
 }
 
-/** A client falls back to HTTP in silence, so a run over frames has to show that it was one. */
+/** Checks that the expected protocol was used, because clients fall back to HTTP silently. */
 function wrongProtocol(
   each: Case,
   [first]: readonly ValueObject[],

@@ -2,16 +2,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Value, ValueObject } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 
-/** One answer: with `hang_up` the connection ends after what `body` has, which may be nothing. */
-export interface ScriptedAnswer {
+/**
+ * A scripted response. With `hang_up`, the connection is closed after `body`, which may be empty.
+ */
+export interface ScriptedResponse {
   readonly status?: number;
-  /** `$node1` and `$node2` in it stand for the addresses of the servers. */
+  /** `$node1` and `$node2` are replaced with the server addresses. */
   readonly body?: Value;
   /** Sent as it is, in place of `body`. */
   readonly text?: string;
   readonly hang_up?: boolean;
   readonly delay_ms?: number;
-  /** The header `X-Themis-Token`. */
+  /** The header `X-Themis-Commit-Token`. */
   readonly token?: string;
   /** The header `X-Themis-Shard-Map`. */
   readonly shard_map?: string;
@@ -20,7 +22,7 @@ export interface ScriptedAnswer {
 }
 
 export interface ScriptedRequest {
-  /** Which server was asked, from 1. */
+  /** The one-based number of the server that received the request. */
   readonly node: number;
   readonly protocol: 'http' | 'frames';
   readonly method: string;
@@ -35,39 +37,39 @@ export interface Reply {
   readonly hangsUp: boolean;
 }
 
-/** Answers what a case says, whatever is asked, and remembers the requests. The last answer is repeated. */
+/** Replays a case's responses in order and records the requests. The last response repeats. */
 export class Script {
   readonly seen: ValueObject[] = [];
   readonly refusesFrames: boolean;
-  readonly #answers: readonly ScriptedAnswer[];
+  readonly #responses: readonly ScriptedResponse[];
   readonly #urls: readonly string[];
   #lastMs: number | undefined;
 
   constructor(
-    source: { readonly answers?: readonly ScriptedAnswer[]; readonly refuses_frames?: boolean },
+    source: { readonly responses?: readonly ScriptedResponse[]; readonly refuses_frames?: boolean },
     urls: readonly string[],
   ) {
-    this.#answers = source.answers ?? [];
+    this.#responses = source.responses ?? [];
     this.refusesFrames = source.refuses_frames === true;
     this.#urls = urls;
   }
 
   async reply(request: ScriptedRequest): Promise<Reply> {
-    const answer = this.#answers[Math.min(this.seen.length, this.#answers.length - 1)]!;
+    const response = this.#responses[Math.min(this.seen.length, this.#responses.length - 1)]!;
     this.#remember(request);
-    if (answer.delay_ms !== undefined) await sleep(answer.delay_ms);
-    const text = answer.text ?? (answer.body === undefined ? '' : stringifyJson(answer.body));
+    if (response.delay_ms !== undefined) await sleep(response.delay_ms);
+    const text = response.text ?? (response.body === undefined ? '' : stringifyJson(response.body));
     return {
-      status: answer.status ?? 200,
+      status: response.status ?? 200,
       headers: {
-        ...(answer.token === undefined ? {} : { 'x-themis-token': answer.token }),
-        ...(answer.shard_map === undefined ? {} : { 'x-themis-shard-map': answer.shard_map }),
-        ...(answer.leader === undefined
+        ...(response.token === undefined ? {} : { 'x-themis-commit-token': response.token }),
+        ...(response.shard_map === undefined ? {} : { 'x-themis-shard-map': response.shard_map }),
+        ...(response.leader === undefined
           ? {}
-          : { 'x-themis-leader': this.#urls[answer.leader - 1]! }),
+          : { 'x-themis-leader': this.#urls[response.leader - 1]! }),
       },
       body: text.replaceAll(/\$node(\d)/g, (_, node: string) => this.#urls[Number(node) - 1]!),
-      hangsUp: answer.hang_up === true,
+      hangsUp: response.hang_up === true,
     };
   }
 

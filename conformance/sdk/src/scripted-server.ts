@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import type { AddressInfo, Socket } from 'node:net';
 import { isThemisError, silentLog } from '@themisdb/base';
 import { openChannel, SocketConnection, type CallHandler } from '@themisdb/channel';
-import { decodeRequest, encodeAnswer, framesProtocol } from '@themisdb/protocol';
+import { decodeRequest, encodeResponse, framesProtocol } from '@themisdb/protocol';
 import { makeNodeEnv } from '@themisdb/server';
 import type { Script } from './script.ts';
 
@@ -24,7 +24,7 @@ export class ScriptedServer {
     this.#scripts = scripts;
     this.#node = node;
     const listener = (request: IncomingMessage, response: ServerResponse): void =>
-      void this.#answer(request, response);
+      void this.#response(request, response);
     const read = (name: string): Buffer =>
       readFileSync(new URL(`../testdata/${name}`, import.meta.url));
     this.#scheme = isSecure ? 'https' : 'http';
@@ -55,7 +55,7 @@ export class ScriptedServer {
     return this.#scripts.get(String(headers['x-themis-namespace']));
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #response(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const script = this.#scriptOf(request);
     if (script === undefined) return void response.writeHead(500).end('no such case');
     const asked = { method: request.method!, path: request.url!, headers: request.headers };
@@ -98,7 +98,7 @@ export class ScriptedServer {
         protocol: 'frames',
       });
       if (hangsUp) socket.destroy();
-      return encodeAnswer(status, Object.entries(headers).flat(), Buffer.from(body));
+      return encodeResponse(status, Object.entries(headers).flat(), Buffer.from(body));
     };
     try {
       await openChannel(connection, {

@@ -9,9 +9,8 @@ import { freePorts, ServerProcess } from '@themisdb/testing/server-process';
 const cluster = 'sdks';
 
 /**
- * A server with certificates and users. A case says who its client is, by `client.as`: `operator` (by
- * certificate), `editor` (name and password), `viewer` (API key), or `stranger`, who has nothing but the
- * authority's certificate.
+ * A server with TLS and users. `client.as` selects a case's identity: `operator` (certificate),
+ * `editor` (password), `viewer` (API key), or `anonymous` (no credentials).
  */
 export class SecuredServer {
   readonly url: string;
@@ -30,7 +29,7 @@ export class SecuredServer {
     const node = nodeFiles(authorities, { cluster, node: 1, hosts: ['127.0.0.1'], nowMs });
     const admin = clientFiles(authorities, { kind: 'operator', cluster, name: 'admin' }, nowMs);
     const operator = write(join(folder, 'admin'), admin);
-    const stranger = write(join(folder, 'anybody'), { 'root.crt': admin['root.crt']! });
+    const anonymous = write(join(folder, 'anybody'), { 'root.crt': admin['root.crt']! });
     const [port] = await freePorts(1);
     const config = {
       engine: 'memory',
@@ -46,7 +45,7 @@ export class SecuredServer {
       const editor = await addUser(client, { name: 'anna', role: 'editor' });
       const viewer = await addUser(client, { name: 'tim', role: 'viewer' });
       const expired = await addKey(client, { user: 'tim', expires_in_ms: 1000 });
-      await untilRefused(new ThemisClient({ url, certs: stranger, auth: { token: expired } }));
+      await untilRefused(new ThemisClient({ url, certs: anonymous, auth: { token: expired } }));
       return new SecuredServer(server, url, {
         operator: { certs: operator },
         'signing operator': { certs: operator, ...signer(operator, admin) },
@@ -54,16 +53,16 @@ export class SecuredServer {
           certs: operator,
           ...foreignSigner(folder),
         },
-        editor: { certs: stranger, user: 'anna', password: editor },
-        viewer: { certs: stranger, token: await addKey(client, { user: 'tim' }) },
-        'expired key': { certs: stranger, token: expired },
+        editor: { certs: anonymous, user: 'anna', password: editor },
+        viewer: { certs: anonymous, token: await addKey(client, { user: 'tim' }) },
+        'expired key': { certs: anonymous, token: expired },
         'expired key and its successor': {
-          certs: stranger,
+          certs: anonymous,
           token: expired,
           renewed_token: await addKey(client, { user: 'anna' }),
         },
-        'wrong password': { certs: stranger, user: 'tim', password: `${viewer}x` },
-        stranger: { certs: stranger },
+        'wrong password': { certs: anonymous, user: 'tim', password: `${viewer}x` },
+        anonymous: { certs: anonymous },
       });
     } catch (error) {
       await server.kill();
@@ -73,7 +72,7 @@ export class SecuredServer {
     }
   }
 
-  /** The options of a client with `as` replaced by what proves it. */
+  /** Replaces `as` in the client options with that identity's credentials. */
   optionsOf({ as, ...options }: ValueObject): ValueObject {
     return { ...options, ...this.#who[String(as)] };
   }
@@ -91,7 +90,7 @@ export function foreignSigner(folder: string): ValueObject {
   return signer(write(join(folder, 'foreign'), files), files);
 }
 
-/** TypeScript takes the texts, as it must in browsers; the others take the folder. */
+/** TypeScript takes PEM strings, as it must in browsers. The other clients take the folder. */
 function signer(folder: string, files: Files): ValueObject {
   return { operator: { folder, cert: files['client.crt']!, key: files['client.key']! } };
 }

@@ -24,7 +24,7 @@ await test('the samples of the README work', () => {
   assert.match(printed, /^Ada\n[^]*FILTER doc.age >= @p1[^]*COLLECTION_NOT_FOUND/);
 });
 
-await test('a program goes on after it has closed a connection for frames', () => {
+await test('a program continues after it has closed a connection for frames', () => {
   const program = `import { ThemisClient } from '@themisdb/client';
     const client = new ThemisClient({ url: '${url}', protocol: 'frames' });
     await client.collections();

@@ -24,7 +24,7 @@ import type {
 import { collectionUuidNamespace, parseUrn, uuidOfKey } from '@themisdb/protocol';
 import { loadTokenHash } from '@themisdb/sharding';
 
-// What the runners of the TypeScript client have in common, on Node, Bun and Deno and in a browser. README.md
+// The code shared by the TypeScript runners for Node.js, Bun, Deno and browsers. README.md
 // explains the steps.
 
 interface RunnerCase {
@@ -152,7 +152,10 @@ class Run {
     return result;
   }
 
-  /** Replaces `$name.member` by what an earlier step saved, and `{"$value": …}` by what JSON cannot express. */
+  /**
+   * Resolves references to saved results, and `$value` placeholders for values that JSON cannot
+   * express.
+   */
   #resolve(value: unknown): unknown {
     if (typeof value === 'string' && value.startsWith('$')) return this.#lookUp(value.slice(1));
     if (Array.isArray(value)) return value.map((each) => this.#resolve(each));
@@ -303,7 +306,10 @@ class Run {
     }
   }
 
-  /** Runs the steps in one transaction; those with `once` outside of it, and only at the first attempt. */
+  /**
+   * Runs the steps in a transaction. Steps marked `once` run outside it, on the first attempt
+   * only.
+   */
   async #transaction(steps: readonly Step[]): Promise<number> {
     let attempts = 0;
     await this.#client.transaction(async (transaction) => {
@@ -332,7 +338,7 @@ const inexpressible: Readonly<Record<string, unknown>> = {
 
 const seriesPlace = ['collection', 'tags', 'from', 'to'];
 
-/** Some members of a step, if it has them. */
+/** Picks the named properties that the step defines. */
 function given(step: Step, names: readonly string[]): object {
   return Object.fromEntries(Object.entries(step).filter(([name]) => names.includes(name)));
 }
@@ -360,7 +366,7 @@ function factsOf({ code, kind, retryable, message, position }: ThemisError): obj
   return { code, kind, retryable, message, ...(position === undefined ? {} : { position }) };
 }
 
-/** Does the steps of a case; returns the line of JSON that all runners print. */
+/** Runs a case, and returns its results as one line of JSON. */
 export async function runCase(text: string): Promise<string> {
   const { id, ...source } = parseJson(text) as unknown as RunnerCase;
   const run = new Run({ id, ...source });

@@ -1,6 +1,6 @@
 import type { ThemisClient } from '@themisdb/client';
 
-// Changes that belong together, and following them.
+// Transactions and the change feed.
 
 interface Account {
   readonly euros: number;
@@ -11,7 +11,7 @@ export async function transfer(client: ThemisClient): Promise<void> {
   await accounts.put('ada', { euros: 100 });
   await accounts.put('bob', { euros: 50 });
   await client.transaction(async (tx) => {
-    // Runs again after a conflict.
+    // The callback is retried after a conflict.
     const [ada, bob] = await tx.collection<Account>('accounts').batchGet(['ada', 'bob']);
     await tx.patch('accounts/ada', { euros: ada!.euros - 30 });
     await tx.patch('accounts/bob', { euros: bob!.euros + 30 });
@@ -29,9 +29,9 @@ export async function changeFeed(client: ThemisClient): Promise<void> {
   for await (const change of client.changes({ collection: 'users' })) {
     console.log(change.operation);
     token = change.token;
-    break; // without this it goes on for ever
+    break; // otherwise the feed waits for more changes
   }
-  // After a restart, go on behind the last change that was handled.
+  // After a restart, resume after the last change that was handled.
   for await (const change of client.changes({ after: token, collection: 'users' })) {
     console.log(`${change.operation} to ${String(change.document?.['age'])}`);
     break;

@@ -1,6 +1,6 @@
 import { hasCode, type ThemisClient } from '@themisdb/client';
 
-// Documents: one, many, and what happens when two want the same.
+// Documents: single and batch operations, and concurrent updates.
 
 interface User {
   readonly name: string;
@@ -19,9 +19,9 @@ export async function writeAndRead(client: ThemisClient): Promise<void> {
 
 export async function manyAtOnce(client: ThemisClient): Promise<void> {
   const users = await client.createCollection({ name: 'users' });
-  const answer = await users.batchPut([{ _key: 'ada' }, { _key: '' }, { _key: 'bob' }]);
-  const codes = answer.results.flatMap((each) => ('error' in each ? [each.error.code] : []));
-  console.log(`${answer.written} written, failed: ${codes.join(', ')}`);
+  const result = await users.batchPut([{ _key: 'ada' }, { _key: '' }, { _key: 'bob' }]);
+  const codes = result.results.flatMap((each) => ('error' in each ? [each.error.code] : []));
+  console.log(`${result.written} written, failed: ${codes.join(', ')}`);
   const [ada, tim] = await users.batchGet(['ada', 'tim']);
   console.log(`ada ${ada ? 'is there' : 'is missing'}, tim ${tim ? 'is there' : 'is missing'}`);
 }
@@ -29,14 +29,14 @@ export async function manyAtOnce(client: ThemisClient): Promise<void> {
 export async function bulkImport(client: ThemisClient): Promise<void> {
   const numbers = await client.createCollection({ name: 'numbers' });
   const lines = Array.from({ length: 1000 }, (_, n) => `${JSON.stringify({ n })}\n`);
-  const answer = await numbers.import(lines.join(''));
-  console.log(`${answer.created} created`);
+  const result = await numbers.import(lines.join(''));
+  console.log(`${result.created} created`);
 }
 
 export async function conditionalWrite(client: ThemisClient): Promise<void> {
   const users = await client.createCollection({ name: 'users' });
   const read = await users.put('ada', { age: 36 });
-  await users.patch('ada', { age: 37 }); // somebody else is faster
+  await users.patch('ada', { age: 37 }); // another client updates the document first
   try {
     await users.patch('ada', { age: 40 }, { ifMatch: read._rev });
   } catch (error) {
@@ -49,7 +49,7 @@ export async function idempotentWrite(client: ThemisClient): Promise<void> {
   const orders = await client.createCollection({ name: 'orders' });
   const once = { idempotencyKey: 'cart-17' };
   await orders.insert({ item: 'book' }, once);
-  await orders.insert({ item: 'book' }, once); // such as a button that was pressed twice
+  await orders.insert({ item: 'book' }, once); // a retry, for example after a double click
   console.log(`${(await orders.info({ exactCount: true })).count} order`);
 }
 

@@ -10,7 +10,7 @@ import {
   writeAndRead,
 } from './documents.ts';
 import { graph, places, texts, timeSeries, vectors, wordsAndVectors } from './models.ts';
-import { bindValues, earlierMoment, groups, rowByRow, upsert } from './queries.ts';
+import { bindValues, timeTravel, groups, rowByRow, upsert } from './queries.ts';
 import { errors, schema, uniqueValues } from './rules.ts';
 
 const examples: Readonly<Record<string, (client: ThemisClient) => Promise<void>>> = {
@@ -24,7 +24,7 @@ const examples: Readonly<Record<string, (client: ThemisClient) => Promise<void>>
   'row by row': rowByRow,
   groups,
   upsert,
-  'earlier moment': earlierMoment,
+  'time travel': timeTravel,
   graph,
   vectors,
   texts,
@@ -39,8 +39,8 @@ const examples: Readonly<Record<string, (client: ThemisClient) => Promise<void>>
 };
 
 /**
- * Runs the examples, or those named: `node examples/dist/client-tour/main.js "time series"`. They talk to the
- * server at THEMIS_URL, or to http://127.0.0.1:8080, each in a namespace of its own.
+ * Runs all examples, or only the named ones: `node examples/dist/client-tour/main.js "time series"`.
+ * They connect to THEMIS_URL (default http://127.0.0.1:8080), and each uses its own namespace.
  */
 async function main(names: readonly string[]): Promise<void> {
   const client = new ThemisClient({ url: process.env['THEMIS_URL'] });

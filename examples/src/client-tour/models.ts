@@ -1,6 +1,6 @@
 import { aql, type ThemisClient } from '@themisdb/client';
 
-// Graphs, vectors, texts, time series and places in the same database.
+// Graphs, vectors, full-text search, time series and geospatial data in one database.
 
 export async function graph(client: ThemisClient): Promise<void> {
   const people = await client.createCollection({ name: 'people' });

@@ -1,6 +1,6 @@
 import { aql, type Collection, type ThemisClient } from '@themisdb/client';
 
-// AQL: values, pages, groups, changes, and the past.
+// AQL: bind parameters, cursors, grouping, upserts and time travel.
 
 async function people(client: ThemisClient): Promise<Collection> {
   const users = await client.createCollection({ name: 'users' });
@@ -20,7 +20,7 @@ export async function bindValues(client: ThemisClient): Promise<void> {
 }
 
 export async function rowByRow(client: ThemisClient): Promise<void> {
-  // Fetches pages as they are needed, and gives up the others when the loop is left.
+  // The cursor fetches pages on demand and closes when the loop exits.
   for await (const row of client.query<number>('FOR i IN 1..100000 RETURN i')) {
     console.log(row);
     if (row === 3) break;
@@ -46,7 +46,7 @@ export async function upsert(client: ThemisClient): Promise<void> {
   for (let i = 0; i < 3; i++) console.log(await client.query<number>(query).first());
 }
 
-export async function earlierMoment(client: ThemisClient): Promise<void> {
+export async function timeTravel(client: ThemisClient): Promise<void> {
   const prices = await client.createCollection({ name: 'prices' });
   const before = await prices.put('tea', { euros: 2 });
   await prices.patch('tea', { euros: 3 });

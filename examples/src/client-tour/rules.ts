@@ -1,6 +1,6 @@
 import { isThemisError, type ThemisClient } from '@themisdb/client';
 
-// Rules that hold for every write, and errors that say what is wrong.
+// Schema validation, unique constraints and error handling.
 
 export async function schema(client: ThemisClient): Promise<void> {
   const rule = { type: 'object', required: ['name'] };

@@ -1,15 +1,14 @@
 import type { Numeric } from '@themisdb/base';
 
 /**
- * The syntax tree that the parser creates and all later stages read. Nodes are immutable (frozen by the
- * parser), plain data, and told apart by `type`. Every property of a node is always present, with
- * `undefined` where the query says nothing, so that nodes of one type share one shape.
+ * The AQL syntax tree. Nodes are frozen plain data, discriminated by `type`. Every property is always present, and
+ * `undefined` if the query omits it, so that all nodes of one type share a shape.
  *
- * Names are not resolved here: a `Reference` may turn out to be a variable, a collection, or one of
- * the pseudo variables NEW, OLD and CURRENT; the planner knows the scopes and the catalog.
+ * Names are not resolved here. A `Reference` can be a variable, a collection, or one of the pseudo-variables NEW, OLD
+ * and CURRENT. The binder resolves it from the scopes and the catalog.
  */
 
-/** Where a node stands in the query text: UTF-16 offsets, `end` exclusive. */
+/** A node's position in the query text, in UTF-16 offsets. `end` is exclusive. */
 export interface Span {
   readonly start: number;
   readonly end: number;
@@ -32,17 +31,17 @@ export interface Query extends NodeBase {
   readonly withCollections: readonly CollectionRef[];
   /** Never empty; ends with `Return` or a data modification. */
   readonly clauses: readonly Clause[];
-  /** What the parser took in another way than it is written. */
+  /** Warnings about literals that the parser could not represent exactly. */
   readonly warnings: readonly ParseWarning[];
 }
 export interface ParseWarning {
-  /** A code of the error catalogue. */
+  /** A code from the error catalog. */
   readonly code: string;
   readonly message: string;
 }
 export type QueryMode = 'run' | 'explain' | 'profile';
 
-/** A collection at a place where only a collection may stand. */
+/** A collection, in a position where the grammar only allows a collection. */
 export type CollectionRef = CollectionName | CollectionParameter;
 
 export interface CollectionName extends NodeBase {
@@ -63,14 +62,14 @@ export interface Variable extends NodeBase {
   readonly name: string;
 }
 
-/** What FOR and LET declare: one variable, or the parts of a value. */
+/** The target of a FOR or LET: a variable or a destructuring pattern. */
 export type Target = Variable | Pattern;
 
-/** `[first, , third]` or `{name, age: years}`: takes a value apart. */
+/** A destructuring pattern, such as `[first, , third]` or `{name, age: years}`. */
 export interface Pattern extends NodeBase {
   readonly type: 'Pattern';
   readonly kind: 'array' | 'object';
-  /** In the order of the text; places left empty have no part. */
+  /** In source order. Skipped positions have no part. */
   readonly parts: readonly PatternPart[];
 }
 
@@ -151,7 +150,7 @@ export interface PathSearch extends NodeBase {
   /** SHORTEST_PATH yields vertex and edge; the other kinds one path, held by `vertex`. */
   readonly vertex: Variable;
   readonly edge: Variable | undefined;
-  /** ArangoDB has it with K_PATHS only; the grammar takes it with every kind. */
+  /** ArangoDB only allows a depth with K_PATHS, but this grammar accepts it with every kind. */
   readonly depth: Expression | undefined;
   readonly direction: Direction;
   readonly start: Expression;
@@ -300,7 +299,7 @@ export interface Upsert extends NodeBase {
   readonly searchKind: 'example' | 'filter';
   readonly insert: Expression;
   readonly modifyKind: 'UPDATE' | 'REPLACE';
-  /** `OLD` in here is the document found. */
+  /** The update expression, in which `OLD` is the matched document. */
   readonly modify: Expression;
   readonly collection: CollectionRef;
   readonly options: ObjectLiteral | undefined;
@@ -416,13 +415,12 @@ export interface Index extends NodeBase {
 }
 
 /**
- * `source[*]tail`. For each element of `source` (after flattening `levels - 1` levels) that passes
- * `filter`, within `limit`, takes `projection` (or the element itself), then `body`, where
- * `ExpansionItem` stands for that value. `CURRENT` in filter, limit and projection is the element.
+ * An array expansion, `source[*]tail`. It flattens `source` by `levels - 1` levels, and applies `filter` and `limit`.
+ * Each remaining element is mapped through `projection`, if any, and then through `body`, in which `ExpansionItem`
+ * denotes the value. In the filter, limit and projection, `CURRENT` is the element.
  *
- * `a[*].b[*].c` nests: the inner expansion is in the outer one's body. In `a[*].b[*].c[*]` that body is
- * an expansion of `b[*].c`. `[**]` and parentheses end the chain: what stands before is evaluated first
- * and is the `source`.
+ * In `a[*].b[*].c`, the inner expansion is nested in the outer one's body. In `a[*].b[*].c[*]`, that body is an
+ * expansion of `b[*].c`. `[**]` and parentheses end the chain: the preceding expression becomes the `source`.
  */
 export interface Expansion extends NodeBase {
   readonly type: 'Expansion';
@@ -432,7 +430,7 @@ export interface Expansion extends NodeBase {
   readonly filter: Expression | undefined;
   readonly limit: InlineLimit | undefined;
   readonly projection: Expression | undefined;
-  /** A chain of accesses that ends in `ExpansionItem`; just that when nothing follows the `]`. */
+  /** A chain of accesses on `ExpansionItem`, or only the item if nothing follows the `]`. */
   readonly body: Expression;
 }
 
@@ -442,14 +440,14 @@ export interface InlineLimit extends NodeBase {
   readonly count: Expression;
 }
 
-/** The current element of the innermost `Expansion` in whose body it stands. */
+/** The current element of the innermost `Expansion` whose body contains this node. */
 export interface ExpansionItem extends NodeBase {
   readonly type: 'ExpansionItem';
 }
 
 /**
- * `source[? quantifier FILTER condition]`: whether as many elements as the quantifier says (at
- * least one without it) satisfy the condition; `CURRENT` is the element. `[?]` asks for any element.
+ * `source[? quantifier FILTER condition]`: whether the quantified number of elements (by default, at least one) satisfy
+ * the condition, in which `CURRENT` is the element. `[?]` tests for a non-empty array.
  */
 export interface ArrayTest extends NodeBase {
   readonly type: 'ArrayTest';
@@ -531,7 +529,7 @@ export interface FunctionCall extends NodeBase {
   readonly arguments: readonly Expression[];
 }
 
-/** A query in parentheses, or standing as a function argument: an array of its results. */
+/** A query in parentheses or as a function argument. Its value is the array of its results. */
 export interface Subquery extends NodeBase {
   readonly type: 'Subquery';
   readonly clauses: readonly Clause[];
@@ -546,7 +544,7 @@ export interface Satisfies extends NodeBase {
   readonly condition: Expression;
 }
 
-/** The nodes that are neither query, clause nor expression but part of one. */
+/** Nodes that are only parts of a query, clause or expression. */
 export type PartNode =
   | CollectionName
   | Variable

@@ -12,9 +12,9 @@ export interface ParseLimits {
   /** Length of the text in UTF-16 units. */
   readonly textLengthMax: number;
   readonly tokensMax: number;
-  /** Parentheses, brackets, subqueries and prefix operators inside one another. */
+  /** The maximum nesting of parentheses, brackets, subqueries and prefix operators. */
   readonly nestingMax: number;
-  /** Levels of the tree, which chains like `a + b + c` deepen as well. */
+  /** The maximum depth of the tree, which also grows with chains such as `a + b + c`. */
   readonly treeDepthMax: number;
   /** Clauses of one query or subquery. */
   readonly clausesMax: number;
@@ -26,7 +26,7 @@ export interface Grammar {
   clauses(cursor: Cursor): readonly Clause[];
 }
 
-/** What stands between the commas of an array, an object or the arguments of a call. */
+/** An element of an array, an object or an argument list. */
 export type Element = Expression | Property;
 
 interface ParsedElement {
@@ -37,8 +37,8 @@ interface ParsedElement {
 }
 
 /**
- * The parser's place in the tokens: looking, stepping, failing. The grammar files hold no state of
- * their own.
+ * The parser's position in the token stream, with methods to peek, advance and report errors. It holds all parser
+ * state.
  */
 export class Cursor {
   readonly text: string;
@@ -48,24 +48,21 @@ export class Cursor {
   kind: number;
   /** Offset of the current token. */
   start: number;
-  /** End of the token before. */
+  /** The end offset of the previous token. */
   lastEnd = 0;
   /**
    * While set, an `IN` that can name the target collection of a data modification ends the
    * expression. Unset inside brackets of any kind.
    */
   stopAtTarget = false;
-  /**
-   * An upper bound of the height of the tree parsed last: see `parseExpression`, which alone resets
-   * it.
-   */
+  /** An upper bound on the height of the most recently parsed tree. Only `parseExpression` resets it. */
   height = 0;
   readonly warnings: ParseWarning[] = [];
   #nesting = 0;
   #index = 0;
   readonly #tokens: Tokens;
 
-  /** Elements of long lists that `parseInPieces` has parsed already, by the index of their first token. */
+  /** Elements of long lists that `parseIncrementally` has parsed already, by the index of their first token. */
   readonly #parsed = new Map<number, ParsedElement>();
 
   constructor(tokens: Tokens, limits: ParseLimits, grammar: Grammar) {
@@ -77,9 +74,9 @@ export class Cursor {
     this.start = this.#tokens.starts[0]!;
   }
 
-  // Looking and stepping
+  // Peeking and advancing
 
-  /** Kind of the token `ahead` places on; `T.End` past the end. */
+  /** The kind of the token `ahead` positions further on, or `T.End` past the end. */
   peek(ahead: number): number {
     return this.#tokens.kinds[this.#index + ahead] ?? T.End;
   }
@@ -93,7 +90,7 @@ export class Cursor {
     return this.#index;
   }
 
-  /** Goes to a token and forgets everything that was open: for recovery after a failure. */
+  /** Moves to a token and resets the nesting state, for error recovery. */
   seek(index: number): void {
     this.#index = index;
     this.kind = this.#tokens.kinds[index]!;
@@ -103,14 +100,14 @@ export class Cursor {
     this.stopAtTarget = false;
   }
 
-  /** Remembers what `parse` makes of the tokens from `start` to `end`, unless it stops elsewhere. */
+  /** Parses and caches the element from token `start` to `end`. It is not cached if parsing stops at another token. */
   parseElement(start: number, end: number, parse: (cursor: Cursor) => Element): void {
     this.seek(start);
     const element = parse(this);
     if (this.#index === end) this.#parsed.set(start, { element, end, height: this.height });
   }
 
-  /** The element at hand if it has been parsed already; steps over it. */
+  /** Consumes and returns the current element, if it is cached. */
   parsedElement<E extends Element>(): E | undefined {
     const known = this.#parsed.get(this.#index);
     if (known === undefined) return undefined;
@@ -143,7 +140,7 @@ export class Cursor {
     return true;
   }
 
-  /** Steps over a token of `kind`, or fails with a message that says why it was expected. */
+  /** Consumes a token of `kind`, or throws an error that includes `why`. */
   expect(kind: number, why: string): void {
     if (this.kind !== kind) this.unexpected(`${shownKind(kind)} ${why}`);
     this.step();
@@ -172,7 +169,7 @@ export class Cursor {
     return Object.freeze({ start, end: this.lastEnd });
   }
 
-  /** `parse` between brackets of some kind, where an `IN` is the operator again. */
+  /** Runs `parse` inside brackets, where `IN` is always an operator. */
   bracketed<R>(parse: (cursor: Cursor) => R): R {
     const outerStop = this.stopAtTarget;
     this.stopAtTarget = false;
@@ -183,7 +180,7 @@ export class Cursor {
 
   // Token values
 
-  /** The name at the current token, quoted or not; steps over it. */
+  /** Consumes a quoted or unquoted name. */
   name(what: string): string {
     if (this.kind === T.Name) {
       const name = this.text.slice(this.start, this.end);
@@ -222,7 +219,7 @@ export class Cursor {
     return value;
   }
 
-  /** The text of the current token from `skip` on; steps over it. */
+  /** Consumes the current token and returns its text without the first `skip` characters. */
   rest(skip: number): string {
     const value = this.text.slice(this.start + skip, this.end);
     this.step();
@@ -254,7 +251,7 @@ export class Cursor {
     this.#nesting--;
   }
 
-  /** One more level on top of the tree parsed last. */
+  /** Adds one level to the height of the current tree, and checks the depth limit. */
   grow(): void {
     if (++this.height > this.limits.treeDepthMax) {
       this.#throw(
@@ -273,9 +270,9 @@ export class Cursor {
     );
   }
 
-  // Failing
+  // Errors
 
-  /** AQL_PARSE at the current token, or at `offset`. */
+  /** Throws AQL_PARSE at the current token, or at `offset`. */
   fail(message: string, offset: number = this.start, details?: Record<string, unknown>): never {
     this.#lexicalFault();
     return this.#throw('AQL_PARSE', message, offset, details);
@@ -286,7 +283,7 @@ export class Cursor {
     return this.#throw('AQL_EMPTY', 'the query is empty', this.start);
   }
 
-  /** "unexpected X, expected Y", with the word that was probably meant. */
+  /** Throws "unexpected X, expected Y", with a suggestion for a likely typo. */
   unexpected(expected: string, candidates: readonly string[] = []): never {
     this.#lexicalFault();
     const found = this.describe();
@@ -345,7 +342,7 @@ export class Cursor {
     return this.fail(`unexpected ${this.describe()}, expected ${what}${this.#quotingHint()}`);
   }
 
-  /** An invalid token is reported before any error of the grammar. */
+  /** Reports an invalid token, which takes precedence over syntax errors. */
   #lexicalFault(): void {
     const { problem } = this.#tokens;
     if (this.kind !== T.Invalid || problem === undefined) return;
@@ -369,7 +366,7 @@ export class Cursor {
   }
 }
 
-/** A list of many thousand numbers may have the same fault in each. */
+/** Warnings are capped, because a list of thousands of numbers may raise the same one for each. */
 const warningsMax = 10;
 
 /** Keywords of SQL and other languages, with their AQL equivalents. */
@@ -390,7 +387,7 @@ function shownKind(kind: number): string {
   return isWord(kind) ? fixedText(kind)! : quoted(fixedText(kind)!);
 }
 
-/** Whether an expression can start with this token; a word before it was then meant as a keyword. */
+/** Whether this token can start an expression, in which case a preceding word was probably meant as a keyword. */
 function startsOperand(kind: number): boolean {
   return (kind >= T.Name && kind <= T.CollectionParam) || kind === T.BraceOpen || isWord(kind);
 }

@@ -17,14 +17,14 @@ test('the reference names the words of the table, and no others', () => {
 });
 
 test('the reference lists the reserved words', () => {
-  const list = /stand: (AGGREGATE[^.]+)\./.exec(reference)![1]!;
+  const list = /key: (AGGREGATE[^.]+)\./.exec(reference)![1]!;
   expect(list.split(/,\s+/)).toEqual([...reservedWords]);
 });
 
-test('the reference tells the limits', () => {
+test('the reference documents the limits', () => {
   const limits = reference.slice(reference.indexOf('## Limits')).replaceAll(',', '');
-  const told = [...limits.matchAll(/\d+/g)].map(Number);
-  expect(told).toEqual([
+  const reported = [...limits.matchAll(/\d+/g)].map(Number);
+  expect(reported).toEqual([
     parseLimits.textLengthMax,
     parseLimits.tokensMax,
     parseLimits.nestingMax,

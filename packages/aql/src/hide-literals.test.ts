@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { hideLiterals } from './hide-literals.ts';
 
-test('a log shows what a query does, and none of the data in it', () => {
+test('hides literals and keeps the structure of the query', () => {
   const query = `FOR u IN users FILTER u.email == "a\\"b" && u.n > 4.5 /* it's Anna */ RETURN u['x']`;
   const shown = 'FOR u IN users FILTER u.email == ? && u.n > ? ? RETURN u[?]';
   expect(hideLiterals(query)).toBe(shown);

@@ -3,8 +3,8 @@ import { highlight, type TokenClass } from './highlight.ts';
 const hidden: ReadonlySet<TokenClass> = new Set(['string', 'number', 'comment', 'invalid']);
 
 /**
- * The text with a question mark for each literal and comment, for logs: they must not repeat data. It may have been cut
- * anywhere.
+ * Replaces each literal and comment with a question mark, so that logs contain no user data. The text may be truncated
+ * at any point.
  */
 export function hideLiterals(text: string): string {
   let out = '';

@@ -54,7 +54,7 @@ test('contextual words by their neighbours', () => {
   ]);
 });
 
-test('any text has tokens; what is none is marked to the end', () => {
+test('tokenizes any text, and marks invalid text up to the end', () => {
   expect(classes('RETURN "open RETURN 1')).toEqual(['RETURN clause', '"open RETURN 1 invalid']);
   expect(classes('/* only */')).toEqual(['/* only */ comment']);
   expect(classes('')).toEqual([]);

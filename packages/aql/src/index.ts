@@ -14,7 +14,7 @@ export {
   type WordInfo,
 } from './keywords.ts';
 export { parse, parseExpression, parseLimits, type ParseOptions } from './parse.ts';
-export { parseInPieces, type PieceOptions } from './parse-in-pieces.ts';
+export { parseIncrementally, type IncrementalParseOptions } from './parse-incrementally.ts';
 export { print, printClause, printExpression, type PrintOptions } from './print.ts';
 export { parseTolerant, type Diagnostic, type TolerantResult } from './parse-tolerant.ts';
 export { positionAt } from './position.ts';

@@ -1,8 +1,7 @@
 /**
- * The words of the language, in one place for the lexer, the error messages, highlighting and
- * completion. Reserved words cannot name variables or collections unless quoted (AQL manual,
- * "Names", ArangoDB 3.12's list); contextual words mean something in one place only and are ordinary
- * names everywhere else.
+ * The reserved words of AQL (as in ArangoDB 3.12, manual section "Names"). They must be quoted to name a variable or
+ * collection. Contextual words, in contrast, are keywords in one position and ordinary names elsewhere. The lexer,
+ * error messages, highlighting and completion all use these lists.
  */
 export const reservedWords = [
   'AGGREGATE',

@@ -1,9 +1,9 @@
 import { hashStep, T, wordKind } from './token.ts';
 
 /**
- * The whole text as tokens, in parallel arrays; the last is `T.End`. Invalid text becomes `T.Invalid`
- * with the reason in `problem`, and lexing stops there: a parser that fails earlier in the text reports
- * its own, earlier fault. Values are decoded when the parser asks (`literal.ts`).
+ * The tokens of a query in parallel arrays, ending with `T.End`. Lexing stops at invalid text, which becomes
+ * `T.Invalid` with the reason in `problem`. The parser can thus still report an earlier syntax error first. Values are
+ * decoded on demand (see `literal.ts`).
  */
 export interface Tokens {
   readonly text: string;
@@ -30,8 +30,8 @@ export function tokenize(text: string, tokensMax: number): Tokens {
   return lexer;
 }
 
-/** As `tokenize`, but yields whenever it has made so many tokens. */
-export function* tokenizeInPieces(
+/** Like `tokenize`, but yields after each batch of tokens. */
+export function* tokenizeIncrementally(
   text: string,
   tokensMax: number,
   tokensTogether: number,
@@ -77,7 +77,7 @@ class Lexer implements Tokens {
     this.#tokensMax = tokensMax;
   }
 
-  /** Makes so many more tokens. Returns whether the text is read to its end, or to its first fault. */
+  /** Lexes up to `tokens` more tokens. Returns true at the end of the text or at the first error. */
   run(tokens: number): boolean {
     const length = this.text.length;
     const countMax = this.kinds.length + tokens;
@@ -181,7 +181,7 @@ class Lexer implements Tokens {
       return this.#invalid(start, 'digits must follow "0x" or "0b"');
     }
     if (first === 48 && (classOf(text.charCodeAt(start + 1)) & digit) !== 0) {
-      return this.#invalid(start, 'a number must not start with a superfluous 0');
+      return this.#invalid(start, 'a number must not have a leading 0');
     }
     if ((classOf(text.charCodeAt(end)) & nameChar) !== 0) {
       return this.#invalid(start, 'a number must not run into a name; put a space between them');
@@ -340,7 +340,7 @@ class Lexer implements Tokens {
   }
 }
 
-/** Space, tab, CR, LF, and what editors paste unseen: no-break space and byte order mark. */
+/** Space, tab, CR and LF, and two invisible characters that get pasted: no-break space and byte order mark. */
 function isSpace(code: number): boolean {
   return (
     code === 32 ||

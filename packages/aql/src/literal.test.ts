@@ -23,7 +23,7 @@ test('numbers: decimal, exponent, hexadecimal, binary', () => {
   expect(number(`0b1${'0'.repeat(32)}`)).toMatch(/at most 32 bits/);
 });
 
-test('integers are exact up to 64 bits; beyond them nothing is lost in silence', () => {
+test('integers are exact up to 64 bits, and losing digits raises a warning', () => {
   expect(number('9007199254740991')).toBe(2 ** 53 - 1);
   expect(number('9007199254740993')).toBe(9007199254740993n);
   expect(number('18446744073709551615')).toBe(2n ** 64n - 1n);

@@ -1,9 +1,6 @@
 import { fromDouble, tryParseInteger, type Numeric } from '@themisdb/base';
 
-/**
- * The values of string and number tokens. Each function gives the value, or a text saying what is
- * wrong and at which offset of the query.
- */
+/** An error from decoding a string or number token, with its offset in the query. */
 export interface LiteralFault {
   readonly offset: number;
   readonly message: string;
@@ -29,7 +26,7 @@ const escapes: Readonly<Record<string, string>> = {
   t: '\t',
 };
 
-/** A backslash before any other character stands for that character, as in ArangoDB. */
+/** As in ArangoDB, an unknown escape sequence denotes the escaped character itself. */
 function decodeEscapes(text: string, start: number, end: number): Decoded<string> {
   let out = '';
   let at = start + 1;
@@ -57,17 +54,17 @@ function decodeEscapes(text: string, start: number, end: number): Decoded<string
 
 const loneSurrogate = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;
 
-/** `textOffset` is where `value` stands in the query when it stands there letter by letter. */
+/** Rejects unpaired surrogates. `textOffset` is the offset of `value` in the query, if it contains no escapes. */
 function wellFormed(value: string, start: number, textOffset: number | undefined): Decoded<string> {
   if (!loneSurrogate.test(value)) return { ok: true, value };
   const offset = textOffset === undefined ? start : textOffset + value.search(loneSurrogate);
-  return { ok: false, offset, message: 'the string holds half of a surrogate pair' };
+  return { ok: false, offset, message: 'the string contains an unpaired surrogate' };
 }
 
 /**
- * Decimal, `0x` or `0b`. As in ArangoDB, the latter two have at most 32 bits, and a number past the
- * doubles is null. Integers are exact up to 64 bits and doubles beyond; a warning says so where that
- * loses digits. A fraction or an exponent says that a double is meant, which rounds as everywhere.
+ * Decodes a decimal, `0x` or `0b` number. As in ArangoDB, the latter two are limited to 32 bits, and a number too large
+ * for a double is null. Integers are exact up to 64 bits. Larger ones become doubles, with a warning if digits are
+ * lost. A number with a fraction or exponent is a double and is rounded silently.
  */
 export function decodeNumber(text: string, start: number, end: number): Decoded<Numeric | null> {
   const raw = text.slice(start, end);

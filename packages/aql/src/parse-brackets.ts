@@ -16,7 +16,7 @@ export function startsClause(kind: number): boolean {
   return queryStarts.has(kind);
 }
 
-/** An argument of a call, or what stands in parentheses. */
+/** Parses a function argument or the contents of parentheses. */
 export function expressionOrQuery(cursor: Cursor): Expression {
   if (!queryStarts.has(cursor.kind)) return cursor.grammar.expression(cursor);
   const { start } = cursor;
@@ -27,7 +27,7 @@ export function expressionOrQuery(cursor: Cursor): Expression {
   return Object.freeze({ type: 'Subquery', span: cursor.span(start), clauses });
 }
 
-/** `(expression)` or `(query)`. A group leaves no node; its span is the inner one. */
+/** `(expression)` or `(query)`. Parentheses create no node and are not part of the span. */
 export function parseGroup(cursor: Cursor, why: string): Expression {
   cursor.expect(T.ParenOpen, '');
   const inner = cursor.bracketed(expressionOrQuery);

@@ -64,7 +64,7 @@ export function requireEnd(cursor: Cursor, clauses: readonly Clause[]): void {
   );
 }
 
-/** The clause at the current token, which `startsClause`; LET may give several. */
+/** Parses the clause at the current token, which must satisfy `startsClause`. LET may produce several nodes. */
 export function parseClause(cursor: Cursor, out: Clause[]): void {
   switch (cursor.kind) {
     case K.FOR:
@@ -145,7 +145,7 @@ function parseSortKey(cursor: Cursor): SortKey {
   return Object.freeze({ type: 'SortKey', span: cursor.span(start), expression, direction });
 }
 
-/** ASC, DESC, true, false, "asc", "desc" or a bind parameter; ascending when nothing is said. */
+/** Parses ASC, DESC, true, false, "asc", "desc" or a bind parameter. The default is ascending. */
 function parseDirection(cursor: Cursor): SortKey['direction'] {
   switch (cursor.kind) {
     case K.ASC:

@@ -46,7 +46,7 @@ export function parseExpression(cursor: Cursor): Expression {
   return parseNested(cursor, power.none);
 }
 
-/** `parseBinary` where the recursion has no bound of its own and must be counted. */
+/** Calls `parseBinary` and counts the nesting depth, for recursion that is otherwise unbounded. */
 function parseNested(cursor: Cursor, floor: number): Expression {
   cursor.enter();
   const expression = parseBinary(cursor, floor);
@@ -55,10 +55,10 @@ function parseNested(cursor: Cursor, floor: number): Expression {
 }
 
 /**
- * Precedence climbing: an operand and the operators that bind tighter than `floor`.
+ * Precedence climbing: parses an operand and the operators that bind tighter than `floor`.
  *
- * `cursor.height` holds, between calls, an upper bound of the height of what was parsed since the
- * caller reset it; each call adds its own on top and leaves the larger of that and its caller's.
+ * Between calls, `cursor.height` is an upper bound on the height of everything parsed since the caller reset it. Each
+ * call measures its own height and leaves the maximum of that and its caller's.
  */
 function parseBinary(cursor: Cursor, floor: number): Expression {
   const outerHeight = cursor.height;
@@ -131,7 +131,7 @@ function parseRange(cursor: Cursor, from: Expression, start: number): Expression
   return Object.freeze({ type: 'Range', span: cursor.span(start), from, to });
 }
 
-/** `NOT IN`, `NOT LIKE`, `NOT =~`, `NOT !~`. All but the first take what `==` takes on the right. */
+/** Parses `NOT IN`, `NOT LIKE`, `NOT =~` and `NOT !~`. Except for `NOT IN`, the right operand is parsed as for `==`. */
 function parseNegatedInfix(cursor: Cursor, left: Expression, start: number): Expression {
   cursor.step();
   // `a NOT LIKE b NOT LIKE c` groups to the right, so its depth is counted.
@@ -160,7 +160,7 @@ function parseNegated(cursor: Cursor, left: Expression, start: number): Expressi
   }
 }
 
-/** `left ALL == right`; nothing when the word is the direction of a traversal. */
+/** Parses `left ALL == right`. Returns undefined if the word is a traversal direction. */
 function parseArrayComparison(
   cursor: Cursor,
   left: Expression,
@@ -182,7 +182,7 @@ function parseArrayComparison(
 
 function atQuantifiedComparison(cursor: Cursor): boolean {
   if (cursor.kind === T.Name) return atAtLeast(cursor);
-  // `1..2 ANY start` is a traversal; ALL and NONE mean nothing else here.
+  // `1..2 ANY start` is a traversal. ALL and NONE are unambiguous here.
   if (cursor.kind !== K.ANY || isComparison(cursor.peek(1))) return true;
   return cursor.peek(1) === K.NOT && cursor.peek(2) === K.IN;
 }
@@ -251,7 +251,7 @@ function parseWordOperand(cursor: Cursor): Expression {
       cursor.step();
       return Object.freeze({ type: 'Boolean', span: cursor.span(start), value: kind === K.TRUE });
     case K.LIKE:
-      // The operator's name is a function's as well.
+      // An operator keyword can also be a function name.
       if (cursor.peek(1) !== T.ParenOpen) break;
       cursor.step();
       return parsePostfix(cursor, parseCall(cursor, 'LIKE', start), start);
@@ -308,8 +308,8 @@ function parseSatisfies(cursor: Cursor): Expression {
 }
 
 /**
- * Whether the `IN` at hand names the target of a data modification (`INSERT doc IN c`), not the
- * operator: a collection follows and nothing after it goes on with an expression.
+ * Whether the current `IN` introduces the target of a modification (`INSERT doc IN c`) rather than being the operator.
+ * This is the case if a collection follows and the expression does not continue after it.
  */
 function atTargetCollection(cursor: Cursor): boolean {
   if (!cursor.stopAtTarget) return false;
@@ -319,10 +319,10 @@ function atTargetCollection(cursor: Cursor): boolean {
     target === T.QuotedName ||
     target === T.String ||
     target === T.CollectionParam;
-  return isCollection && !goingOn.has(cursor.peek(2)) && !atAtLeast(cursor, 2);
+  return isCollection && !continuation.has(cursor.peek(2)) && !atAtLeast(cursor, 2);
 }
 
-const goingOn: ReadonlySet<number> = new Set([
+const continuation: ReadonlySet<number> = new Set([
   T.Dot,
   T.Range,
   T.Scope,

@@ -17,7 +17,7 @@ import { parseOptions } from './parse-parts.ts';
 import { parseTarget, startsPattern } from './parse-target.ts';
 import { K, T } from './token.ts';
 
-/** `FOR` in all its forms: over an expression, a traversal, a search for paths. */
+/** Parses all forms of `FOR`: iteration, traversal and path search. */
 export function parseFor(cursor: Cursor): Clause {
   const { start } = cursor;
   cursor.step();
@@ -40,7 +40,7 @@ function parseVariables(cursor: Cursor): Variable[] {
   return variables;
 }
 
-/** `FOR [key, value] IN …`: goes over a collection or array only. */
+/** Parses `FOR [key, value] IN …`, which can only iterate over a collection or array. */
 function parsePatternFor(cursor: Cursor, start: number): Clause {
   const target = parseTarget(cursor, '');
   cursor.expect(K.IN, 'after the variables of FOR');
@@ -94,7 +94,7 @@ const pathKinds: ReadonlyMap<number, PathKind> = new Map([
   [K.K_PATHS, 'K_PATHS'],
 ]);
 
-/** From the direction on. */
+/** Parses a traversal or path search, starting at the direction. */
 function parseGraphFor(
   cursor: Cursor,
   start: number,

@@ -42,7 +42,7 @@ export function parseUpsert(cursor: Cursor): Clause {
   cursor.step();
   const searchKind = cursor.accept(K.FILTER) ? 'filter' : 'example';
   const search = searchKind === 'filter' ? cursor.grammar.expression(cursor) : parseExample(cursor);
-  cursor.expect(K.INSERT, 'after what UPSERT looks for');
+  cursor.expect(K.INSERT, 'after the search expression of UPSERT');
   const insert = cursor.grammar.expression(cursor);
   const modifyKind = cursor.kind === K.UPDATE ? 'UPDATE' : 'REPLACE';
   if (cursor.kind !== K.UPDATE && cursor.kind !== K.REPLACE) {
@@ -69,7 +69,7 @@ function parseExample(cursor: Cursor): Expression {
   return cursor.unexpected('an object, a bind parameter or FILTER after UPSERT');
 }
 
-/** An expression that `IN collection` ends. */
+/** Parses an expression that is terminated by `IN collection`. */
 function beforeTarget(cursor: Cursor): Expression {
   const outerStop = cursor.stopAtTarget;
   cursor.stopAtTarget = true;

@@ -2,7 +2,7 @@ import type { BindParameter, CollectionParameter, CollectionRef } from './ast.ts
 import type { Cursor } from './cursor.ts';
 import { T } from './token.ts';
 
-/** Bind parameters, and collections where only a collection may stand. */
+/** Parses bind parameters and collection references. */
 
 /** `@name` or `@@name` at the current token. */
 export function parseParameter(cursor: Cursor): BindParameter | CollectionParameter {

@@ -5,7 +5,7 @@ import { K, T } from './token.ts';
 
 /** Small parts that several clauses and expressions share. */
 
-/** Whether `AT LEAST (` stands `ahead` tokens on. */
+/** Whether `AT LEAST (` starts `ahead` tokens further on. */
 export function atAtLeast(cursor: Cursor, ahead: number = 0): boolean {
   return (
     cursor.atWord('AT', ahead) &&
@@ -31,7 +31,7 @@ export function parseQuantifier(cursor: Cursor): Quantifier {
   return Object.freeze({ type: 'Quantifier', span: cursor.span(start), kind, count });
 }
 
-/** `OPTIONS {…}` if it is there. */
+/** Parses an optional `OPTIONS {…}`. */
 export function parseOptions(cursor: Cursor): ObjectLiteral | undefined {
   if (!cursor.acceptWord('OPTIONS')) return undefined;
   if (cursor.kind !== T.BraceOpen) cursor.unexpected('an object after OPTIONS');

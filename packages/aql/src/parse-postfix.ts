@@ -4,13 +4,13 @@ import { parseBindParameter } from './parse-names.ts';
 import { atAtLeast, parseQuantifier } from './parse-parts.ts';
 import { isWord, K, T } from './token.ts';
 
-/** An expansion whose body is still growing: everything of the node but body and span. */
+/** An expansion whose body is still being parsed. */
 type OpenExpansion = Omit<Expansion, 'body' | 'span' | 'type'>;
 
 /**
- * What can follow a name, call, group or literal in brackets: `.name`, `.@name`, `[index]`,
- * `[* …]`, `[? …]`. Accesses after an expansion go into its body, and so does a second expansion. A
- * third one expands what the second has made of each element, as in ArangoDB.
+ * Parses the postfix operators after a name, call, group or bracketed literal: `.name`, `.@name`, `[index]`, `[* …]`
+ * and `[? …]`. Accesses after an expansion become its body, as does a second expansion. As in ArangoDB, a third one
+ * expands the result of the second for each element.
  */
 export function parsePostfix(cursor: Cursor, operand: Expression, start: number): Expression {
   if (cursor.kind !== T.Dot && cursor.kind !== T.BracketOpen) return operand;
@@ -27,7 +27,7 @@ export function parsePostfix(cursor: Cursor, operand: Expression, start: number)
   return close(cursor, open, current, start);
 }
 
-/** Makes nodes of the open expansions, the last one innermost, and leaves the first `kept` open. */
+/** Closes the open expansions, innermost first, and leaves the first `kept` open. */
 function close(
   cursor: Cursor,
   open: OpenExpansion[],
@@ -43,7 +43,7 @@ function close(
   return body;
 }
 
-/** What an expansion or test works on: with several levels all that the chain before gives. */
+/** The source of an expansion or array test. With several levels, it is the result of the whole preceding chain. */
 function sourceOf(
   cursor: Cursor,
   open: OpenExpansion[],
@@ -75,7 +75,7 @@ function parseIndex(cursor: Cursor, object: Expression, start: number): Expressi
     : Object.freeze({ type: 'Index', span, object, index });
 }
 
-/** Digits first may be a position in an array, so such a string stays an index. */
+/** A string that starts with a digit may be an array position, so it remains an index. */
 function isAttributeName(text: string): boolean {
   return text !== '' && !(text >= '0' && text < ':');
 }
@@ -101,7 +101,7 @@ function parseExpansion(
   return Object.freeze(item);
 }
 
-/** Where nothing is written: right after the last token. */
+/** An empty span directly after the last token. */
 function emptySpan(cursor: Cursor): { start: number; end: number } {
   return Object.freeze({ start: cursor.lastEnd, end: cursor.lastEnd });
 }

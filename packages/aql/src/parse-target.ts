@@ -7,7 +7,7 @@ export function startsPattern(cursor: Cursor): boolean {
   return cursor.kind === T.BracketOpen || cursor.kind === T.BraceOpen;
 }
 
-/** What FOR and LET declare: a variable, `[a, , b]` or `{a, b: c}`; patterns nest. */
+/** Parses the target of a FOR or LET: a variable, `[a, , b]` or `{a, b: c}`. Patterns can be nested. */
 export function parseTarget(cursor: Cursor, expected: string): Target {
   if (!startsPattern(cursor)) return cursor.variable(expected);
   const { start } = cursor;

@@ -12,12 +12,12 @@ function read(text: string): { clauses: string; at: string[] } {
   };
 }
 
-test('a right query has no diagnostics and the tree of parse', () => {
+test('a valid query has no diagnostics and the same tree as parse', () => {
   const text = 'EXPLAIN WITH a FOR x IN a LET y = 1, z = 2 RETURN x';
   expect(parseTolerant(text)).toEqual({ query: parse(text), diagnostics: [] });
 });
 
-test('wrong clauses are reported and left out', () => {
+test('invalid clauses are reported and skipped', () => {
   const text = 'FOR u IN users\n  FITLER u.age > 18\n  SORT u.name,\n  LIMIT 10\n  RETURN u';
   expect(read(text)).toEqual({
     clauses: 'FOR u IN users LIMIT 10 RETURN u',
@@ -39,7 +39,7 @@ test('an open bracket ends where a line starts with a clause', () => {
   });
 });
 
-test('what is no token ends the reading', () => {
+test('an invalid token ends parsing', () => {
   expect(read('FOR x IN xs FILTER x == "open RETURN x')).toEqual({
     clauses: 'FOR x IN xs',
     at: ['1:25 AQL_PARSE'],

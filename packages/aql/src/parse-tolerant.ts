@@ -7,16 +7,16 @@ import { parseClause, requireEnd } from './parse-clauses.ts';
 import { T } from './token.ts';
 
 export interface Diagnostic {
-  /** A code of the error catalogue. */
+  /** A code from the error catalog. */
   readonly code: string;
   readonly message: string;
   readonly position: TextPosition;
-  /** What was probably meant. */
+  /** A suggested correction. */
   readonly suggestion: string | undefined;
 }
 
 export interface TolerantResult {
-  /** The clauses that could be read; `undefined` when there is none. */
+  /** The clauses that could be parsed, or `undefined` if there are none. */
   readonly query: Query | undefined;
   /** In the order of the text; empty exactly when `parse` would accept the text. */
   readonly diagnostics: readonly Diagnostic[];
@@ -59,17 +59,17 @@ class TolerantReader {
     });
   }
 
-  /** One clause, or a report and a step to where the next may start. */
+  /** Parses one clause, or reports the error and skips to the next possible clause. */
   #clause(cursor: Cursor, clauses: Clause[]): void {
     const from = cursor.index;
-    const wentOn = this.attempt(() => {
+    const advanced = this.attempt(() => {
       if (clauses.length > 0 && clauses.at(-1)!.type === 'Return') requireEnd(cursor, clauses);
       if (!startsClause(cursor.kind)) requireEnd(cursor, []);
       if (clauses.length >= cursor.limits.clausesMax) cursor.tooManyClauses();
       parseClause(cursor, clauses);
       return true;
     });
-    if (wentOn === undefined) recover(cursor, from);
+    if (advanced === undefined) recover(cursor, from);
   }
 
   attempt<R>(run: () => R): R | undefined {
@@ -90,8 +90,8 @@ class TolerantReader {
 }
 
 /**
- * Goes to the next token that can start a clause, after the one that failed and outside the brackets
- * opened since `from`; with brackets left open, to one that starts a line.
+ * Error recovery: skips to the next token that can start a clause outside the brackets opened since `from`. If brackets
+ * remain unclosed, it skips to such a token at the start of a line.
  */
 function recover(cursor: Cursor, from: number): void {
   const failed = Math.max(cursor.index, from + 1) - from;
@@ -109,7 +109,7 @@ function recover(cursor: Cursor, from: number): void {
   const isFound = startsClause(cursor.peek(ahead));
   if (!isFound && lineStart !== undefined) ahead = lineStart;
   cursor.seek(from + ahead);
-  // What is no token was reported, and the tokens end there.
+  // The invalid token has been reported, and no tokens follow it.
   if (cursor.kind === T.Invalid) cursor.kind = T.End;
 }
 

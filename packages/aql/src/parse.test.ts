@@ -22,7 +22,7 @@ test('clauses carry their span', () => {
   ]);
 });
 
-test('a refusal names position, what was found and expected, and ArangoDB’s error number', () => {
+test('an error has the position, the found and expected tokens, and ArangoDB’s error number', () => {
   try {
     parse('FOR u IN users\n  FITLER u RETURN u');
     expect.unreachable();
@@ -104,7 +104,7 @@ test('line and column count from 1; a line ends with LF', () => {
   expect(positionAt('a\n\n', 3)).toEqual({ line: 3, column: 1, offset: 3 });
 });
 
-test('names of objects are no keywords', () => {
+test('names of Object members are not keywords', () => {
   const names = ['__proto__', 'constructor', 'toString', 'hasOwnProperty'];
   for (const name of names) {
     expect(codeOf(() => parse(`FOR ${name} x`))).toBe('AQL_PARSE');
@@ -147,7 +147,7 @@ describe('hostile size', () => {
       expect(codeOf(() => parseExpression(text(100)))).toBe('accepted');
   });
 
-  test('breadth is no depth', () => {
+  test('wide lists do not count as depth', () => {
     const list = Array.from({ length: 20_000 }, (_, i) => `{ id: ${i}, a: -x.y[0] + f(1) }`);
     expect(codeOf(() => parse(`RETURN [${list.join()}]`))).toBe('accepted');
     expect(codeOf(() => parse(`RETURN f(${list.join()})`))).toBe('accepted');
@@ -165,7 +165,7 @@ describe('hostile size', () => {
     expect(codeOf(() => parse('LET a = 1 RETURN 1', { clausesMax: 1 }))).toBe('AQL_TOO_DEEP');
   });
 
-  test('an earlier fault of the grammar wins over a later one of the lexer', () => {
+  test('an earlier syntax error takes precedence over a later lexer error', () => {
     expect(codeOf(() => parse('FOR FOR 1e999'))).toBe('AQL_PARSE');
     expect(() => parse('FOR x y "open')).toThrow('expected IN');
     expect(() => parse('FOR x IN "open')).toThrow('not closed');

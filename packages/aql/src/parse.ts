@@ -21,10 +21,14 @@ export const parseLimits: ParseLimits = Object.freeze({
 const grammar: Grammar = { expression: parseAnyExpression, clauses: parseClauses };
 
 /**
- * Parses a query. Throws ThemisError with `position`: AQL_PARSE, AQL_EMPTY, AQL_NUMBER_OUT_OF_RANGE for
- * a literal that cannot be held, AQL_TOO_DEEP when a limit is reached. Names are not looked up and
- * scopes not checked. `details.incomplete` is true if the text is correct so far but ends too early,
- * perhaps inside a string.
+ * Parses an AQL query. It does not resolve names or check scopes.
+ *
+ * @param options Overrides for `parseLimits`.
+ * @throws ThemisError with a `position`: AQL_PARSE, AQL_EMPTY, AQL_NUMBER_OUT_OF_RANGE for an unrepresentable literal,
+ * or AQL_TOO_DEEP if a limit is exceeded. `details.incomplete` is true if the text is a valid prefix of a query.
+ * @example
+ * const query = parse('FOR p IN people RETURN p.name');
+ * query.clauses.map((clause) => clause.type); // ['For', 'Return']
  */
 export function parse(text: string, options: ParseOptions = {}): Query {
   return parseWhole(openCursor(text, options));
@@ -58,7 +62,7 @@ export function cursorAt(tokens: Tokens, limits: ParseLimits): Cursor {
   return new Cursor(tokens, limits, grammar);
 }
 
-/** The limits that hold. Throws AQL_TOO_DEEP when the text is too long. */
+/** Returns the effective limits. Throws AQL_TOO_DEEP if the text is too long. */
 export function limitsFor(text: string, options: ParseOptions): ParseLimits {
   const limits = { ...parseLimits, ...options };
   if (text.length <= limits.textLengthMax) return limits;

@@ -20,9 +20,9 @@ export const power = {
 } as const;
 
 /**
- * `left`: what an operator must exceed to be taken by the operand before it. `right`: what the
- * operators in its right operand must exceed. They differ for `NOT LIKE` only, where ArangoDB's
- * grammar decides on NOT when shifting and on LIKE when reducing.
+ * `left` is compared with the current minimum to decide whether the operator takes the preceding operand. `right` is
+ * the minimum for operators in its right operand. They differ only for `NOT LIKE`, where ArangoDB's grammar uses the
+ * precedence of NOT when shifting and of LIKE when reducing.
  */
 export interface BindingPower {
   readonly left: number;

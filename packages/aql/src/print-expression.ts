@@ -14,17 +14,17 @@ import { isReserved } from './keywords.ts';
 import { binaryPower, power, type BindingPower } from './power.ts';
 
 /**
- * What stands around an operand: operators binding no tighter than `floor` may not be open at its
- * left edge, and an operator of power `next` follows it (0: none), which its right edge must not take.
+ * The context of an operand, which decides whether it needs parentheses. Operators at its left edge must bind tighter
+ * than `floor`. Its right edge must not capture the following operator, whose power is `next` (0 if none).
  */
-interface Place {
+interface OperandContext {
   readonly floor: number;
   readonly next: number;
 }
 
-const alone: Place = { floor: power.none, next: power.none };
+const alone: OperandContext = { floor: power.none, next: power.none };
 
-/** Prints expressions; subqueries through the function given, which knows the clauses. */
+/** Prints expressions. Subqueries are delegated to the given function. */
 export class ExpressionPrinter {
   readonly #clauses: (clauses: readonly Clause[]) => string;
 
@@ -45,15 +45,15 @@ export class ExpressionPrinter {
     return `{ ${node.properties.map((property) => this.#property(property)).join(', ')} }`;
   }
 
-  #at(node: Expression, place: Place): string {
+  #at(node: Expression, place: OperandContext): string {
     const own = powerOf(node);
     if (own === undefined) return this.#tight(node);
     if (own.left <= place.floor || own.right < place.next) return `(${this.print(node)})`;
     return this.#infix(node, own, place);
   }
 
-  /** A node with operands at its open edges, standing where it needs no parentheses. */
-  #infix(node: Expression, own: BindingPower, place: Place): string {
+  /** Prints an operator node in a context where it needs no parentheses. */
+  #infix(node: Expression, own: BindingPower, place: OperandContext): string {
     const left = (operand: Expression): string =>
       this.#at(operand, { floor: place.floor, next: own.left });
     const right = (operand: Expression): string =>
@@ -125,7 +125,7 @@ export class ExpressionPrinter {
       case 'ArrayTest':
         return this.#arrayTest(node);
       case 'ExpansionItem':
-        // What the chain before gives: nothing is written for it.
+        // The implicit item of an expansion chain has no syntax.
         return '';
       case 'Null':
       case 'Boolean':
@@ -150,12 +150,12 @@ export class ExpressionPrinter {
     }
   }
 
-  /** The operand of an access. An expansion in parentheses is complete: accesses leave it alone. */
+  /** Prints the operand of an access. Parentheses close an expansion, so that the access does not join its body. */
   #object(node: Expression): string {
     return accessible.has(node.type) ? this.#tight(node) : `(${this.print(node)})`;
   }
 
-  /** An expansion inside the body of another one goes on with the chain. */
+  /** An expansion in the body of another one continues the chain. */
   #source(node: Expression): string {
     return node.type === 'Expansion' && isInChain(node) ? this.#tight(node) : this.#object(node);
   }
@@ -224,7 +224,7 @@ const accessible: ReadonlySet<Expression['type']> = new Set<Expression['type']>(
   'ExpansionItem',
 ]);
 
-/** How tightly a node binds the operand at its edge. A prefix operator has one on its right edge only. */
+/** The binding power of a node. A prefix operator only binds on its right edge. */
 function powerOf(node: Expression): BindingPower | undefined {
   switch (node.type) {
     case 'Binary':
@@ -261,7 +261,7 @@ function printFunctionName(name: string): string {
   return name === 'LIKE' ? name : name.split('::').map(printName).join('::');
 }
 
-/** Large integers with an exponent: all their digits would claim more than a double holds. */
+/** Prints large doubles with an exponent, because printing all digits would overstate their precision. */
 function printNumber(value: Numeric): string {
   return typeof value === 'number' && value > Number.MAX_SAFE_INTEGER
     ? value.toExponential()

@@ -25,8 +25,11 @@ export interface PrintOptions {
 }
 
 /**
- * Canonical text of a query: upper-case keywords, no superfluous parentheses, escapes only where
- * needed. Parsing the text gives the same tree, spans apart.
+ * Prints a query in canonical form: upper-case keywords, and only the necessary parentheses and escapes. Parsing the
+ * result gives the same tree, except for spans.
+ *
+ * @example
+ * print(parse('for p in people return (p.name)')); // 'FOR p IN people RETURN p.name'
  */
 export function print(query: Query, options: PrintOptions = {}): string {
   const clauses = query.clauses.map(printClause);
@@ -95,7 +98,7 @@ export function printClause(clause: Clause): string {
   }
 }
 
-/** A variable, or the pattern that takes a value apart. */
+/** Prints a variable or destructuring pattern. */
 function printTarget(target: Target): string {
   if (target.type === 'Variable') return printName(target.name);
   if (target.kind === 'object') return `{ ${target.parts.map(printAttributePart).join(', ')} }`;

@@ -101,7 +101,7 @@ export class RandomQuery {
     return { type: 'Variable', span, name: this.#name() };
   }
 
-  /** What FOR and LET declare. */
+  /** The target of a FOR or LET. */
   #target(): Target {
     const random = this.#random;
     if (random.chance(0.8)) return this.#variable();

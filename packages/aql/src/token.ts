@@ -3,7 +3,7 @@ import { reservedWords, type ReservedWord } from './keywords.ts';
 /** Token kinds that are not words. Words follow: see `wordKind`. */
 export const T = {
   End: 0,
-  /** Text that is no token; the lexer says why. */
+  /** Invalid text. `Tokens.problem` has the reason. */
   Invalid: 1,
   Name: 2,
   QuotedName: 3,
@@ -78,7 +78,7 @@ function makeBuckets(): ReservedWord[][] {
   return out;
 }
 
-/** One step of the case-blind hash that the lexer computes while it scans a name. */
+/** One step of the case-insensitive hash that the lexer computes while scanning a name. */
 export function hashStep(hash: number, code: number): number {
   return (Math.imul(hash, 31) + (code | 32)) | 0;
 }
@@ -91,7 +91,7 @@ export function wordKind(text: string, start: number, end: number, hash: number)
   return T.Name;
 }
 
-/** Whether `word` (upper case) stands at `start`, in any case. The length is the caller's check. */
+/** Whether the upper-case `word` occurs at `start`, ignoring case. The caller checks the length. */
 export function matchesWord(text: string, start: number, word: string): boolean {
   for (let i = 0; i < word.length; i++) {
     const code = text.charCodeAt(start + i);

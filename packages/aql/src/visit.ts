@@ -116,9 +116,9 @@ export function children(node: Node): Node[] {
 }
 
 export interface Visitor {
-  /** Before the children; `'skip'` leaves them out (and `leave` is still called). */
+  /** Called before the children. Returning `'skip'` skips them, but `leave` is still called. */
   enter?(node: Node, parent: Node | undefined): 'skip' | void;
-  /** After the children. */
+  /** Called after the children. */
   leave?(node: Node, parent: Node | undefined): void;
 }
 

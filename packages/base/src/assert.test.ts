@@ -11,7 +11,7 @@ test('a failed assertion says why and builds its message only then', () => {
   expect(() => unreachable('x' as never, 'colour')).toThrow(/unreachable colour: x/);
 });
 
-test('operating errors are recognised by brand and code, invariant errors are not', () => {
+test('operational errors are recognized by brand and code, invariant errors are not', () => {
   const error = new ThemisError({ code: 'X', kind: 'invalid', message: 'm' });
   expect(isThemisError(error)).toBe(true);
   expect(hasCode(error, 'Y', 'X')).toBe(true);

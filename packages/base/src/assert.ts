@@ -1,12 +1,20 @@
 /**
- * Programmer errors. An `InvariantError` means the code is wrong, not the input: it is never caught
- * and turned into an answer; only the process edge sees it, logs it and exits. Crash beats corrupt.
+ * A bug in the code, as opposed to bad input. Code must not recover from an `InvariantError`: it
+ * propagates to the
+ * top of the process, which logs it and exits, because crashing is safer than corrupting data.
  */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
 
-/** Fails with `InvariantError` unless `condition` holds. The message is built only on failure. */
+/**
+ * Checks an invariant.
+ *
+ * @param message Pass a function to build the message only on failure.
+ * @throws InvariantError if `condition` is falsy.
+ * @example
+ * assert(end >= start, () => `range ${start}..${end} is reversed`);
+ */
 export function assert(condition: unknown, message?: string | (() => string)): asserts condition {
   if (condition) return;
   throw new InvariantError(
@@ -19,15 +27,18 @@ export function unreachable(value: never, what = 'value'): never {
   throw new InvariantError(`unreachable ${what}: ${String(value)}`);
 }
 
-/** Costly checks run only while this is on: tests and the simulator switch it on. */
+/** Enables expensive invariant checks. Tests and the simulator turn it on. */
 export const invariants: { enabled: boolean } = { enabled: false };
 
-/** The listener that a simulator installs to follow what `probe` reports. */
+/** Holds the listener that the simulator installs to receive `probe` calls. */
 export const probes: { listener: ((name: string, detail: unknown) => void) | undefined } = {
   listener: undefined,
 };
 
-/** Reports a rare path, or facts that an invariant checks, to the simulator. Costs nothing without one. */
+/**
+ * Tells the simulator that a rare code path ran, or passes it data for an invariant check. A no-op in
+ * production.
+ */
 export function probe(name: string, detail?: unknown): void {
   probes.listener?.(name, detail);
 }

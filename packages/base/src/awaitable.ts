@@ -1,7 +1,13 @@
-/** A result that needs a promise only if there was something to wait for. */
+/**
+ * A value or a promise of it. Lets a function avoid the cost of a promise when it has nothing to wait
+ * for.
+ */
 export type Awaitable<T> = T | Promise<T>;
 
-/** Goes on at once where the value is there already. `next` may therefore throw as well as reject. */
+/**
+ * Like `Promise.then`, but calls `next` synchronously if `value` is not a promise. It can therefore
+ * throw as well as reject.
+ */
 export function andThen<T, R>(value: Awaitable<T>, next: (value: T) => Awaitable<R>): Awaitable<R> {
   return value instanceof Promise ? value.then(next) : next(value);
 }

@@ -1,9 +1,12 @@
 import { latin1Slice } from './bytes.ts';
 
-/** Thrown when the bytes end before the value does. */
+/** Thrown when the input ends in the middle of a value. */
 export class ShortBytes extends Error {}
 
-/** Reads what `ByteWriter` wrote. Byte strings are views of the input. Throws `ShortBytes`. */
+/**
+ * Reads the encodings of `ByteWriter`. Returned byte strings are views of the input. Reads past the end
+ * throw `ShortBytes`.
+ */
 export class ByteReader {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -16,7 +19,7 @@ export class ByteReader {
     return this.left === 0;
   }
 
-  /** Bytes that are not read yet. */
+  /** The number of unread bytes. */
   get left(): number {
     return this.#bytes.length - this.#at;
   }

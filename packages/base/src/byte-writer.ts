@@ -9,7 +9,7 @@ export class ByteWriter {
   length = 0;
   #view: DataView | undefined;
 
-  /** `room` is the capacity at first, or the zeroed bytes to write into. */
+  /** @param room The initial capacity in bytes, or a zeroed buffer to write into. */
   constructor(room: number | Uint8Array = 256) {
     this.bytes = typeof room === 'number' ? new Uint8Array(room) : room;
   }
@@ -52,7 +52,7 @@ export class ByteWriter {
     this.length += 8;
   }
 
-  /** Two's complement of an integer within ±2^53; cheaper than by way of a bigint. */
+  /** Writes an integer within ±2^53 as 64-bit two's complement, without converting it to a bigint. */
   i64(value: number): void {
     this.reserve(8);
     this.view.setInt32(this.length, Math.floor(value / 0x1_0000_0000));
@@ -94,7 +94,7 @@ export class ByteWriter {
     this.raw(source);
   }
 
-  /** Like `sized`, but tells undefined from empty. */
+  /** Like `sized`, but distinguishes undefined from empty. */
   optional(source: Uint8Array | undefined): void {
     this.varint(source === undefined ? 0 : source.length + 1);
     if (source !== undefined) this.raw(source);

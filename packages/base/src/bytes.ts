@@ -3,7 +3,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
-/** V8 keeps arrays up to this length in its own heap, where they cost next to nothing. */
+/** V8 allocates typed arrays up to this length on its own heap, which is very cheap. */
 const smallBytesMax = 64;
 
 export function utf8Encode(text: string): Uint8Array {
@@ -22,8 +22,9 @@ let slab = new ArrayBuffer(0);
 let slabUsed = 0;
 
 /**
- * Zeroed bytes that share their buffer with others, because a buffer of their own costs a microsecond. They keep up to
- * 16 KiB alive, so copy them before keeping them for long, and never transfer their buffer to another thread.
+ * Allocates zeroed bytes from a shared pool, because a separate buffer costs a microsecond. The result
+ * keeps up to
+ * 16 KiB alive, so copy it before storing it for long, and never transfer its buffer to another thread.
  */
 export function pooledBytes(length: number): Uint8Array {
   if (length > slabBytes / 4) return new Uint8Array(length);
@@ -41,7 +42,10 @@ export function utf8Decode(bytes: Uint8Array): string {
 }
 
 const argumentsMax = 4096;
-/** By length. V8 passes the items of an array as arguments much faster than those of a Uint8Array. */
+/**
+ * Scratch arrays, indexed by length. V8 spreads a plain array into arguments much faster than a
+ * Uint8Array.
+ */
 const codeLists = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
 
 /** One character for each byte from `start` to `end`. Such strings compare like their bytes. */
@@ -64,7 +68,7 @@ export function latin1Decode(bytes: Uint8Array): string {
   return text;
 }
 
-/** Bytewise order; a prefix sorts before what it is a prefix of. */
+/** Compares bytewise. A prefix sorts before any longer string that starts with it. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {

@@ -17,7 +17,7 @@ test('a signal that aborted before is followed at once', () => {
   expect(signal.reason).toEqual(reason('before'));
 });
 
-test('time aborts it, and after the end nothing does', () => {
+test('a timeout aborts it, and nothing does after end()', () => {
   const due: (() => void)[] = [];
   const cancelled: number[] = [];
   const timers = {

@@ -1,6 +1,6 @@
 import type { Timers } from './env.ts';
 
-/** The part of an AbortSignal that is needed to follow it. */
+/** The subset of AbortSignal that is needed to observe an abort. */
 export interface Abortable {
   readonly aborted: boolean;
   readonly reason: unknown;
@@ -13,16 +13,19 @@ export function throwIfAborted(signal: Abortable | undefined): void {
 }
 
 /**
- * A signal that aborts when the first of several things happens: another signal aborts, time runs out, or
- * whatever else `abort` is subscribed to. The first reason counts. `end` gives all listeners and timers
- * back; call it when the work that the signal guards is over.
+ * Combines several causes of cancellation: other signals, a timeout, and direct calls of `abort`. The
+ * first reason
+ * wins. Call `end` when the work is finished, to release all listeners and timers.
  */
 export class Cancellation implements Abortable {
   #controller: AbortController | undefined;
   #listeners: readonly (() => void)[] = [];
   #undo: (() => void)[] = [];
 
-  /** Made on first use, as it is costly. Whoever takes an `Abortable` can be given the cancellation itself. */
+  /**
+   * Created lazily, because it is expensive. A function that accepts an `Abortable` can take the
+   * cancellation itself.
+   */
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;
   }
@@ -49,7 +52,7 @@ export class Cancellation implements Abortable {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Aborts with the reason of `source`, at once if that has aborted already. */
+  /** Aborts when `source` does, with the same reason. Aborts immediately if `source` already has. */
   follow(source: AbortSignal): this {
     const abort = (): void => this.abort(source.reason);
     source.addEventListener('abort', abort, { once: true });
@@ -58,7 +61,7 @@ export class Cancellation implements Abortable {
     return this;
   }
 
-  /** Aborts after `delayMs`, with what `reason` makes then. An infinite delay never ends. */
+  /** Aborts after `delayMs` with the value that `reason` returns. An infinite delay never fires. */
   after(timers: Pick<Timers, 'after'>, delayMs: number, reason: () => unknown): this {
     if (!Number.isFinite(delayMs)) return this;
     const timer = timers.after(Math.max(0, delayMs), () => this.abort(reason()));

@@ -1,10 +1,13 @@
 /**
- * The outside world. Everything from `base` to `cluster` reaches clock, timers, random numbers, disk
- * and log only through these interfaces; `server` builds the real ones, `testing` the simulated
- * ones. That is what makes a whole node run deterministically from a seed.
+ * All access to the outside world. The packages from `base` to `cluster` use clocks, timers, random
+ * numbers, disk
+ * and logging only through these interfaces. `server` provides the real implementations and `testing`
+ * the simulated
+ * ones, which lets a whole node run deterministically from a seed.
  *
- * Contracts common to all: no call re-enters its caller; promises settle on a later turn; after
- * `close()` of a handle every call on it rejects.
+ * In every implementation, callbacks are never invoked synchronously, promises settle asynchronously,
+ * and all calls
+ * on a handle reject after `close()`.
  */
 export interface Env {
   readonly clock: Clock;
@@ -17,7 +20,10 @@ export interface Env {
 export interface Clock {
   /** Wall clock, whole milliseconds since 1970-01-01 UTC. May jump in either direction. */
   nowMs(): number;
-  /** Never goes back; fractional milliseconds since an arbitrary start. For durations and deadlines. */
+  /**
+   * Monotonic clock, in fractional milliseconds since an arbitrary start. Use it for durations and
+   * deadlines.
+   */
   monotonicMs(): number;
 }
 
@@ -30,7 +36,7 @@ export interface Timers {
   after(delayMs: number, run: () => void): TimerHandle;
   /** Resolves after at least `delayMs`; rejects with the signal's reason when it aborts first. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
-  /** Resolves after pending I/O had its turn: what a long loop awaits to stay polite. */
+  /** Yields to the event loop, so that pending I/O can run. Long loops await it periodically. */
   yield(): Promise<void>;
 }
 
@@ -43,28 +49,34 @@ export interface Random {
 }
 
 /**
- * Files under one root folder; paths are relative to it, with forward slashes, never `..`. The empty
- * path is the root itself.
+ * The files under one root folder. Paths are relative to the root, use forward slashes and never contain
+ * `..`. The
+ * empty path is the root itself.
  *
- * What survives a power cut: bytes covered by a completed `datasync()` of their file, in files whose
- * creation, rename or removal is covered by a completed `syncDirectory()` of the folder. All else
- * may be lost, wholly or in part, in any order. Failures reject with a ThemisError of kind
- * `exhausted` (`DISK_FULL`), `corruption` or `internal` (`DISK_IO`). After a failed `datasync` nothing
- * is known about the bytes it covered: callers treat it as fatal and never retry it.
+ * Durability: data survives a power failure only if a completed `datasync()` of its file covers it, and
+ * a completed
+ * `syncDirectory()` of the folder covers the creation, rename or removal of that file. Anything else may
+ * be lost,
+ * wholly or in part, in any order.
+ *
+ * Failures reject with a ThemisError of kind `exhausted` (`DISK_FULL`), `corruption` or `internal`
+ * (`DISK_IO`). After
+ * a failed `datasync`, the state of the unsynced data is unknown, so callers treat it as fatal and never
+ * retry.
  */
 export interface Disk {
   open(path: string, options: OpenOptions): Promise<DiskFile>;
   /** Names (not paths) in a folder, sorted; empty when the folder does not exist. */
   list(path: string): Promise<string[]>;
   exists(path: string): Promise<boolean>;
-  /** With all folders above it; each is durable once the one above it is synced. */
+  /** Creates a folder and any missing parents. Each is durable once its parent is synced. */
   makeDirectory(path: string): Promise<void>;
   /** Atomic; replaces the target. */
   rename(from: string, to: string): Promise<void>;
-  /** A file, or a folder with all in it. No error when there is nothing to remove. */
+  /** Removes a file, or a folder recursively. Succeeds if the path does not exist. */
   remove(path: string): Promise<void>;
   syncDirectory(path: string): Promise<void>;
-  /** The folder as the operating system names it, for libraries that open files themselves. */
+  /** Returns the operating system's path, for libraries that open files themselves. */
   nativePath(path: string): string;
 }
 
@@ -76,22 +88,22 @@ export interface OpenOptions {
 
 export interface DiskFile {
   readonly path: string;
-  /** Fills from `position`; returns fewer bytes only at the end of the file. */
+  /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
   read(position: number, length: number): Promise<Uint8Array>;
-  /** Writes all bytes or rejects. The caller leaves `bytes` alone until it settles. */
+  /** Writes all bytes or rejects. The caller must not modify `bytes` until the promise settles. */
   write(position: number, bytes: Uint8Array): Promise<void>;
   datasync(): Promise<void>;
   truncate(length: number): Promise<void>;
   /** Reserves space so that later writes within it do not change the file's size. */
   allocate(length: number): Promise<void>;
   size(): Promise<number>;
-  /** Waits for calls under way. */
+  /** Waits for calls in flight, then closes the file. */
   close(): Promise<void>;
 }
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
-/** Structured log. Fields never hold row values, keys of users, secrets. */
+/** A structured log. Fields must never contain row values, document keys or secrets. */
 export interface Log {
   write(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void;
 }

@@ -1,7 +1,9 @@
 /**
- * Operating errors: something a caller can meet in a correct program (bad input, conflict, a full
- * disk). The catalogue of codes lives in `@themisdb/protocol`; this file holds only the shape, so
- * that the lowest packages can throw and every package can recognise.
+ * The category of an operational error: one that can occur in a correct program, such as bad input, a
+ * conflict or a
+ * full disk. The catalog of codes is in `@themisdb/protocol`. This file defines only the error type, so
+ * that even the
+ * lowest packages can throw and recognize it.
  */
 export type ErrorKind =
   | 'invalid'

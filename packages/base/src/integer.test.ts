@@ -8,7 +8,7 @@ test('safe integers, fractions and what is beyond 64 bits stay numbers', () => {
     expect(fromDouble(value)).toBe(value);
 });
 
-test('integers between are bigint, however they came about', () => {
+test('integers in between are bigints, however they were created', () => {
   for (const value of [2 ** 53, 2 ** 60, -(2 ** 63), 2 ** 64 - 2048, 1e17]) {
     expect(fromDouble(value)).toBe(BigInt(value));
     expect(fromInteger(BigInt(value))).toBe(BigInt(value));

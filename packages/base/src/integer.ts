@@ -13,7 +13,7 @@ const unsafe = 2 ** 53;
 const int64MinAsDouble = -(2 ** 63);
 const pastUint64Max = 2 ** 64;
 
-/** The AQL number that a double stands for. */
+/** Converts a double to its canonical AQL representation. */
 export function fromDouble(value: number): Numeric {
   if (value < unsafe && value > -unsafe) return value;
   return value >= int64MinAsDouble && value < pastUint64Max ? BigInt(value) : value;
@@ -32,10 +32,12 @@ export function isInt64(value: bigint): boolean {
 }
 
 /**
- * The number an integer literal stands for: exact up to 64 bits. Beyond them it is a double, if the
- * literal is that double exactly or the shortest way to write it, as every program writes its doubles.
- * Undefined when digits would be lost, or the literal is past all doubles. `text` is decimal, without
- * leading zeros, or what else BigInt() reads.
+ * Parses an integer literal, exactly up to 64 bits. A larger literal becomes a double if it is either
+ * the exact
+ * value or the shortest representation of that double, which is how programs print doubles.
+ *
+ * @param text Decimal digits without leading zeros, or another form that BigInt() accepts.
+ * @returns Undefined if digits would be lost or the literal exceeds the range of a double.
  */
 export function tryParseInteger(text: string): Numeric | undefined {
   const near = Number(text);
@@ -46,7 +48,7 @@ export function tryParseInteger(text: string): Numeric | undefined {
   return exact === BigInt(near) || isShortestText(text, near) ? fromDouble(near) : undefined;
 }
 
-/** Whether no shorter digits than those of `text`, less its zeros at the end, give `value`. */
+/** Whether `text`, ignoring trailing zeros, is the shortest digit string that parses to `value`. */
 function isShortestText(text: string, value: number): boolean {
   const digits = value.toExponential().replace(/e.*$/, '').replace('.', '');
   return text.replace(/0+$/, '') === digits;

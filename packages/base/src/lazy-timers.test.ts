@@ -20,7 +20,7 @@ test('timers run once, at their time', () => {
   expect(times).toEqual([3, 20, 37, 500]);
 });
 
-test('many share one timer of the system, and none runs once it is cancelled', () => {
+test('many timers share one system timer, and cancelled ones never run', () => {
   const run = vi.fn();
   for (let i = 0; i < 100; i++) timers.after(1000, run).cancel();
   const late = timers.after(1000, run);

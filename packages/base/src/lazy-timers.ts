@@ -20,8 +20,9 @@ class LazyTimer implements TimerHandle {
 }
 
 /**
- * Timers for time limits, nearly all of which are cancelled a moment after they were set. New ones wait in a list that is
- * swept after 10 ms, and only those that are left then get a timer of the system.
+ * Timers optimized for timeouts, nearly all of which are cancelled shortly after they are set. New
+ * timers wait in a
+ * list that is swept after 10 ms, and only the survivors get a system timer.
  */
 export function lazyTimers(
   clock: Pick<Clock, 'monotonicMs'>,
@@ -39,7 +40,8 @@ export function lazyTimers(
       if (delayMs < 2 * sweepMs) return after(delayMs, run);
       const nowMs = clock.monotonicMs();
       const timer = new LazyTimer(nowMs + delayMs, run);
-      // A sweep that is far off may never come: the tests of applications replace clock and timers.
+      // Reschedule a sweep that is far from the current time: it may never run, because applications
+      // fake timers in their tests.
       if (fresh.push(timer) === 1 || Math.abs(nowMs - sweepAtMs) > 2 * sweepMs) {
         sweepAtMs = nowMs + sweepMs;
         after(sweepMs, sweep);

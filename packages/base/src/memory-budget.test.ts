@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MemoryBudget } from './memory-budget.ts';
 
-test('a holder may have what others leave, and never less than an equal part', () => {
+test('a holder may use the free memory, and always at least an equal share', () => {
   const budget = new MemoryBudget(100);
   const [busy, idle] = [{ bytes: 0 }, { bytes: 0 }];
   budget.join(busy);

@@ -1,13 +1,15 @@
-/** Something that keeps data in memory, and can tell how much. */
+/** A consumer of a memory budget, such as a cache, that can report its size. */
 export interface MemoryHolder {
   readonly bytes: number;
 }
 
 /**
- * One limit on memory for several holders, such as the caches of all shards of a node. Each may hold what
- * the others leave free, and never less than an equal part; a holder that has more than it may gives up
- * the next time it grows. So all of them together hold less than twice the limit, and a busy one among
- * idle ones has all of it.
+ * A memory limit shared by several holders, such as the caches of all shards on a node. Each holder may use
+ * the memory that the others leave free, and always at least an equal share. A holder that is over its
+ * allowance
+ * evicts the next time it grows. The total therefore stays below twice the limit, and a busy holder
+ * among idle ones
+ * gets the whole limit.
  */
 export class MemoryBudget {
   readonly bytesMax: number;
@@ -25,7 +27,7 @@ export class MemoryBudget {
     this.#holders.delete(holder);
   }
 
-  /** What `holder`, which has joined, may hold now. */
+  /** The current allowance of `holder` in bytes. The holder must have joined the budget. */
   bytesFor(holder: MemoryHolder): number {
     let free = this.bytesMax;
     for (const other of this.#holders) if (other !== holder) free -= other.bytes;

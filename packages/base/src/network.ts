@@ -1,17 +1,19 @@
 import type { ThemisError } from './error.ts';
 
 /**
- * Byte streams between processes: TCP, TLS over it, or a simulated network. It stands beside `Env` and
- * is handed to what needs it.
+ * Byte streams between processes: TCP, TLS or a simulated network. It is separate from `Env` and is
+ * passed only
+ * to the components that need it.
  *
- * - **Addresses** are texts `host:port`, an IPv6 host in brackets. Port 0 in `listen` asks for a free
- *   one, which `NetworkListener.address` names.
- * - **Errors** are `CONNECTION_FAILED` (unavailable, retryable): refused, unreachable, timed out, reset,
+ * - **Addresses** have the form `host:port`, with an IPv6 host in brackets. Port 0 in `listen` selects a
+ * free
+ *   port, which `NetworkListener.address` reports.
+ * - **Errors** are `CONNECTION_FAILED` (unavailable, retryable): refused, unreachable, timed out, reset, or
  *   address in use. An aborted `connect` rejects with the signal's reason.
- * - No call re-enters its caller: handlers run on a later turn.
+ * - Handlers are never invoked synchronously from a call.
  */
 export interface Network {
-  /** `onConnection` must call `start` on what it gets, or destroy it. */
+  /** Listens on an address. `onConnection` must either start or destroy each connection. */
   listen(
     address: string,
     onConnection: (connection: NetworkConnection) => void,
@@ -20,41 +22,45 @@ export interface Network {
 }
 
 export interface ConnectOptions {
-  /** Rejects with `CONNECTION_FAILED` when the connection does not stand by then. Default 5,000. */
+  /** Milliseconds after which `connect` rejects with `CONNECTION_FAILED`. Default 5,000. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface NetworkListener {
-  /** The address listened on, with the port it really is. */
+  /** The listening address, with the actual port. */
   readonly address: string;
-  /** Takes no further connections; those made live on. */
+  /** Stops accepting connections. Established connections stay open. */
   close(): Promise<void>;
 }
 
 /**
- * An ordered, reliable stream of bytes both ways.
+ * An ordered, reliable, bidirectional byte stream.
  *
- * - **Start**: nothing is delivered, and no end noticed, before `start`, which is called once.
- * - **Order**: bytes arrive in the order of `write` calls, cut anyhow, none twice and none missing
- *   before a later one. Bytes that were accepted may be lost when the connection breaks.
- * - **Back-pressure**: `write` always accepts. It answers false once so much is buffered that the writer
- *   should wait; `drain` is called once the buffer has emptied. A caller that writes on regardless only fills memory:
- *   `bufferedBytes` says how much. `pause` stops the delivery of bytes and in the end the writer on the
- *   other side; `close` may still be called while paused, and bytes not yet delivered are then lost.
- * - **Ownership**: bytes written are handed over and not changed afterwards. Bytes delivered belong to
- *   the receiver; they may be a view of a larger buffer.
- * - **End**: `close` is called once, last, on every connection that was started: without an error after
- *   `end` or `destroy` of this side or an orderly `end` of the other, else with `CONNECTION_FAILED`.
- *   Afterwards writes are dropped and answer false. Neither side stays half open: when one has ended,
- *   what the other still writes may be lost.
+ * - **Start**: no data and no close event is delivered before `start`, which is called once.
+ * - **Order**: bytes arrive in the order they were written, without gaps or duplicates, but in arbitrary
+ * chunks.
+ *   Written bytes may be lost if the connection breaks.
+ * - **Backpressure**: `write` always accepts the data, but returns false when the writer should wait for
+ * `drain`.
+ *   Further writes only grow `bufferedBytes`. `pause` stops delivery, which eventually blocks the remote
+ * writer.
+ *   The connection can close while paused, in which case undelivered bytes are lost.
+ * - **Ownership**: the caller must not modify bytes after writing them. Delivered bytes belong to
+ *   the receiver, and may be a view of a larger buffer.
+ * - **End**: the `close` handler of a started connection is called exactly once, last. It gets no error
+ * after a local
+ *   `end` or `destroy` or a remote `end`, and `CONNECTION_FAILED` otherwise. Later writes are dropped
+ * and return
+ *   false. There are no half-open connections: once one side has ended, the other side's writes may be
+ * lost.
  */
 export interface NetworkConnection {
-  /** The other end as a person reads it, for logs. */
+  /** A human-readable address of the peer, for logs. */
   readonly remoteAddress: string;
-  /** The node that the other end has proved to be; absent on networks without certificates. */
+  /** The peer's identity according to its certificate. Absent on networks without certificates. */
   readonly provenNode?: ProvenNode | undefined;
-  /** Bytes written that this process still holds. */
+  /** The number of written bytes that this process has not sent yet. */
   readonly bufferedBytes: number;
   start(handlers: ConnectionHandlers): void;
   write(bytes: Uint8Array): boolean;
@@ -66,13 +72,16 @@ export interface NetworkConnection {
   destroy(): void;
 }
 
-/** What the certificate of a node says. */
+/** The identity in a node certificate. */
 export interface ProvenNode {
   readonly clusterId: string;
   readonly nodeId: number;
-  /** Where nodes run several processes: the numbers under which those of this node speak, instead of its own. */
+  /** For a node that runs several processes: the ids that those processes use instead of the node id. */
   readonly processIds?: readonly number[];
-  /** For a node that is no member: the role it speaks in, what it is trusted with, and all it may call. */
+  /**
+   * For a peer that is not a cluster member: its role, its capabilities and the operations that it may
+   * call.
+   */
   readonly limit?: {
     readonly role: string;
     readonly capabilities: readonly string[];

@@ -76,7 +76,7 @@ export class Prng {
     return out;
   }
 
-  /** A generator of its own, so that one consumer's draws do not shift another's. */
+  /** Creates an independent generator, so that one consumer's draws do not shift another's. */
   fork(): Prng {
     return new Prng((BigInt(this.u32()) << 32n) | BigInt(this.u32()));
   }

@@ -1,4 +1,6 @@
-/** Runs asynchronous work one piece after the other, in the order given. A failure does not stop the next piece. */
+/**
+ * Runs asynchronous tasks one at a time, in submission order. A failed task does not block the next one.
+ */
 export class Serial {
   #last: Promise<unknown> = Promise.resolve();
 

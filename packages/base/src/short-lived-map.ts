@@ -3,12 +3,15 @@ interface Cell<Item> {
 }
 
 /**
- * A map that lives long, for items that do not, such as the requests under way. Keys should be numbers or short
+ * A long-lived map for short-lived items, such as requests in flight. Keys should be numbers or short
  * strings.
  *
- * V8 rebuilds the table of a `Map` after every few deletions, and the discarded tables of an old map keep their items
- * alive until the next full collection. So every request would be copied into the old generation, with all that it
- * refers to. Here those tables keep only empty cells.
+ * V8 rebuilds the table of a `Map` every few deletions, and the discarded tables of an old map keep
+ * their items
+ * alive until the next full garbage collection. Every request would therefore be promoted to the old
+ * generation, with
+ * everything it references. This map stores items in cells that are cleared on deletion, so old tables
+ * retain nothing else.
  */
 export class ShortLivedMap<Key, Item> {
   readonly #cells = new Map<Key, Cell<Item>>();
@@ -40,7 +43,7 @@ export class ShortLivedMap<Key, Item> {
     this.#cells.clear();
   }
 
-  /** In the order of insertion. Items may be deleted meanwhile. */
+  /** Iterates in insertion order. Items may be deleted during the iteration. */
   *values(): Generator<Item, void> {
     for (const { item } of this.#cells.values()) yield item!;
   }

@@ -1,8 +1,9 @@
 /**
- * The candidate that `given` was most likely meant to be, or `undefined` when none is near. Nearness
- * is the Damerau-Levenshtein distance (optimal string alignment: insertion, deletion, substitution,
- * swap of neighbours), case ignored; a third of the length, at least 1, at most 3, may be wrong.
- * Ties go to the earlier candidate. An exact match (case included) is returned as it is.
+ * Finds the closest candidate for a "did you mean" hint, or `undefined` if none is close enough. It uses
+ * the
+ * case-insensitive Damerau-Levenshtein distance (optimal string alignment) and allows one edit per three
+ * characters,
+ * at least 1 and at most 3. An exact match wins, and ties go to the earlier candidate.
  */
 export function suggest(given: string, candidates: Iterable<string>): string | undefined {
   if (given.length === 0 || given.length > lengthMax) return undefined;

@@ -1,11 +1,14 @@
 import type { Numeric } from './integer.ts';
 
 /**
- * AQL/JSON values as the engine holds them. Objects made by the engine have a prototype without
- * members, so `__proto__`, `constructor` and the like are ordinary attribute names; make them with
- * `makeObject()` and read foreign ones with `attribute()`. Numbers are doubles, never NaN or infinite,
- * and integers of 64 bits in the one representation that `integer.ts` defines. Strings are well-formed
- * Unicode. A value is immutable once it left its maker.
+ * The engine's representation of AQL and JSON values. Engine objects have an empty prototype, so
+ * `__proto__`,
+ * `constructor` and the like are ordinary attribute names. Create them with `makeObject()`, and read
+ * objects from
+ * other sources with `attribute()`. Numbers are finite doubles or 64-bit integers, in the canonical
+ * representation that
+ * `integer.ts` defines. Strings are well-formed Unicode. A value must not be modified once it has been
+ * shared.
  */
 export type Value = null | boolean | Numeric | string | readonly Value[] | ValueObject;
 export interface ValueObject {
@@ -17,7 +20,8 @@ export interface MutableObject {
 
 // `new` on a function with an empty prototype gives fast-mode objects; Object.create(null) does not.
 const Plain = function () {} as unknown as new () => MutableObject;
-// The one member is a symbol, which no attribute can be: Node prints these objects like any other.
+// The only member is keyed by a symbol, so it cannot clash with an attribute. It makes Node print these
+// objects normally.
 Plain.prototype = Object.freeze(
   Object.create(null, {
     [Symbol.for('nodejs.util.inspect.custom')]: {
@@ -51,7 +55,7 @@ export function isArray(value: Value | undefined): value is readonly Value[] {
   return Array.isArray(value);
 }
 
-/** The attribute, or null when `value` is no object or has no such attribute: AQL's access rule. */
+/** Reads an attribute as AQL does: null if `value` is not an object or lacks the attribute. */
 export function attribute(value: Value | undefined, name: string): Value {
   return isObject(value) && Object.hasOwn(value, name) ? value[name]! : null;
 }
@@ -72,9 +76,11 @@ export function typeRank(value: Value): number {
 }
 
 /**
- * AQL's total order ("Type and value order" in the AQL manual), the order of index keys as well.
- * Strings compare by code point (bytewise UTF-8); collation is the index's business. Arrays compare
- * by element, absent ones as null; objects by the sorted union of their names, absent as null.
+ * Compares in AQL's total order ("Type and value order" in the AQL manual), which is also the order of
+ * index keys.
+ * Strings compare by code point (bytewise UTF-8), without collation. Arrays compare element by element,
+ * and objects
+ * by the sorted union of their attribute names. Missing elements and attributes count as null.
  */
 export function compareValues(a: Value, b: Value): number {
   if (a === b) return 0;

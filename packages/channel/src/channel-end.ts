@@ -3,12 +3,12 @@ import { themisError } from '@themisdb/protocol';
 import { CallIds } from './calls/call-ids.ts';
 import type { CallHost } from './calls/host.ts';
 import { DuplexCall, StreamCall, UnaryCall, type OutgoingCall } from './calls/outgoing-call.ts';
-import { ServedCall } from './calls/served-call.ts';
+import { IncomingCall } from './calls/incoming-call.ts';
 import type { FrameLink, FrameSink } from './carriers/link.ts';
 import type {
   CallOptions,
   ChannelStats,
-  DuplexAnswer,
+  DuplexResponse,
   PeerIdentity,
   ShardChannel,
 } from './contract.ts';
@@ -26,13 +26,39 @@ export interface ChannelEndOptions {
   readonly env: ChannelEnv;
   readonly limits: ChannelLimits;
   readonly served: readonly ServedOperation[];
-  readonly onDefect: (error: unknown) => void;
+  readonly onBug: (error: unknown) => void;
 }
 
 // A deadline is sent as 32 bits; 0 means none.
 const deadlineMaxMs = 0xffff_ffff;
 
-/** One end of a channel. It handles the calls of both directions, over any kind of link. */
+/**
+ * One end of a channel. It multiplexes the calls of both directions over one link, with credit-based
+ * flow control for
+ * streams. docs/internals/frames.md specifies the frames.
+ *
+ * A call proceeds as follows:
+ *
+ * 1. The caller checks its limits, allocates a call id and sends `request` with the remaining time.
+ * 2. The serving side runs the handler, or sends `error` if it is overloaded.
+ * 3. Chunks flow in either direction while the sender has credit. The receiver grants credit as it reads.
+ * 4. The serving side sends a frame with the `end` flag, which frees the id. It does so even after
+ * `cancel`.
+ *
+ * If the link fails before step 1, the call rejects with `details.sent` false and had no effect. After
+ * that, the outcome
+ * is unknown to the caller. The channel never retries.
+ *
+ * Invariants:
+ *
+ * 1. A call id is not reused until the last frame of its response has arrived.
+ * 2. A request is sent at most once.
+ * 3. A sender exceeds the receiver's window by at most one chunk.
+ *
+ * A peer that violates them causes a `FrameFault`, which closes the connection. These checks are not
+ * assertions,
+ * because a faulty peer must not crash this node.
+ */
 export class ChannelEnd implements ShardChannel, FrameSink {
   readonly peer: PeerIdentity;
   readonly #options: ChannelEndOptions;
@@ -45,7 +71,7 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   readonly #messageBytesMax: number;
   readonly #calls = new ShortLivedMap<number, OutgoingCall>();
   readonly #ids = new CallIds();
-  readonly #served = new ShortLivedMap<number, ServedCall>();
+  readonly #served = new ShortLivedMap<number, IncomingCall>();
   /** Bytes of requests that are being served. */
   #servedBytes = 0;
   #isOpen = true;
@@ -69,7 +95,7 @@ export class ChannelEnd implements ShardChannel, FrameSink {
       nowMs: () => env.clock.monotonicMs(),
       send: link.send.bind(link),
       checkSize: (operation: string, body: Uint8Array) => this.#checkSize(operation, body),
-      defect: (operation: string, error: unknown) => this.#defect(operation, error),
+      bug: (operation: string, error: unknown) => this.#bug(operation, error),
     };
     this.#host = { ...base, over: (id) => this.#calls.delete(id) };
     this.#servedHost = {
@@ -120,7 +146,7 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     head: Uint8Array,
     chunks: AsyncIterable<Uint8Array>,
     options: CallOptions = {},
-  ): Promise<DuplexAnswer> {
+  ): Promise<DuplexResponse> {
     return new Promise((resolve, reject) => {
       const number = this.#admit('duplex', operation, head, options);
       const call = new DuplexCall(this.#host, this.#newId(), operation, resolve, reject);
@@ -171,17 +197,17 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   ): void {
     if (!this.#isOpen) return;
     switch (type) {
-      case frameTypes.answer:
-        return this.#mustFind(callId).onAnswer(flags, body);
+      case frameTypes.response:
+        return this.#mustFind(callId).onResponse(flags, body);
       case frameTypes.request:
         return this.#request(flags, callId, operation, value, body);
       case frameTypes.message:
         return this.#message(operation, body);
-      case frameTypes.answerChunk:
+      case frameTypes.responseChunk:
         return this.#mustFind(callId).onChunk(flags, body);
       case frameTypes.requestChunk:
         return this.#served.get(callId)?.onChunk(flags, body);
-      case frameTypes.answerCredit:
+      case frameTypes.responseCredit:
         return this.#served.get(callId)?.onCredit(value);
       case frameTypes.requestCredit:
         return this.#mustFind(callId).onCredit(value);
@@ -222,7 +248,8 @@ export class ChannelEnd implements ShardChannel, FrameSink {
       throw themisError('NOT_IMPLEMENTED', { message });
     }
     this.#checkSize(operation, body);
-    if (this.#calls.size >= this.#callsMax) throw tooMany(`${this.#callsMax} calls are under way`);
+    if (this.#calls.size >= this.#callsMax)
+      throw tooMany(`${this.#callsMax} calls are already in flight`);
     if (this.#isOverloaded()) throw tooMany('too much data is waiting to be sent');
     return number;
   }
@@ -241,7 +268,10 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     call.watch(options);
   }
 
-  /** No other frame is likely to join that of the only call. Between nodes, the messages of Raft may. */
+  /**
+   * Skips write batching when only one call is in flight. Not between nodes, where Raft messages may
+   * join the batch.
+   */
   #hurry(): void {
     if (this.peer.role === 'client' || this.peer.role === 'server') this.#link.hurry?.();
   }
@@ -273,7 +303,7 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     const { callsMax, bufferedBytesMax } = this.#options.limits;
     const isFull = this.#served.size >= callsMax || this.#servedBytes > bufferedBytesMax;
     if (isFull || this.#isOverloaded()) return this.#refuse(callId);
-    const call = new ServedCall(this.#servedHost, callId, operation, deadlineMs, body.length);
+    const call = new IncomingCall(this.#servedHost, callId, operation, deadlineMs, body.length);
     this.#served.set(callId, call);
     this.#servedBytes += body.length;
     call.run(flags, body);
@@ -293,12 +323,12 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     try {
       operation.handle(body, this.peer);
     } catch (error) {
-      this.#defect(operation.name, error);
+      this.#bug(operation.name, error);
     }
   }
 
   #cancel(callId: number): void {
-    // The call may have ended already, with its answer on the way.
+    // The call may have ended already, with its response in flight.
     const call = this.#served.get(callId);
     call?.abort(themisError('REQUEST_CANCELLED', { message: 'cancelled by the caller' }));
   }
@@ -316,7 +346,7 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   #dropSlowPeer(): void {
     const { bufferedBytesMax, messageBytesMax } = this.#options.limits;
     if (this.#link.bufferedBytes <= 2 * bufferedBytesMax + messageBytesMax) return;
-    this.#link.close('slow-peer', 'the peer does not read its answers');
+    this.#link.close('slow-peer', 'the peer does not read its responses');
   }
 
   #checkSize(operation: string, body: Uint8Array): void {
@@ -326,9 +356,9 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     throw themisError('BODY_TOO_LARGE', { message });
   }
 
-  #defect(operation: string, error: unknown): void {
+  #bug(operation: string, error: unknown): void {
     this.#options.env.log.write('error', 'a channel handler failed', { operation, error });
-    this.#options.onDefect(error);
+    this.#options.onBug(error);
   }
 
   #lost(why: string, sent: boolean): ThemisError {

@@ -1,30 +1,31 @@
 import { type Abortable, type ThemisError } from '@themisdb/base';
 
 /**
- * A connection between two parts of the system that call each other: threads of one process, or nodes.
- * Both sides are equal: each may call what the other serves. The contract is the same within a thread,
- * between threads and over the network, so that moving a part elsewhere only changes one constructor.
+ * A symmetric RPC connection between two processes: each side may call the operations that the other
+ * serves.
  *
- * - **Operations** have a name and a kind (call, stream, duplex, message). The serving side fixes them when
- *   the channel opens. Calling an operation that the other side does not serve fails at once with
+ * - **Operations** have a name and a kind (call, stream, duplex, message). The serving side declares
+ * them when
+ *   the channel opens. Calling an operation that the peer does not serve fails immediately with
  *   `NOT_IMPLEMENTED`.
  * - **Order**: messages and requests whose body fits into one frame arrive in the order they were sent.
- *   Larger ones may be overtaken, so that they do not hold up the rest. Answers arrive in any order. The
+ *   Larger ones may be overtaken, so that they do not block the rest. Responses arrive in any order. The
  *   chunks of one stream keep their order and boundaries.
  * - **Ownership**: the caller must not change bytes after passing them in (small ones are copied, large
  *   ones are not). Received bytes belong to the receiver, but may be views of a larger buffer: copy small
- *   parts that are kept for long. Within one thread, bytes are never copied.
- * - **Deadlines** are sent as time left, so that clocks need not agree. When one passes, the caller gets
+ *   parts that are kept for long.
+ * - **Deadlines** are sent as remaining time, so that clocks need not agree. When one passes, the caller
+ * gets
  *   `REQUEST_TIMEOUT` and the handler's signal aborts. The deadline of a stream covers the whole stream.
  * - **Cancellation**: when the caller's signal aborts, the call rejects with the signal's reason and the
  *   handler's signal aborts with `REQUEST_CANCELLED`. Leaving a stream early also cancels it.
  * - **Errors**: a ThemisError thrown by a handler arrives with code, message, details and retryability.
- *   Anything else it throws is a defect: it is logged by the serving side and arrives as `INTERNAL`, without
+ *   Any other exception is a bug: it is logged by the serving side and arrives as `INTERNAL`, without
  *   its message or stack. When the connection breaks, calls reject with `CONNECTION_FAILED`. If
- *   `details.sent` is false, the other side never saw the request; if it is true, the outcome is unknown.
+ *   `details.sent` is false, the peer never saw the request; if it is true, the outcome is unknown.
  *   `TOO_MANY_REQUESTS` means that a limit on calls or buffered bytes was reached and the request was not
- *   begun, `BODY_TOO_LARGE` that a body or chunk exceeds `messageBytesMax`.
- * - No call re-enters its caller: handlers run on a later turn than the call that reaches them.
+ *   started. `BODY_TOO_LARGE` means that a body or chunk exceeds `messageBytesMax`.
+ * - Handlers are never invoked synchronously from a call.
  */
 export interface ShardChannel {
   /** The identity claimed by the other side. It is only as trustworthy as the connection. */
@@ -32,16 +33,17 @@ export interface ShardChannel {
   readonly isOpen: boolean;
   call(operation: string, body: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   /**
-   * A request answered by chunks. It starts when it is first read and can be read once. The other
-   * side sends at most `windowBytes` and one chunk ahead of the reader. Leaving the loop cancels
-   * the request.
+   * Makes a request whose response is a stream of chunks. The request is sent on the first read, and the
+   * stream can be
+   * read once. The peer sends at most `windowBytes` plus one chunk ahead of the reader. Leaving the loop
+   * cancels the request.
    */
   stream(operation: string, body: Uint8Array, options?: CallOptions): AsyncIterable<Uint8Array>;
   /**
-   * A request whose body is also sent in chunks. Resolves with the head of the answer, which may
-   * arrive before `chunks` has been read completely. The call stays open until `answer.chunks` is
-   * read to the end or left. `chunks` is not touched when the call is refused, and is closed with
-   * `return` as soon as the call is over. If `chunks` throws, the call is cancelled and rejects
+   * Makes a request whose body is also streamed. Resolves with the head of the response, which may
+   * arrive before `chunks` has been read completely. The call stays open until `response.chunks` is
+   * exhausted or closed. `chunks` is not read if the call is refused, and is closed with
+   * `return` as soon as the call ends. If `chunks` throws, the call is cancelled and rejects
    * with that error.
    */
   duplex(
@@ -49,7 +51,7 @@ export interface ShardChannel {
     head: Uint8Array,
     chunks: AsyncIterable<Uint8Array>,
     options?: CallOptions,
-  ): Promise<DuplexAnswer>;
+  ): Promise<DuplexResponse>;
   /**
    * Sends a one-way message. Returns false if it was dropped: the channel is closed, the other side
    * does not serve the operation, the body is too large, or more than `messagesBytesMax` bytes are
@@ -75,7 +77,7 @@ export interface CallOptions {
   readonly signal?: Abortable | undefined;
 }
 
-export interface DuplexAnswer {
+export interface DuplexResponse {
   readonly head: Uint8Array;
   readonly chunks: AsyncIterable<Uint8Array>;
 }
@@ -86,7 +88,7 @@ export interface PeerIdentity {
   readonly clusterId: string;
   /** The role it connects in: `node`, `store`, … */
   readonly role: string;
-  /** What its certificate limits it to. This is not part of the hello. */
+  /** The capabilities that its certificate restricts it to. They are not part of the hello. */
   readonly capabilities?: readonly string[];
 }
 
@@ -106,20 +108,20 @@ export type CallHandler = (
 /** The returned chunks are read as fast as the other side accepts them, until the call is cancelled. */
 export type StreamHandler = (body: Uint8Array, context: CallContext) => AsyncIterable<Uint8Array>;
 
-/** `chunks` can be read once. Chunks left unread are dropped when the answer has ended. */
+/** `chunks` can be read once. Unread chunks are dropped when the response has ended. */
 export type DuplexHandler = (
   head: Uint8Array,
   chunks: AsyncIterable<Uint8Array>,
   context: CallContext,
-) => Promise<DuplexAnswer>;
+) => Promise<DuplexResponse>;
 
-/** A synchronous handler. Anything it throws is logged as a defect. */
+/** A synchronous handler. Any exception is logged as a bug. */
 export type MessageHandler = (body: Uint8Array, peer: PeerIdentity) => void;
 
 export interface CallContext {
   readonly peer: PeerIdentity;
   /**
-   * Aborts when the answer is no longer needed: the call was cancelled (`REQUEST_CANCELLED`), its
+   * Aborts when the response is no longer needed: the call was cancelled (`REQUEST_CANCELLED`), its
    * deadline has passed (`REQUEST_TIMEOUT`) or the connection broke (`CONNECTION_FAILED`). A
    * handler that keeps running still counts towards the limit of concurrent calls.
    */
@@ -129,9 +131,9 @@ export interface CallContext {
 }
 
 export interface ChannelStats {
-  /** Calls made by this side that are not over. */
+  /** Outgoing calls in flight. */
   readonly callsOut: number;
-  /** Calls served by this side that are not over. */
+  /** Incoming calls in flight. */
   readonly callsIn: number;
   /** Bytes waiting to be sent. */
   readonly bufferedBytes: number;

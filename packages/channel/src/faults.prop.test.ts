@@ -10,15 +10,15 @@ import {
 } from './index.ts';
 
 // Strategy: node 1 calls, streams, uploads and sends to node 2 through a network that is partitioned,
-// clogged and reset, while node 2 crashes and comes back. Invariants: every call settles; what it
-// answers is the answer to what it asked; messages arrive in order and never twice; bodies are never
-// mixed; once the network is whole a call gets through; nothing is left behind; equal seeds, equal
+// clogged and reset, while node 2 crashes and restarts. Invariants: every call settles; each
+// response matches its request; messages arrive in order and never twice; bodies are never
+// mixed; a call succeeds once the network heals; nothing leaks; equal seeds give equal
 // histories.
 
 const identity = (nodeId: number) => ({ nodeId, clusterId: 'c', role: 'node' });
 const limits = { frameBytesMax: 4_096, messageBytesMax: 100_000, windowBytes: 3_000 };
 
-/** Bytes that name themselves: their seed at the start, the rest made from it. */
+/** Self-verifying bytes: the seed, followed by bytes derived from it. */
 function named(seed: number, length: number): Uint8Array {
   const out = new Uint8Array(Math.max(length, 4));
   new DataView(out.buffer).setUint32(0, seed);
@@ -150,11 +150,11 @@ class World {
       yield half;
     };
     let chunks = 0;
-    const answer =
+    const response =
       kind === 'list'
         ? peer.stream('list', body, options)
         : (await peer.duplex('upload', body, parts(), options)).chunks;
-    for await (const chunk of answer) {
+    for await (const chunk of response) {
       chunks++;
       if (!isNamed(chunk)) this.mixed++;
     }
@@ -196,17 +196,17 @@ const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
 describe('a channel on a bad network', () => {
   const totals = new Map<string, number>();
 
-  test.each(seeds)('keeps its word, seed %i', async (seed) => {
+  test.each(seeds)('keeps its invariants, seed %i', async (seed) => {
     const { world } = await live(seed);
     expect(world.mixed).toBe(0);
     const sorted = [...new Set(world.received)].sort((a, b) => a - b);
     expect(world.received).toEqual(sorted);
     for (const [name, count] of world.outcomes) totals.set(name, (totals.get(name) ?? 0) + count);
-    const defects = world.env.log.lines.filter(({ level }) => level === 'error');
-    expect(defects).toEqual([]);
+    const bugs = world.env.log.lines.filter(({ level }) => level === 'error');
+    expect(bugs).toEqual([]);
   });
 
-  test('all of it was met', () => {
+  test('every kind of outcome was exercised', () => {
     const wanted = ['echo ok', 'soon ok', 'list ok', 'upload ok', 'left'];
     for (const name of [...wanted, 'REQUEST_TIMEOUT', 'CONNECTION_FAILED']) {
       expect(totals.get(name) ?? 0, name).toBeGreaterThan(30);

@@ -4,7 +4,7 @@ import { assert } from '@themisdb/base';
 export interface ChannelLimits {
   /** Maximum body of one frame. Longer messages are split. Default 1 MiB. */
   readonly frameBytesMax: number;
-  /** Maximum size of one request, answer, message or chunk. Default 64 MiB. */
+  /** Maximum size of one request, response, message or chunk. Default 64 MiB. */
   readonly messageBytesMax: number;
   /** Bytes the peer may send of one stream before they are read. Default 256 KiB. */
   readonly windowBytes: number;

@@ -1,6 +1,5 @@
 import type { NetworkConnection } from '@themisdb/base';
 import { ByteLink } from './carriers/byte-link.ts';
-import { LocalLink } from './carriers/local-link.ts';
 import { ChannelEnd, type ChannelEndOptions, type ChannelEnv } from './channel-end.ts';
 import type { ChannelHandlers, PeerIdentity, ShardChannel } from './contract.ts';
 import { makeLimits, type ChannelLimits } from './limits.ts';
@@ -21,14 +20,19 @@ export interface ChannelOptions {
    * Called when a handler throws anything but a ThemisError, after the error was logged. The
    * process may decide to exit.
    */
-  readonly onDefect?: (error: unknown) => void;
+  readonly onBug?: (error: unknown) => void;
 }
 
 /**
- * Opens a channel on an outgoing or accepted connection that was not started yet. Resolves when the
- * peer's hello has arrived. Rejects with `PROTOCOL_ERROR` when one side refuses the other
- * (`details.reason` says why, `details.by` is `us` or `peer`), and with `CONNECTION_FAILED` when
- * the connection breaks.
+ * Opens a channel on an outgoing or accepted connection that has not been started yet. Resolves when the
+ * peer's hello has arrived.
+ *
+ * @throws PROTOCOL_ERROR if one side refuses the other. `details.reason` says why, and `details.by` is
+ * `us` or `peer`.
+ * @throws CONNECTION_FAILED if the connection breaks.
+ * @example
+ * const channel = await openChannel(await network.connect('db2:7000'), { env, identity });
+ * const response = await channel.call('status', body, { deadlineMs: 300 });
  */
 export function openChannel(
   connection: NetworkConnection,
@@ -54,29 +58,15 @@ export function openChannel(
   });
 }
 
-/** Creates the two ends of a channel within one thread. Frames are neither encoded nor copied. */
-export function makeLocalChannel(
-  first: ChannelOptions,
-  second: ChannelOptions,
-): [ShardChannel, ShardChannel] {
-  const [a, b] = [settingsOf(first), settingsOf(second)];
-  const [linkA, linkB] = LocalLink.pair();
-  const endA = new ChannelEnd(linkA, helloOf(second.identity, b), a);
-  const endB = new ChannelEnd(linkB, helloOf(first.identity, a), b);
-  linkA.attach(endA);
-  linkB.attach(endB);
-  return [endA, endB];
-}
-
 function settingsOf(
-  { env, handlers = {}, limits, onDefect }: ChannelOptions,
+  { env, handlers = {}, limits, onBug }: ChannelOptions,
   only?: readonly string[],
 ): ChannelEndOptions {
   return {
     env: { clock: env.clock, timers: env.timers, log: env.log },
     limits: makeLimits(limits),
     served: servedOperations(handlers).filter(({ name }) => only?.includes(name) ?? true),
-    onDefect: onDefect ?? (() => {}),
+    onBug: onBug ?? (() => {}),
   };
 }
 
@@ -94,7 +84,7 @@ function helloOf(identity: PeerIdentity, { limits, served }: ChannelEndOptions):
   };
 }
 
-/** A node must not speak under the number of another one, nor in a role that is not its own. */
+/** Rejects a peer whose hello claims a node id or role that its certificate does not allow. */
 function mustBeProven(
   { identity }: Hello,
   { provenNode }: NetworkConnection,
@@ -120,6 +110,6 @@ function mustBeExpected({ identity }: Hello, options: ChannelOptions): void {
   }
   const { expectNodeId } = options;
   if (expectNodeId === undefined || expectNodeId === identity.nodeId) return;
-  const message = `node ${identity.nodeId} answers where node ${expectNodeId} was expected`;
+  const message = `node ${identity.nodeId} responded where node ${expectNodeId} was expected`;
   throw new FrameFault('wrong-node', message);
 }

@@ -8,7 +8,7 @@ import {
 } from '@themisdb/base';
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CallOptions, DuplexAnswer, ShardChannel } from './contract.ts';
+import type { CallOptions, DuplexResponse, ShardChannel } from './contract.ts';
 import { openChannel, type ChannelOptions } from './open.ts';
 
 export type PeerState = 'connecting' | 'up' | 'down' | 'closed';
@@ -46,7 +46,7 @@ export interface Peer {
     head: Uint8Array,
     chunks: AsyncIterable<Uint8Array>,
     options?: CallOptions,
-  ): Promise<DuplexAnswer>;
+  ): Promise<DuplexResponse>;
   send(operation: string, body: Uint8Array): boolean;
   /** Calls `listener` on every change of state, with the error that brought the channel down. */
   onChange(listener: (state: PeerState, error: ThemisError | undefined) => void): void;
@@ -110,7 +110,7 @@ export class ConnectingPeer implements Peer {
     head: Uint8Array,
     chunks: AsyncIterable<Uint8Array>,
     options: CallOptions = {},
-  ): Promise<DuplexAnswer> {
+  ): Promise<DuplexResponse> {
     const { channel, rest } = await this.#whenTried(options);
     return channel.duplex(operation, head, chunks, rest);
   }
@@ -212,7 +212,7 @@ export class ConnectingPeer implements Peer {
   }
 
   #failed(error: unknown): undefined {
-    // Anything else is a defect and ends the process.
+    // Any other error is a bug and ends the process.
     if (!isThemisError(error)) throw error;
     this.#down(error);
   }

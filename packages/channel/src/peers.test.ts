@@ -7,7 +7,7 @@ const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 interface World {
   readonly env: SimEnv;
   readonly network: SimNetwork;
-  /** Starts node 2 on host `b`; answers with what it has been sent. */
+  /** Starts node 2 on host `b`, and resolves with the list of messages that it receives. */
   serve(handlers?: ChannelHandlers, clusterId?: string): Promise<number[]>;
   peers(): Peers;
 }
@@ -85,7 +85,7 @@ describe('a peer', () => {
       expect(arrivals.length).toBeLessThanOrEqual(2);
     }));
 
-  test('is made anew after it was lost, waiting longer and longer, with jitter', () =>
+  test('reconnects with exponential backoff and jitter', () =>
     simulate(async ({ env, network, serve, peers }) => {
       await serve();
       const peer = peers().peer('b:1');
@@ -110,7 +110,7 @@ describe('a peer', () => {
       expect(env.log.lines.filter(({ message }) => message === 'peer is down')).toHaveLength(2);
     }));
 
-  test('notices a host that died in silence', () =>
+  test('detects a host that died silently', () =>
     simulate(async ({ env, network, serve, peers }) => {
       await serve();
       const peer = peers().peer('b:1');
@@ -137,7 +137,7 @@ describe('a peer', () => {
       expect(await peer.call('echo', bytes(1))).toEqual(bytes(1));
     }));
 
-  test('a peer that starts a moment later is no warning; one that stays away is', () =>
+  test('warns about a peer that stays down, but not about one that starts slightly later', () =>
     simulate(async ({ env, serve, peers }) => {
       const warnings = (): number => env.log.lines.filter(({ level }) => level === 'warn').length;
       const all = peers();
@@ -150,7 +150,7 @@ describe('a peer', () => {
       expect([never.state === 'up', warnings()]).toEqual([false, 1]);
     }));
 
-  test('a channel that is lost as soon as it stands is not hammered', () =>
+  test('backs off if the channel is lost right after it opens', () =>
     simulate(async ({ env, network, peers }) => {
       await serveChannels('b:1', {
         env,

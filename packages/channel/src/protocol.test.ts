@@ -12,7 +12,7 @@ import { frameFlags, frameTypes } from './wire/frame.ts';
 import { decodeGoodbye, type Goodbye } from './wire/goodbye.ts';
 import { encodeHello, type Hello } from './wire/hello.ts';
 
-// The other side here is not our code: it says what it likes, byte by byte.
+// The peer in these tests is a raw connection that can send arbitrary bytes.
 
 const hello: Hello = {
   versionMin: 1,
@@ -59,7 +59,7 @@ const handlers: ChannelHandlers = {
 
 interface RawPeer {
   readonly connection: NetworkConnection;
-  /** Frames that came, hello and signs of life left out. */
+  /** The frames received, excluding hello and keep-alives. */
   readonly frames: { type: number; flags: number; callId: number; body: Uint8Array }[];
   readonly goodbye: () => Goodbye | undefined;
   isClosed: boolean;
@@ -68,7 +68,7 @@ interface RawPeer {
 interface Meeting {
   readonly env: SimEnv;
   readonly raw: RawPeer;
-  /** Our end, or why there is none. */
+  /** Our end of the channel. Rejects if the handshake fails. */
   readonly channel: Promise<ShardChannel>;
   say(...bytes: Uint8Array[]): Promise<void>;
 }
@@ -112,13 +112,13 @@ function meet(
 }
 
 describe('the hello', () => {
-  test('makes a channel that knows who is there', () =>
+  test('opens a channel that knows the identity of the peer', () =>
     meet(async ({ raw, channel, say }) => {
       await say(helloFrame());
       expect((await channel).peer).toEqual({ nodeId: 2 ** 40 + 7, clusterId: 'c', role: 'node' });
       await say(request(1, 0, frameFlags.end, Uint8Array.of(5)));
-      const answer = { type: frameTypes.answer, flags: frameFlags.end, callId: 1 };
-      expect(raw.frames).toEqual([{ ...answer, body: Uint8Array.of(5) }]);
+      const response = { type: frameTypes.response, flags: frameFlags.end, callId: 1 };
+      expect(raw.frames).toEqual([{ ...response, body: Uint8Array.of(5) }]);
     }));
 
   test.each<[string, Uint8Array, string]>([
@@ -146,13 +146,13 @@ describe('the hello', () => {
     }),
   );
 
-  test('a range of versions that holds ours will do', () =>
+  test('accepts a version range that includes ours', () =>
     meet(async ({ channel, say }) => {
       await say(helloFrame({ versionMin: 1, versionMax: 9 }));
       expect((await channel).isOpen).toBe(true);
     }));
 
-  test('cut short anywhere is refused', async () => {
+  test('is rejected if truncated at any point', async () => {
     const whole = encodeHello(hello);
     for (let length = 0; length < whole.length; length++) {
       await meet(async ({ raw, channel, say }) => {
@@ -182,7 +182,7 @@ describe('the hello', () => {
     });
   });
 
-  test('has to come in time', () =>
+  test('must arrive in time', () =>
     meet(async ({ env, raw, channel }) => {
       await env.timers.sleep(4_900);
       expect(raw.isClosed).toBe(false);
@@ -192,7 +192,7 @@ describe('the hello', () => {
       expect(raw.isClosed).toBe(true);
     }));
 
-  test('answered by a goodbye gives its reason', () =>
+  test('reports the reason if the peer replies with a goodbye', () =>
     meet(async ({ channel, say }) => {
       const body = Uint8Array.of(9, ...utf8Encode('not on the list\n'));
       await say(frame(frameTypes.goodbye, 0, 0, body));
@@ -202,7 +202,7 @@ describe('the hello', () => {
     }));
 });
 
-describe('frames that do not fit', () => {
+describe('invalid frames', () => {
   const chunk = (callId: number, bytes: number, flags = 0): Uint8Array =>
     frame(frameTypes.requestChunk, flags, callId, new Uint8Array(bytes));
   const more = frameFlags.more;
@@ -212,7 +212,11 @@ describe('frames that do not fit', () => {
     ['an unknown type', [frame(0x77, 0, 0, emptyBytes)], 'bad-frame'],
     ['an unknown flag', [frame(frameTypes.ping, 0x10, 0, emptyBytes)], 'bad-frame'],
     ['the flag of a MAC', [frame(frameTypes.ping, frameFlags.mac, 0, emptyBytes)], 'bad-frame'],
-    ['an answer to no call', [frame(frameTypes.answer, 1, 5, emptyBytes)], 'out-of-place'],
+    [
+      'a response to an unknown call',
+      [frame(frameTypes.response, 1, 5, emptyBytes)],
+      'out-of-place',
+    ],
     ['an error of no call', [frame(frameTypes.error, 1, 5, emptyBytes)], 'out-of-place'],
     ['a request cut short', [frame(frameTypes.request, 1, 1, Uint8Array.of(0, 0, 0))], 'bad-frame'],
     ['a request of no operation', [request(1, 9, 1)], 'out-of-place'],
@@ -273,18 +277,18 @@ describe('frames that do not fit', () => {
   );
 
   test.each<[string, number, Uint8Array]>([
-    ['an answer that does not end', 0, emptyBytes],
+    ['a response without the end flag', 0, emptyBytes],
     ['a chunk', -1, emptyBytes],
   ])('%s to a call ends it', (_, flags, body) =>
     meet(async ({ raw, channel, say }) => {
       await say(helloFrame());
-      const answer = (await channel).call('ask', emptyBytes);
-      answer.catch(() => {});
+      const response = (await channel).call('ask', emptyBytes);
+      response.catch(() => {});
       await say();
-      const type = flags === -1 ? frameTypes.answerChunk : frameTypes.answer;
+      const type = flags === -1 ? frameTypes.responseChunk : frameTypes.response;
       await say(frame(type, 0, raw.frames[0]!.callId, body));
       const lost = { code: 'CONNECTION_FAILED', details: { sent: true } };
-      await expect(answer).rejects.toMatchObject(lost);
+      await expect(response).rejects.toMatchObject(lost);
       expect(raw.goodbye()).toMatchObject({ reason: 'out-of-place' });
     }),
   );
@@ -294,37 +298,40 @@ describe('frames that do not fit', () => {
     (text) =>
       meet(async ({ raw, channel, say }) => {
         await say(helloFrame());
-        const answer = (await channel).call('ask', emptyBytes);
-        answer.catch(() => {});
+        const response = (await channel).call('ask', emptyBytes);
+        response.catch(() => {});
         await say();
         const body = Uint8Array.from(text, (c) => c.charCodeAt(0));
         await say(frame(frameTypes.error, 1, raw.frames[0]!.callId, body));
-        await expect(answer).rejects.toMatchObject({ code: 'CONNECTION_FAILED' });
+        await expect(response).rejects.toMatchObject({ code: 'CONNECTION_FAILED' });
         expect(raw.goodbye()).toMatchObject({ reason: 'bad-frame' });
       }),
   );
 
-  test('what is late is not out of place', () =>
+  test('late frames are not protocol errors', () =>
     meet(async ({ raw, channel, say }) => {
       await say(helloFrame(), request(1, 0, 1));
       const credit = Uint8Array.of(0, 0, 1, 0);
       await say(
         frame(frameTypes.cancel, 0, 1, emptyBytes),
-        frame(frameTypes.answerCredit, 0, 1, credit),
+        frame(frameTypes.responseCredit, 0, 1, credit),
         chunk(1, 10),
         request(1, 0, 1),
       );
       expect((await channel).isOpen).toBe(true);
-      expect(raw.frames.map(({ type }) => type)).toEqual([frameTypes.answer, frameTypes.answer]);
+      expect(raw.frames.map(({ type }) => type)).toEqual([
+        frameTypes.response,
+        frameTypes.response,
+      ]);
     }));
 });
 
-describe('a side that takes too much', () => {
+describe('a peer that overloads this side', () => {
   test('gets no more of a stream than it has given credit for', () =>
     meet(async ({ raw, say }) => {
       await say(helloFrame(), request(1, 1, 1));
       expect(raw.frames.length).toBe(5);
-      await say(frame(frameTypes.answerCredit, 0, 1, Uint8Array.of(0, 0, 8, 0)));
+      await say(frame(frameTypes.responseCredit, 0, 1, Uint8Array.of(0, 0, 8, 0)));
       expect(raw.frames.length).toBe(7);
     }));
 
@@ -346,7 +353,7 @@ describe('a side that takes too much', () => {
       { frameBytesMax: 65_536, messageBytesMax: 65_536, bufferedBytesMax: 400_000 },
     ));
 
-  test('and asks for signs of life without reading them fills no memory', () =>
+  test('cannot exhaust memory by pinging without reading', () =>
     meet(async ({ env, raw, channel, say }) => {
       await say(helloFrame());
       raw.connection.pause();
@@ -362,7 +369,7 @@ describe('a side that takes too much', () => {
       async ({ raw, channel, say }) => {
         await say(helloFrame());
         const big = new Uint8Array(3_000);
-        // `upload` never answers.
+        // `upload` never responds.
         await say(request(1, 2, 0, big), request(2, 2, 0, big), request(3, 0, 1));
         expect(raw.frames).toMatchObject([{ type: frameTypes.error, callId: 3 }]);
         expect(new TextDecoder().decode(raw.frames[0]!.body)).toContain('TOO_MANY_REQUESTS');
@@ -371,7 +378,7 @@ describe('a side that takes too much', () => {
       { bufferedBytesMax: 5_000 },
     ));
 
-  test('has its requests refused while too many are under way, whatever it was told', () =>
+  test('has its requests refused while too many are in flight, even if it ignores the announced limit', () =>
     meet(
       async ({ raw, channel, say }) => {
         const cancel = (callId: number): Uint8Array =>
@@ -382,30 +389,30 @@ describe('a side that takes too much', () => {
         expect(about(3)).toEqual([frameTypes.error]);
         const refusal = raw.frames.find(({ callId }) => callId === 3)!;
         expect(new TextDecoder().decode(refusal.body)).toContain('TOO_MANY_REQUESTS');
-        // A handler that does not heed its signal keeps its place; a stream gives it back.
+        // A handler that ignores its signal keeps its slot; a stream releases it.
         await say(cancel(2), request(4, 0, 1));
         expect(about(4)).toEqual([frameTypes.error]);
         await say(cancel(1), request(5, 0, 1), request(6, 0, 1));
-        expect([about(5), about(6)]).toEqual([[frameTypes.answer], [frameTypes.answer]]);
+        expect([about(5), about(6)]).toEqual([[frameTypes.response], [frameTypes.response]]);
         expect((await channel).stats().callsIn).toBe(1);
       },
       { callsMax: 2 },
     ));
 
-  test('has as many as it likes served, one after the other', () =>
+  test('can make any number of sequential calls', () =>
     meet(
       async ({ raw, say }) => {
         await say(helloFrame());
         for (let i = 1; i <= 10; i++) await say(request(i, 0, 1, new Uint8Array(3_000)));
-        const answers = raw.frames.filter(({ type }) => type === frameTypes.answer);
-        expect(answers.map(({ callId }) => callId)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+        const responses = raw.frames.filter(({ type }) => type === frameTypes.response);
+        expect(responses.map(({ callId }) => callId)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
       },
       { bufferedBytesMax: 5_000 },
     ));
 });
 
-describe('a side that takes little', () => {
-  test('is not asked more than it serves at once', () =>
+describe('a peer with low limits', () => {
+  test('is not sent more concurrent calls than it allows', () =>
     meet(async ({ raw, channel, say }) => {
       await say(helloFrame({ callsMax: 3 }));
       const end = await channel;
@@ -415,7 +422,7 @@ describe('a side that takes little', () => {
       await expect(end.call('ask', emptyBytes)).rejects.toMatchObject(refusal);
       await say();
       expect(raw.frames.map(({ type }) => type)).toEqual(Array(3).fill(frameTypes.request));
-      await say(frame(frameTypes.answer, frameFlags.end, raw.frames[1]!.callId, emptyBytes));
+      await say(frame(frameTypes.response, frameFlags.end, raw.frames[1]!.callId, emptyBytes));
       expect(await held[1]).toEqual(emptyBytes);
       void end.call('ask', emptyBytes).catch(() => {});
       await say();
@@ -424,7 +431,7 @@ describe('a side that takes little', () => {
       expect(new Set(ids).size).toBe(4);
     }));
 
-  test('is sent frames and messages no longer than it takes', () =>
+  test('is not sent frames or messages above its size limits', () =>
     meet(async ({ raw, channel, say }) => {
       await say(helloFrame({ frameBytesMax: 2_000, messageBytesMax: 9_000 }));
       const end = await channel;
@@ -465,7 +472,7 @@ describe('fuzz', () => {
     helloFrame(),
     request(1, 0, 1, Uint8Array.of(1, 2, 3)),
     request(2, 1, 1),
-    frame(frameTypes.answerCredit, 0, 2, Uint8Array.of(0, 0, 4, 0)),
+    frame(frameTypes.responseCredit, 0, 2, Uint8Array.of(0, 0, 4, 0)),
     request(3, 2, 0, new Uint8Array(20)),
     frame(frameTypes.requestChunk, 0, 3, new Uint8Array(50)),
     frame(frameTypes.requestChunk, frameFlags.more, 3, new Uint8Array(1_500)),

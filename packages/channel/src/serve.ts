@@ -12,13 +12,13 @@ export interface ServeOptions extends ChannelOptions {
 export interface ChannelServer {
   /** The address with the actual port. */
   readonly address: string;
-  /** Channels that have said hello and are open. */
+  /** The open channels that have completed the handshake. */
   readonly channels: ReadonlySet<ShardChannel>;
   /** Accepts no more channels and closes the open ones. */
   close(): Promise<void>;
 }
 
-/** Accepts the channels that others open to `address`. */
+/** Listens on `address` and accepts incoming channels. */
 export async function serveChannels(
   address: string,
   options: ServeOptions,
@@ -40,7 +40,7 @@ export async function serveChannels(
 class Acceptor {
   readonly channels = new Set<ShardChannel>();
   readonly #options: ServeOptions;
-  /** Connections that have not said hello yet. */
+  /** Connections whose hello has not arrived yet. */
   readonly #greeting = new Set<NetworkConnection>();
   #isClosed = false;
 

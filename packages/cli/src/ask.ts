@@ -3,7 +3,7 @@ import { Writable } from 'node:stream';
 import { themisError } from '@themisdb/protocol';
 import type { Terminal } from './terminal.ts';
 
-/** Asks for a line on the terminal, or takes the next one that is piped in. */
+/** Prompts for one line on the terminal, or reads the next line of piped input. */
 export async function ask(
   terminal: Terminal,
   question: string,
@@ -12,13 +12,13 @@ export async function ask(
   return (await askEach(terminal, [question], options))[0]!;
 }
 
-/** Asks several questions with one reader, as a second one would miss lines that are piped in. */
+/** Asks several questions with one reader, because a second reader would miss buffered piped input. */
 export async function askEach(
   terminal: Terminal,
   questions: readonly string[],
   { isSecret = false }: { readonly isSecret?: boolean } = {},
 ): Promise<readonly string[]> {
-  const answers: string[] = [];
+  const replies: string[] = [];
   const { stdin, stderr, isInTerminal } = terminal;
   const silent = new Writable({ write: (_, __, done) => done() });
   if (isInTerminal) stderr.write(questions[0]!);
@@ -29,14 +29,14 @@ export async function askEach(
   });
   try {
     for await (const line of lines) {
-      if (answers.push(line) === questions.length) return answers;
-      if (isInTerminal) stderr.write(`${isSecret ? '\n' : ''}${questions[answers.length]}`);
+      if (replies.push(line) === questions.length) return replies;
+      if (isInTerminal) stderr.write(`${isSecret ? '\n' : ''}${questions[replies.length]}`);
     }
   } finally {
     lines.close();
     if (isInTerminal && isSecret) stderr.write('\n');
   }
   throw themisError('INVALID_FIELD', {
-    message: `no answer to: ${questions[answers.length]!.trim()}`,
+    message: `no input for: ${questions[replies.length]!.trim()}`,
   });
 }

@@ -16,10 +16,10 @@ export function withConnection(command: Command): Command {
   return command
     .option(
       '-u, --url <url>',
-      'address of the server, or of several nodes, separated by commas (or THEMIS_URL)',
+      'server address, or a comma-separated list of node addresses (or THEMIS_URL)',
     )
-    .option('-n, --namespace <name>', 'namespace to work in', 'default')
-    .option('--consistency <level>', 'how fresh reads are: strong, bounded=<ms>, eventual');
+    .option('-n, --namespace <name>', 'namespace to use', 'default')
+    .option('--consistency <level>', 'read consistency: strong, bounded=<ms> or eventual');
 }
 
 export function connect(flags: ConnectionFlags, terminal: Terminal): ThemisClient {
@@ -47,7 +47,7 @@ export async function withClient(
   }
 }
 
-/** `THEMIS_TOKEN`, or what `themisdb login` kept for one of the servers. */
+/** Returns `THEMIS_TOKEN`, or the access token that `themisdb login` saved for one of the servers. */
 export function tokenFor(urls: readonly string[], { variables }: Terminal): string | undefined {
   const given = variables['THEMIS_TOKEN'];
   if (given !== undefined && given !== '') return given;

@@ -1,6 +1,6 @@
 /**
- * Calls `ask` at the first Ctrl-C or SIGTERM, for work that can stop at a good place; a second one ends
- * the process as usual. Returns what gives the signals back.
+ * Calls `ask` on the first Ctrl-C or SIGTERM, so that work can stop at a safe point. A second signal
+ * terminates the process as usual. Returns a function that removes the handlers.
  */
 export function onInterrupt(ask: () => void): () => void {
   const release = (): void => {

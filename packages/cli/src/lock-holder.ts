@@ -1,7 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The process that has a data folder open; undefined where the system does not tell. Linux tells. */
+/**
+ * Returns the id of the process that has locked a data folder. Works only on Linux; otherwise undefined.
+ */
 export function lockHolder(folder: string): number | undefined {
   try {
     const { ino } = statSync(join(folder, 'state/LOCK'));

@@ -19,7 +19,7 @@ describe('import and export', () => {
     JSON.stringify({ _key: `k${i}`, n: i, text: 'ß'.repeat(i % 50) }),
   );
 
-  test('a file comes back as it went in', async () => {
+  test('a file round-trips', async () => {
     const path = file('things.jsonl', lines.join('\n') + '\n');
     expect(await run(['import', path, '--create', '--chunk', '40000'])).toMatchObject({
       code: 0,
@@ -32,7 +32,7 @@ describe('import and export', () => {
     expect(existsSync(`${path}.themis-import`)).toBe(false);
   });
 
-  test('CSV goes in typed and comes out', async () => {
+  test('CSV is imported with types and exported', async () => {
     const path = file('cities.csv', 'code,name,people\nB,"Berlin, DE",3700000\nP,Paris,\n');
     expect((await run(['import', path, '--create', '--key', 'code'])).code).toBe(0);
     const { out } = await run([
@@ -64,7 +64,7 @@ describe('import and export', () => {
     });
     expect(await run(['import', path, '--resume'])).toMatchObject({
       code: 1,
-      err: expect.stringContaining('leave --resume out') as string,
+      err: expect.stringContaining('omit --resume') as string,
     });
     const latin = file('latin.csv', Buffer.from('name\nM\xfcller\n', 'latin1'));
     expect(await run(['import', latin, '--create'])).toMatchObject({
@@ -90,7 +90,7 @@ describe('import and export', () => {
     expect(out).toBe('["00501",null]\n["10001",21102]\n');
   });
 
-  test('what cannot work says why', async () => {
+  test('failures are explained', async () => {
     expect(await run(['import', join(folder, 'none.jsonl')])).toMatchObject({
       code: 1,
       err: expect.stringContaining('FILE_NOT_FOUND') as string,
@@ -124,7 +124,7 @@ describe('import and export', () => {
 });
 
 describe('shell', () => {
-  test('one query and out', async () => {
+  test('runs one query and exits', async () => {
     const { code, out } = await run(['shell', '-e', 'FOR i IN 1..2 RETURN { i, square: i * i }']);
     expect(code).toBe(0);
     expect(out).toBe('i │ square\n──┼───────\n1 │      1\n2 │      4\n');
@@ -155,7 +155,7 @@ describe('shell', () => {
   });
 });
 
-test('start refuses what is not safe, and says what is wrong with a setting', async () => {
+test('start rejects unsafe and invalid settings', async () => {
   expect(await run(['start', '--host', '0.0.0.0'])).toMatchObject({
     code: 2,
     err: expect.stringContaining('loopback') as string,

@@ -5,7 +5,15 @@ import { commands } from './commands/index.ts';
 import { reportError } from './report-error.ts';
 import { exitCodes, type Terminal } from './terminal.ts';
 
-/** Runs one command line, without the program's own name; resolves to the exit code. */
+/**
+ * Runs one command. Errors are written to the terminal's standard error instead of being thrown.
+ *
+ * @param args The command line, without the program name.
+ * @param terminal The streams and environment variables that the command uses.
+ * @returns The exit code.
+ * @example
+ * process.exitCode = await main(['export', 'films'], terminal);
+ */
 export async function main(args: readonly string[], terminal: Terminal): Promise<number> {
   let exitCode: number = exitCodes.ok;
   const fail = (code: number): void => {
@@ -22,7 +30,7 @@ export async function main(args: readonly string[], terminal: Terminal): Promise
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
     reportError(terminal, error, { isVerbose });
-    if (error instanceof InvariantError) return exitCodes.defect;
+    if (error instanceof InvariantError) return exitCodes.bug;
     if (!isThemisError(error)) return exitCodes.failed;
     const isWrongUse = error.code === 'CONFIG_INVALID' || error.code === 'UNSAFE_BIND';
     return isWrongUse ? exitCodes.usage : exitCodes.failed;
@@ -31,8 +39,8 @@ export async function main(args: readonly string[], terminal: Terminal): Promise
 }
 
 /**
- * The commands; those in `wanted` with their flags, all of them by default. The reference page is made
- * from it.
+ * Builds the command tree, loading flags only for the commands in `wanted` (default: all). The reference
+ * page is also generated from this tree.
  */
 export async function makeProgram(
   terminal: Terminal,
@@ -42,7 +50,7 @@ export async function makeProgram(
   const program = new Command('themisdb')
     .description('ThemisDB: documents, rows and graphs in one database.')
     .version(version)
-    .showHelpAfterError('(--help shows what is allowed)')
+    .showHelpAfterError('(run with --help for usage)')
     .showSuggestionAfterError()
     .exitOverride()
     .configureOutput({
@@ -51,7 +59,7 @@ export async function makeProgram(
     })
     .addHelpText(
       'after',
-      '\nthemisdb COMMAND --help shows its flags; --verbose shows where an error came from.',
+      '\nRun themisdb COMMAND --help to see its flags. Add --verbose to print stack traces for errors.',
     );
   for (const [name, { usage, description, load, signs }] of Object.entries(commands)) {
     const command = program.command(usage).description(description);

@@ -3,7 +3,7 @@ import { isThemisError } from '@themisdb/base';
 import { displayWidth } from './render/table.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Says what went wrong; with `isVerbose` also where in our code. */
+/** Prints an error, with its stack trace if `isVerbose` is set. */
 export function reportError(
   terminal: Terminal,
   error: unknown,
@@ -11,10 +11,10 @@ export function reportError(
 ): void {
   terminal.stderr.write(describeError(error) + '\n');
   if (isVerbose) terminal.stderr.write(inspect(error) + '\n');
-  else if (!isThemisError(error)) terminal.stderr.write('(--verbose shows where it happened)\n');
+  else if (!isThemisError(error)) terminal.stderr.write('(--verbose shows the stack trace)\n');
 }
 
-/** Code, message, and for a query the place. Never a stack. */
+/** Formats an error's code and message, plus its position in the query. Never includes a stack trace. */
 export function describeError(error: unknown, text?: string): string {
   if (!isThemisError(error))
     return `error: ${error instanceof Error ? error.message : String(error)}`;
@@ -29,26 +29,29 @@ export function describeError(error: unknown, text?: string): string {
     /https:.*(UND_ERR_SOCKET|ECONNRESET)/.test(error.message)
   )
     lines.push(
-      '(a secured server also hangs up on a certificate that is revoked, expired or of another cluster: see THEMIS_CERTS)',
+      '(a secured server also closes the connection if the certificate is revoked, expired or from another cluster: check THEMIS_CERTS)',
     );
   else if (error.code === 'CONNECTION_FAILED')
-    lines.push('(start one with: npx themisdb start; or name another address with --url)');
+    lines.push('(start one with: npx themisdb start; or specify another address with --url)');
   else if (error.code === 'UNAUTHENTICATED')
     lines.push('(log in with: npx themisdb login; programs set THEMIS_TOKEN to an API key)');
   else if (error.retryable) lines.push('(trying again may help)');
   return lines.join('\n');
 }
 
-/** The line of the text around the UTF-16 unit `at`, and below it a mark that points there. */
+/**
+ * Returns an excerpt of the line around UTF-16 offset `at`, and a second line with a caret under that
+ * offset.
+ */
 function pointAt(line: string, at: number): readonly [string, string] {
   const from = line.length <= lineLengthMax ? 0 : Math.max(0, at - lineLengthMax / 2);
   const before = (from === 0 ? '' : '… ') + line.slice(from, at);
   const rest = line.slice(at, from + lineLengthMax);
   const more = from + lineLengthMax < line.length ? ' …' : '';
-  // A tab would be wider than the space that stands for it in the line below.
+  // A tab would misalign the caret on the line below.
   const shown = `${before}${rest}${more}`.replaceAll('\t', ' ');
   return [`  ${shown}`, `  ${' '.repeat(displayWidth(before.replaceAll('\t', ' ')))}^`];
 }
 
-/** What fits on a usual terminal. */
+/** The longest excerpt that fits a typical terminal. */
 const lineLengthMax = 100;

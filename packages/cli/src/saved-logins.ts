@@ -2,11 +2,14 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-/** The tokens of `themisdb login`, by the address of the server, in a file that only the user can read. */
+/**
+ * Stores the access tokens from `themisdb login` by server address, in a file that only the user can
+ * read.
+ */
 export class SavedLogins {
   readonly #path: string;
 
-  /** `THEMIS_CLI_LOGINS` names another file than `~/.themis_logins`. */
+  /** `THEMIS_CLI_LOGINS` overrides the default path, `~/.themis_logins`. */
   constructor(variables: Readonly<Record<string, string | undefined>>) {
     this.#path = variables['THEMIS_CLI_LOGINS'] ?? join(homedir(), '.themis_logins');
   }
@@ -29,7 +32,7 @@ export class SavedLogins {
     try {
       return JSON.parse(readFileSync(this.#path, 'utf8')) as Record<string, string>;
     } catch (error) {
-      // A damaged file only costs a new login.
+      // Ignore a damaged file: the user can simply log in again.
       if (error instanceof SyntaxError) return {};
       throw error;
     }

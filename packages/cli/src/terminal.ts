@@ -1,15 +1,15 @@
 import type { ProgressSink } from './render/progress.ts';
 
-/** What commands see of the process; tests give their own. */
+/** The streams and environment that commands use. Tests substitute their own. */
 export interface Terminal {
   readonly stdin: NodeJS.ReadableStream;
   readonly stdout: NodeJS.WritableStream;
   readonly stderr: NodeJS.WritableStream;
-  /** Somebody types, rather than a file or a program. */
+  /** Whether standard input is an interactive terminal. */
   readonly isInTerminal: boolean;
   readonly isOutTerminal: boolean;
   readonly isErrTerminal: boolean;
-  /** Columns of the output; 100 where there is no terminal. */
+  /** The output width in columns, or 100 without a terminal. */
   readonly width: number;
   readonly hasColor: boolean;
   readonly variables: Readonly<Record<string, string | undefined>>;
@@ -39,11 +39,11 @@ export function progressSink(terminal: Terminal): ProgressSink {
 
 /** Exit codes, as documented in the reference. */
 export const exitCodes: Readonly<
-  Record<'ok' | 'failed' | 'usage' | 'defect' | 'interrupted', number>
+  Record<'ok' | 'failed' | 'usage' | 'bug' | 'interrupted', number>
 > = {
   ok: 0,
   failed: 1,
   usage: 2,
-  defect: 70,
+  bug: 70,
   interrupted: 130,
 };

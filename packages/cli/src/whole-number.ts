@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 
-/** Reads the value of a flag that takes a whole number within bounds. */
+/** Returns a parser for a flag that takes an integer from `min` to `max`. */
 export function whole(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);

@@ -7,7 +7,7 @@ export interface AqlQuery {
 /** A query that knows the type of its rows. */
 export type RowsOf<Row> = AqlQuery & { readonly rowType?: Row };
 
-/** Marks a value of the `aql` tag as a collection name rather than a text. */
+/** Marks a value in the `aql` tag as a collection name rather than a string. */
 export class CollectionName {
   readonly name: string;
 
@@ -16,6 +16,7 @@ export class CollectionName {
   }
 }
 
+/** Wraps a name so that the `aql` tag binds it as a collection (`@@name`) rather than a string. */
 export function collectionName(name: string): CollectionName {
   return new CollectionName(name);
 }
@@ -25,8 +26,14 @@ export function isAqlQuery(value: unknown): value is AqlQuery {
 }
 
 /**
- * Template tag: every `${value}` becomes a bind parameter, so no value can change the query. Nest
- * queries as `${aql`FILTER …`}`; name collections with `${collectionName('users')}` or a Collection.
+ * Builds an AQL query from a template. Every interpolated value becomes a bind parameter, which
+ * prevents injection. A value can also be a nested `aql` query, a `Collection`, or the result of
+ * `collectionName()`.
+ *
+ * @example
+ * ```ts
+ * const query = aql`FOR u IN ${collectionName('users')} FILTER u.age > ${25} RETURN u`;
+ * ```
  */
 export function aql(strings: TemplateStringsArray, ...values: readonly unknown[]): AqlQuery {
   const params: Record<string, unknown> = {};

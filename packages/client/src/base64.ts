@@ -4,7 +4,7 @@ export function toBase64(bytes: Uint8Array | ArrayBuffer): string {
   return btoa(text);
 }
 
-/** Also reads the alphabet for URLs. Throws if the text is neither. */
+/** Decodes base64 or base64url. Throws if the input is neither. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   const binary = atob(text.replaceAll('-', '+').replaceAll('_', '/'));
   return Uint8Array.from(binary, (letter) => letter.charCodeAt(0));

@@ -17,12 +17,12 @@ test.each([
   );
 });
 
-test('what JSON can say is said', () => {
+test('values that JSON can represent are serialized', () => {
   const value = { a: null, b: {}, c: { 0: 'x' }, d: new Date(0), e: 'null', f: undefined };
   expect(bodyText(value)).toBe(JSON.stringify(value));
 });
 
-test.each([1, 1n])('a cycle beside %o is refused with its place', (n) => {
+test.each([1, 1n])('a cycle beside %o is rejected with its path', (n) => {
   const parent = { n, children: [] as object[] };
   parent.children.push({ parent });
   expect(() => bodyText(parent)).toThrow('at "children[0].parent" contains itself');

@@ -2,54 +2,56 @@ import { themisError } from '@themisdb/protocol';
 import { stringifyJson } from './json.ts';
 
 /**
- * The JSON text of a request. What JSON.stringify would change silently is refused, with its place: NaN and
- * infinities (NUMBER_OUT_OF_RANGE), bytes, maps, sets, promises, invalid dates and cycles (INVALID_FIELD).
+ * Serializes a request body, rejecting values that `JSON.stringify` would silently alter.
+ *
+ * @throws NUMBER_OUT_OF_RANGE for NaN and infinities.
+ * @throws INVALID_FIELD for bytes, maps, sets, promises, invalid dates and cycles.
  */
 export function bodyText(value: unknown): string {
   let text: string;
   try {
     text = stringifyJson(value);
   } catch (error) {
-    refuseLost(value, '', []);
+    rejectLossy(value, '', []);
     throw error;
   }
-  if (traces.some((trace) => text.includes(trace))) refuseLost(value, '', []);
+  if (lossMarkers.some((marker) => text.includes(marker))) rejectLossy(value, '', []);
   return text;
 }
 
-/** Far more than a server takes by default, and less than the stack holds. */
+/** Well above the server's default nesting limit, but low enough to avoid a stack overflow. */
 const depthMax = 1000;
 
-/** What such values leave in the text; nearly all texts have none of it and need no second look. */
-const traces = ['null', '{}', '{"0":', '"Buffer"'];
+/** Substrings that lossy values serialize to. Output without them skips the slow check. */
+const lossMarkers = ['null', '{}', '{"0":', '"Buffer"'];
 
-function refuseLost(value: unknown, path: string, parents: object[]): void {
+function rejectLossy(value: unknown, path: string, parents: object[]): void {
   if (typeof value === 'number' && !Number.isFinite(value)) {
-    const message = `the number ${value}${placeOf(path)} has no form in JSON; use null`;
+    const message = `the number ${value}${locationOf(path)} cannot be represented in JSON; use null`;
     throw themisError('NUMBER_OUT_OF_RANGE', { message });
   }
   if (typeof value !== 'object' || value === null) return;
-  const way = replacementOf(value);
-  if (way !== undefined) {
+  const hint = replacementOf(value);
+  if (hint !== undefined) {
     const type = value.constructor.name;
-    const message = `a value of type ${type}${placeOf(path)} has no form in JSON; send ${way}`;
+    const message = `a value of type ${type}${locationOf(path)} cannot be represented in JSON; send ${hint}`;
     throw themisError('INVALID_FIELD', { message });
   }
-  refuseEndless(value, path, parents);
+  rejectCyclic(value, path, parents);
   const written: unknown =
     'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
   parents.push(value);
-  if (written !== value) refuseLost(written, path, parents);
+  if (written !== value) rejectLossy(written, path, parents);
   else if (Array.isArray(value))
-    value.forEach((item, i) => refuseLost(item, `${path}[${i}]`, parents));
+    value.forEach((item, i) => rejectLossy(item, `${path}[${i}]`, parents));
   else
-    for (const [name, item] of Object.entries(value)) refuseLost(item, `${path}.${name}`, parents);
+    for (const [name, item] of Object.entries(value)) rejectLossy(item, `${path}.${name}`, parents);
   parents.pop();
 }
 
-function refuseEndless(value: object, path: string, parents: readonly object[]): void {
+function rejectCyclic(value: object, path: string, parents: readonly object[]): void {
   if (parents.includes(value)) {
-    const message = `the value${placeOf(path)} contains itself; send a key in place of the reference`;
+    const message = `the value${locationOf(path)} contains itself; send a key instead of the reference`;
     throw themisError('INVALID_FIELD', { message });
   }
   if (parents.length >= depthMax) {
@@ -58,15 +60,15 @@ function refuseEndless(value: object, path: string, parents: readonly object[]):
   }
 }
 
-/** What to send in place of an object that JSON would lose. */
+/** Suggests a replacement for an object that JSON cannot represent. */
 function replacementOf(value: object): string | undefined {
   if (value instanceof Float32Array || value instanceof Float64Array) return 'Array.from() of it';
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'text, such as base64';
+  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'a string, such as base64';
   if (value instanceof Map || value instanceof Set) return 'an object or an array';
   if (value instanceof Promise) return 'its result, with await';
   return value instanceof Date && Number.isNaN(value.getTime()) ? 'a valid date' : undefined;
 }
 
-function placeOf(path: string): string {
+function locationOf(path: string): string {
   return path === '' ? '' : ` at "${path.replace(/^\./, '')}"`;
 }

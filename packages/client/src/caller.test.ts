@@ -3,21 +3,21 @@ import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { ThemisClient } from './index.ts';
 import type { Transport, TransportResponse } from './transport/transport.ts';
 
-type Answer = () => TransportResponse;
+type Reply = () => TransportResponse;
 
-/** Gives these answers, one after the other, the last for ever. */
+/** Replays the given responses in order, and repeats the last one. */
 class Script implements Transport {
   sent = 0;
-  readonly #answers: readonly Answer[];
+  readonly #replies: readonly Reply[];
 
-  constructor(...answers: readonly Answer[]) {
-    this.#answers = answers;
+  constructor(...replies: readonly Reply[]) {
+    this.#replies = replies;
   }
 
   // A broken connection rejects, as it does in a real one.
   // eslint-disable-next-line typescript/require-await
   async send(): Promise<TransportResponse> {
-    return this.#answers[Math.min(this.sent++, this.#answers.length - 1)]!();
+    return this.#replies[Math.min(this.sent++, this.#replies.length - 1)]!();
   }
 
   close(): Promise<void> {
@@ -25,7 +25,7 @@ class Script implements Transport {
   }
 }
 
-function answer(status: number, text: () => Promise<string>): TransportResponse {
+function response(status: number, text: () => Promise<string>): TransportResponse {
   return {
     status,
     header: () => undefined,
@@ -41,20 +41,20 @@ function clientOf(script: Script): ThemisClient {
 }
 
 const body =
-  (value: unknown, status = 200): Answer =>
+  (value: unknown, status = 200): Reply =>
   () =>
-    answer(status, () => Promise.resolve(JSON.stringify(value)));
+    response(status, () => Promise.resolve(JSON.stringify(value)));
 
 const failed = (code: ErrorCode, sent?: boolean): Error =>
   themisError(code, { message: 'm', details: sent === undefined ? {} : { sent } });
 
 const line = '{"n":1}';
 
-const unsent: Answer = () => {
+const unsent: Reply = () => {
   throw failed('CONNECTION_FAILED', false);
 };
 
-const problem = (code: ErrorCode): Answer =>
+const problem = (code: ErrorCode): Reply =>
   body({ error: { code, message: 'm' }, retryable: true }, 503);
 
 test('an import of text is repeated under its key; a stream only by the caller', async () => {
@@ -72,10 +72,10 @@ test('an import of text is repeated under its key; a stream only by the caller',
   expect(await clientOf(script).collection('c').import(line)).toEqual({ created: 1 });
 });
 
-const brokenBody: Answer = () =>
-  answer(200, () => Promise.reject(failed('CONNECTION_FAILED', true)));
+const brokenBody: Reply = () =>
+  response(200, () => Promise.reject(failed('CONNECTION_FAILED', true)));
 
-test('an answer that breaks off is asked for again where that has no second effect', async () => {
+test('a truncated response is retried only for idempotent calls', async () => {
   const reads = new Script(brokenBody, body({ n: 1 }));
   expect(await clientOf(reads).get('c/a', {})).toEqual({ n: 1 });
   const writes = new Script(brokenBody, body({ _key: 'a' }));
@@ -87,7 +87,7 @@ test('an answer that breaks off is asked for again where that has no second effe
   expect([reads.sent, writes.sent, unkeyed.sent]).toEqual([2, 2, 1]);
 });
 
-test('a feed of changes goes on when the server comes back, and gives up after its patience', async () => {
+test('a change feed resumes when the server returns, and fails after its retry timeout', async () => {
   const change = { token: '1', operation: 'insert' };
   const page = body({ changes: [change], next: '1', has_more: false });
   const back = new Script(...Array.from({ length: 6 }, () => unsent), page);
@@ -95,7 +95,7 @@ test('a feed of changes goes on when the server comes back, and gives up after i
     expect(seen).toEqual(change);
     break;
   }
-  const gone = clientOf(new Script(unsent)).changes({ patienceMs: 0 });
+  const gone = clientOf(new Script(unsent)).changes({ retryTimeoutMs: 0 });
   await expect(gone.next()).rejects.toMatchObject({ code: 'CONNECTION_FAILED' });
 });
 
@@ -115,23 +115,25 @@ test('a renewal that never ends does not outlast the deadline', async () => {
   await expect(client.collections()).rejects.toMatchObject({ code: 'REQUEST_TIMEOUT' });
 });
 
-test('an order that a former leader has used up is signed again, but not for ever', async () => {
-  const refused = (code: ErrorCode, status: number): Answer =>
+test('a request rejected as a replay is signed again, a limited number of times', async () => {
+  const refused = (code: ErrorCode, status: number): Reply =>
     body({ error: { code, message: 'm', details: { cluster: 'shop' } } }, status);
-  const answers = [refused('SIGNATURE_REQUIRED', 403), refused('ORDER_REPEATED', 409)];
+  const replies = [refused('SIGNATURE_REQUIRED', 403), refused('REQUEST_REPLAYED', 409)];
   let signatures = 0;
   const operator = async () => ({ signature: String(++signatures) });
-  const order = (script: Script): Promise<unknown> =>
+  const sendSigned = (script: Script): Promise<unknown> =>
     clientOf(script).request('POST', '/api/admin/transfer', { json: { to: 2 }, operator });
-  const script = new Script(...answers, body({ leader: 2 }));
+  const script = new Script(...replies, body({ leader: 2 }));
   const send = vi.spyOn(script as Transport, 'send');
-  expect(await order(script)).toEqual({ leader: 2 });
+  expect(await sendSigned(script)).toEqual({ leader: 2 });
   expect(send.mock.calls.map(([{ headers }]) => headers['signature'])).toEqual([
     undefined,
     '1',
     '2',
   ]);
-  await expect(order(new Script(...answers))).rejects.toMatchObject({ code: 'ORDER_REPEATED' });
+  await expect(sendSigned(new Script(...replies))).rejects.toMatchObject({
+    code: 'REQUEST_REPLAYED',
+  });
 });
 
 test.each([

@@ -1,10 +1,10 @@
 import { hasCode } from '@themisdb/base';
-import { themisError, type ShardMapAnswer } from '@themisdb/protocol';
+import { themisError, type ShardMapResponse } from '@themisdb/protocol';
 import type { Authorization } from './credentials.ts';
 import { Deadline, unlessAborted } from './deadline.ts';
 import type { Endpoints } from './endpoints.ts';
 import { bodyText } from './body-text.ts';
-import { errorFromAnswer, foreignAnswer } from './errors.ts';
+import { errorFromResponse, unexpectedResponse } from './errors.ts';
 import { parseJson, type LargeIntegers } from './json.ts';
 import type { RetryPolicy } from './retry.ts';
 import { ShardRoutes } from './shard-routes.ts';
@@ -13,14 +13,14 @@ import type { Transport, TransportResponse } from './transport/transport.ts';
 
 /** Options every call takes. */
 export interface CallOptions {
-  /** One deadline for the whole call, retries included. */
+  /** The timeout of the call, including retries. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** How fresh the data has to be; overrides the client's setting. */
+  /** Overrides the client's read consistency level. */
   readonly consistency?: Consistency | undefined;
 }
 
-/** `at-least=` takes the token from the header `X-Themis-Token` of an earlier answer. */
+/** A read consistency level. `at-least=` takes the commit token of an earlier response. */
 export type Consistency =
   'strong' | 'bounded' | `bounded=${number}` | 'eventual' | `at-least=${string}`;
 
@@ -29,26 +29,29 @@ export interface Call extends CallOptions {
   readonly path: string;
   readonly namespace?: string | undefined;
   readonly transaction?: string | undefined;
-  /** The transaction has right of way after a conflict: others wait for its end. */
-  readonly othersWait?: boolean | undefined;
+  /** Whether the transaction has retry priority after a conflict, so that others wait for it. */
+  readonly hasPriority?: boolean | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Makes the headers of a signature. Each attempt needs its own, as a signature is good once. */
+  /**
+   * Creates the signature headers. Called for each attempt, because a signature is valid only
+   * once.
+   */
   readonly sign?: (() => Promise<Record<string, string>>) | undefined;
-  /** The call is sent once this has resolved; its deadline runs meanwhile. */
+  /** Delays the call until this promise resolves. The wait counts toward the timeout. */
   readonly after?: Promise<void> | undefined;
   /** Sent as JSON. */
   readonly json?: unknown;
   /** Sent unchanged, with the content type given in `headers`. A stream is never retried. */
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array> | undefined;
-  /** True if repeating the call has no further effect: reads, and writes with an idempotency key. */
+  /** Whether the call is idempotent: a read, or a write with an idempotency key. */
   readonly isRepeatable: boolean;
-  /** True if the call has to run on the leader; any node accepts it and forwards it. */
+  /** Whether the call must run on the leader. Any other node forwards it. */
   readonly isWrite?: boolean | undefined;
-  /** The entity that the call is about, where there are several shards: the leader of its shard is asked. */
+  /** The UUID of the target entity, used to route the call to its shard's leader. */
   readonly uuid?: string | undefined;
 }
 
-export interface Answer {
+export interface CallResponse {
   readonly status: number;
   header(name: string): string | undefined;
   /** Parsed JSON; undefined when there is no body. */
@@ -58,7 +61,7 @@ export interface Answer {
 export interface CallerOptions {
   readonly endpoints: Endpoints;
   readonly consistency: Consistency | undefined;
-  /** Whether reads always see what this client wrote or read before. */
+  /** Whether session consistency (read-your-writes) is enabled. */
   readonly readsOwnWrites: boolean;
   readonly transport: Transport;
   readonly retry: RetryPolicy;
@@ -76,7 +79,7 @@ export interface CallerOptions {
 export class Caller {
   readonly routes: ShardRoutes = new ShardRoutes();
   readonly #options: CallerOptions;
-  /** The newest token of any answer. Tokens sort as strings. */
+  /** The newest commit token seen in any response. Commit tokens sort as strings. */
   #token = '';
   #closed = false;
 
@@ -84,7 +87,7 @@ export class Caller {
     this.#options = options;
   }
 
-  async call(call: Call): Promise<Answer> {
+  async call(call: Call): Promise<CallResponse> {
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
     try {
       if (call.after !== undefined) await unlessAborted(call.after, deadline.signal);
@@ -96,7 +99,7 @@ export class Caller {
   }
 
   /**
-   * Yields the answer's bytes as they arrive. The deadline only covers the time to the first byte;
+   * Yields the response's bytes as they arrive. The deadline only covers the time to the first byte;
    * after that only the caller's signal can end the stream.
    */
   async *stream(call: Call): AsyncIterableIterator<Uint8Array> {
@@ -116,7 +119,7 @@ export class Caller {
     }
   }
 
-  /** The deadline of a call that names none. */
+  /** The default timeout of a call. */
   get timeoutMs(): number {
     return this.#options.timeoutMs;
   }
@@ -162,24 +165,22 @@ export class Caller {
     }
   }
 
-  /** Leaves most of the time to the call that waits for it. */
-  async #fetchMap(origin: string, { namespace }: Call, outer: Deadline): Promise<ShardMapAnswer> {
+  /** Fetches the shard map, using at most a quarter of the waiting call's remaining time. */
+  async #fetchMap(origin: string, { namespace }: Call, outer: Deadline): Promise<ShardMapResponse> {
     const deadline = new Deadline(Math.min(mapTimeoutMs, outer.remainingMs / 4), outer.signal);
     const call = { method: 'GET', path: '/v1/shard-map', namespace, isRepeatable: true };
     try {
-      return (await this.#once(call, deadline, { origin, read: readText })).body as ShardMapAnswer;
+      return (await this.#once(call, deadline, { origin, read: readText }))
+        .body as ShardMapResponse;
     } finally {
       deadline.end();
     }
   }
 
-  /**
-   * Makes one attempt and reads the whole answer, so that an answer that breaks off can be retried like
-   * a missing one.
-   */
+  /** Makes one attempt, including reading the body, so that a truncated response can be retried. */
   async #once(call: Call, deadline: Deadline, { origin, read }: Attempt): Promise<Received> {
     if (this.#closed) {
-      throw themisError('BAD_REQUEST', { message: 'the client was closed; make a new one' });
+      throw themisError('BAD_REQUEST', { message: 'the client was closed; create a new one' });
     }
     const { endpoints, transport, authorization, largeIntegers } = this.#options;
     const headers = this.#headers(call, deadline);
@@ -191,7 +192,7 @@ export class Caller {
       path: call.path,
       headers,
       body: call.json === undefined ? call.body : bodyText(call.json),
-      othersWait: call.othersWait,
+      hasPriority: call.hasPriority,
       isStream: read === readNothing,
     };
     let response: TransportResponse;
@@ -204,18 +205,19 @@ export class Caller {
       endpoints.failed(origin);
       throw error;
     }
-    this.#learnFrom(response, origin);
-    if (isSuccess(response)) return { response, body: parseAnswer(text, response, largeIntegers) };
+    this.#observe(response, origin);
+    if (isSuccess(response))
+      return { response, body: parseResponse(text, response, largeIntegers) };
     if (response.status === 503) endpoints.failed(origin);
-    throw errorFromAnswer(response.status, text);
+    throw errorFromResponse(response.status, text);
   }
 
-  #learnFrom(response: TransportResponse, origin: string): void {
+  #observe(response: TransportResponse, origin: string): void {
     const { endpoints } = this.#options;
-    endpoints.answered(origin);
-    this.routes.heard(origin, response.header('x-themis-shard-map'));
-    endpoints.heard(response.header('x-themis-leader'));
-    const token = response.header('x-themis-token');
+    endpoints.succeeded(origin);
+    this.routes.recordVersion(origin, response.header('x-themis-shard-map'));
+    endpoints.recordLeader(response.header('x-themis-leader'));
+    const token = response.header('x-themis-commit-token');
     if (token !== undefined && token > this.#token) this.#token = token;
   }
 
@@ -244,11 +246,11 @@ interface Attempt {
   readonly read: Read;
 }
 
-/** Reads the part of an answer that belongs to the attempt. */
+/** Reads as much of the response body as the attempt's deadline and retries should cover. */
 type Read = (response: TransportResponse) => Promise<string>;
 
 const readText: Read = (response) => response.text();
-/** For streams: their bytes go straight to the caller. */
+/** Leaves the body unread, so that it can be streamed to the caller. */
 const readNothing: Read = () => Promise.resolve('');
 
 interface Received {
@@ -261,7 +263,7 @@ function isSuccess({ status }: TransportResponse): boolean {
   return status >= 200 && status < 300;
 }
 
-function parseAnswer(
+function parseResponse(
   text: string,
   { status }: TransportResponse,
   largeIntegers: LargeIntegers,
@@ -270,7 +272,7 @@ function parseAnswer(
   try {
     return parseJson(text, largeIntegers);
   } catch (cause) {
-    throw foreignAnswer(status, cause);
+    throw unexpectedResponse(status, cause);
   }
 }
 

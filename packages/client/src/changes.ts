@@ -1,17 +1,22 @@
 import { isThemisError } from '@themisdb/base';
-import type { ChangeBody, ChangefeedAnswer } from '@themisdb/protocol';
+import type { ChangeBody, ChangefeedResponse } from '@themisdb/protocol';
 import type { Session } from './session.ts';
 
 export interface ChangesOptions {
-  /** The token of the last change seen. Default: start at the oldest change that is kept. */
+  /**
+   * The resume token to continue from. By default, the feed starts at the oldest retained change.
+   */
   readonly after?: string | undefined;
   readonly collection?: string | undefined;
   readonly limit?: number | undefined;
   /** How long one request waits for new changes. Default 25 s. */
   readonly waitMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** How long the server may be away, for example while it restarts, before its error is thrown. Default 60 s. */
-  readonly patienceMs?: number | undefined;
+  /**
+   * How long to retry while the server is unavailable, for example during a restart. Defaults to
+   * 60 s.
+   */
+  readonly retryTimeoutMs?: number | undefined;
   /**
    * Called with a new token after each page of changes has been processed, and occasionally when there
    * are none. Save the token to continue from there after a restart: the token of the last change may
@@ -40,7 +45,7 @@ export async function* followChanges(
 async function nextPage(
   session: Session,
   options: ChangesOptions,
-): Promise<ChangefeedAnswer | undefined> {
+): Promise<ChangefeedResponse | undefined> {
   const isOver = (): boolean => options.signal?.aborted === true;
   let lostSinceMs: number | undefined;
   while (!isOver()) {
@@ -51,30 +56,30 @@ async function nextPage(
       lostSinceMs ??= performance.now();
       const lostMs = performance.now() - lostSinceMs;
       const mayReturn = isThemisError(error) && error.retryable;
-      if (!mayReturn || lostMs >= (options.patienceMs ?? 60_000)) throw error;
+      if (!mayReturn || lostMs >= (options.retryTimeoutMs ?? 60_000)) throw error;
       await new Promise((resolve) => setTimeout(resolve, 100 + Math.random() * 1_900));
     }
   }
   return undefined;
 }
 
-/** One page of changes; empty when none came within `waitMs`. */
+/** Reads one page of changes, which is empty if none arrives within `waitMs`. */
 export async function readChanges(
   session: Session,
   options: ChangesOptions,
-): Promise<ChangefeedAnswer> {
+): Promise<ChangefeedResponse> {
   const query = new URLSearchParams();
   if (options.after !== undefined) query.set('after', options.after);
   if (options.collection !== undefined) query.set('collection', options.collection);
   if (options.limit !== undefined) query.set('limit', String(options.limit));
   const waitMs = options.waitMs ?? 0;
   query.set('wait_ms', String(waitMs));
-  const answer = await session.call({
+  const response = await session.call({
     method: 'GET',
     path: `/changefeed?${query.toString()}`,
     isRepeatable: true,
     timeoutMs: waitMs + 10_000,
     signal: options.signal,
   });
-  return answer.body as ChangefeedAnswer;
+  return response.body as ChangefeedResponse;
 }

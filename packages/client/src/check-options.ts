@@ -1,14 +1,14 @@
 import { suggest } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-/** Throws INVALID_FIELD if the value does not suit the option of this name. */
+/** Validates the value of the named option. Throws INVALID_FIELD if it is invalid. */
 export type Check = (value: unknown, name: string) => void;
 
 export function must(wanted: string, suits: (value: unknown) => boolean): Check {
   return (value, name) => {
     if (suits(value)) return;
     const subject = name === '' ? 'the options' : `the option ${name}`;
-    // A text is not repeated, as it may be a secret in the wrong place.
+    // Strings are not echoed, because a misplaced option may contain a secret.
     const given =
       typeof value === 'number' || value === null
         ? String(value)
@@ -32,13 +32,13 @@ export function atLeast(min: number): Check {
   return must(`a number of at least ${min}`, (value) => typeof value === 'number' && value >= min);
 }
 
-/** An array, a URL or a Map has no members that would be read. */
+/** Rejects arrays, URLs and Maps, whose contents would be silently ignored. */
 export const plainObject: Check = must(
   'a plain object',
   (value) => Object.prototype.toString.call(value) === '[object Object]',
 );
 
-/** An object with no other members than these. One that is undefined counts as absent. */
+/** Validates an object and rejects unknown properties. Undefined properties count as absent. */
 export function members<Options>(checks: Readonly<Record<keyof Options, Check>>): Check {
   const known = Object.keys(checks);
   return (value, name) => {
@@ -47,10 +47,10 @@ export function members<Options>(checks: Readonly<Record<keyof Options, Check>>)
     for (const [member, each] of Object.entries(value as object)) {
       if (!known.includes(member)) {
         const near = suggest(member, known);
-        const way =
+        const hint =
           near === undefined ? `there are: ${known.join(', ')}` : `did you mean ${prefix}${near}?`;
         throw themisError('INVALID_FIELD', {
-          message: `the client has no option ${prefix}${member}; ${way}`,
+          message: `the client has no option ${prefix}${member}; ${hint}`,
         });
       }
       if (each !== undefined) checks[member as keyof Options](each, prefix + member);

@@ -4,7 +4,7 @@ import { atLeast, members, must, ofType, oneOf, plainObject } from './check-opti
 import { Authorization, type Credentials } from './credentials.ts';
 import { Endpoints, originOf } from './endpoints.ts';
 import type { LargeIntegers } from './json.ts';
-import type { OperatorKey, OrderSigner } from './order-signer.ts';
+import type { OperatorKey, RequestSigner } from './request-signer.ts';
 import { RetryPolicy, type RetryOptions } from './retry.ts';
 import { Session } from './session.ts';
 import type { Tracer } from './tracing.ts';
@@ -18,21 +18,24 @@ export interface ClientOptions {
    * the next; writes go to the leader, and with several shards each key goes to the leader of its shard.
    */
   readonly urls?: readonly string[] | undefined;
-  /** Spread reads over all nodes in turn. Default false. */
+  /** Distributes reads across all nodes round-robin. Off by default. */
   readonly spreadReads?: boolean | undefined;
-  /** How fresh reads have to be, unless a call overrides it. Default `strong`. */
+  /** The default read consistency level. Defaults to `strong`. */
   readonly consistency?: Consistency | undefined;
   /**
    * Reads on any node see at least what this client wrote or read before: they use `at-least` with the
    * newest token received. Until there is one, `consistency` applies.
    */
   readonly session?: boolean | undefined;
-  /** The namespace to use. Default `default`. */
+  /** The namespace to use. Defaults to `default`. */
   readonly namespace?: string | undefined;
-  /** Deadline of a call, retries included. Default 30 s. */
+  /** The timeout of a call, including retries. Defaults to 30 seconds. */
   readonly timeoutMs?: number | undefined;
   readonly retry?: RetryOptions | undefined;
-  /** Connections per address. Default 16. Transactions that run again after a conflict have as many of their own. */
+  /**
+   * The maximum number of connections to each node. Defaults to 16. Transactions that are retried
+   * after a conflict use a separate pool of the same size.
+   */
   readonly connectionsMax?: number | undefined;
   /**
    * The type of integers beyond Number.MAX_SAFE_INTEGER in results. Default `bigint`, which keeps all
@@ -42,33 +45,38 @@ export interface ClientOptions {
   /** Combine point reads made in the same turn of the event loop into one request. Default true. */
   readonly coalesceReads?: boolean | undefined;
   /**
-   * Send puts together while many are under way, unless the database has several shards. Each is still durable when it
-   * resolves, and fails alone. Default true; false with a `tracer`, so that each has its span.
+   * Batches concurrent puts if the database has a single shard. Each put is still durable when it
+   * resolves, and fails independently. Defaults to true, or to false with a `tracer`, so that each
+   * put gets its own span.
    */
   readonly coalesceWrites?: boolean | undefined;
   /** The client's credentials, for a server that has users. */
   readonly auth?: Credentials | undefined;
   /**
-   * A folder that `themis secure` made, on Node.js and Deno: the authority of the nodes and, if it has one,
-   * the certificate by which the client logs in.
+   * A certificate folder created by `themis secure`. It contains the cluster's CA certificate and
+   * optionally a client certificate for mutual TLS. Node.js and Deno only.
    */
   readonly certs?: string | undefined;
-  /** The same as texts. */
+  /** Certificates as PEM strings, as an alternative to `certs`. */
   readonly tls?: ClientTls | undefined;
-  /** Signs the changes of a secured cluster that are sent by `request`. It works in browsers too. */
-  readonly operator?: OperatorKey | OrderSigner | undefined;
-  /** How requests travel. Default `auto`; browsers and Bun always use HTTP. */
+  /**
+   * Signs the administrative requests that `request()` sends to a secured cluster. Also works in
+   * browsers.
+   */
+  readonly operator?: OperatorKey | RequestSigner | undefined;
+  /** The wire protocol. Defaults to `auto`. Browsers and Bun always use HTTP. */
   readonly protocol?: ClientProtocol | undefined;
-  /** A tracer of OpenTelemetry: each call becomes a span. Default: none. */
+  /** Records an OpenTelemetry span for each call. Off by default. */
   readonly tracer?: Tracer | undefined;
-  /** Sent with every request. */
+  /** Custom headers are sent with every request. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** A custom transport, which replaces the built-in one. */
   readonly transport?: Transport | undefined;
 }
 
 const text = ofType('string');
 const flag = ofType('boolean');
-/** Node takes a Buffer as well. */
+/** Node.js also accepts a Buffer. */
 const pem = ofType('string', 'object');
 const isTexts = (value: unknown): boolean =>
   Array.isArray(value) && value.every((each) => typeof each === 'string');
@@ -105,7 +113,7 @@ const checkOptions = members<ClientOptions>({
   transport: ofType('object'),
 });
 
-/** INVALID_FIELD for an option that is unknown or has a wrong value. */
+/** Creates a session. Throws INVALID_FIELD for an unknown or invalid option. */
 export function sessionFrom(options: ClientOptions): Session {
   checkOptions(options, '');
   const { spreadReads = false, consistency, session: readsOwnWrites = false } = options;
@@ -117,7 +125,7 @@ export function sessionFrom(options: ClientOptions): Session {
     transport:
       options.transport === undefined
         ? makeTransport({ connectionsMax, certs, tls, protocol })
-        : bySendAlone(options.transport),
+        : withoutFastPath(options.transport),
     retry: new RetryPolicy(options.retry, Math.random),
     timeoutMs: options.timeoutMs ?? 30_000,
     largeIntegers: options.largeIntegers ?? 'bigint',
@@ -141,7 +149,7 @@ function originsOf({ url, urls = [] }: ClientOptions): string[] {
   return [...new Set(given.map(originOf))];
 }
 
-/** A program that brings its own transport sees every request in `send`. */
-function bySendAlone(transport: Transport): Transport {
+/** Hides `trySend`, so that a custom transport receives every request in `send`. */
+function withoutFastPath(transport: Transport): Transport {
   return { send: (request) => transport.send(request), close: () => transport.close() };
 }

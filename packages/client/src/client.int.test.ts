@@ -20,7 +20,7 @@ afterAll(async () => {
   await server.stop({ graceMs: 1_000 });
 });
 
-test('the namespaces that hold something are known', async () => {
+test('non-empty namespaces are listed', async () => {
   const other = client.namespace('elsewhere');
   expect(await client.namespaces()).toEqual(['default']);
   await other.createCollection({ name: 'things' });
@@ -92,13 +92,13 @@ describe('entities', () => {
     expect((await users.get('p'))!.age).toBe(11);
   });
 
-  test('batches name what failed in its place', async () => {
-    const answer = await users.batchPut([
+  test('batches report errors for each item', async () => {
+    const response = await users.batchPut([
       { _key: 'b1', name: 'B', age: 1 },
       { _key: '', name: 'bad', age: 0 },
     ]);
-    expect(answer).toMatchObject({ written: 1, failed: 1 });
-    expect(answer.results[1]).toMatchObject({ error: { code: 'INVALID_KEY' } });
+    expect(response).toMatchObject({ written: 1, failed: 1 });
+    expect(response.results[1]).toMatchObject({ error: { code: 'INVALID_KEY' } });
     expect((await users.batchGet(['none', 'b1'])).map((user) => user?.name)).toEqual([
       undefined,
       'B',
@@ -107,7 +107,7 @@ describe('entities', () => {
   });
 });
 
-test('point reads of one turn are one request, and each gets its own answer', async () => {
+test('point reads of one turn are one request, and each gets its own result', async () => {
   await users.put('c', { name: 'C', age: 1 });
   const before = await requestCount();
   const reads = await Promise.allSettled([
@@ -124,7 +124,7 @@ test('point reads of one turn are one request, and each gets its own answer', as
   ).toEqual(['C', 'C', undefined, 'COLLECTION_NOT_FOUND']);
 });
 
-/** Requests the server has answered, by its own metrics. */
+/** The number of requests served, according to the metrics. */
 async function requestCount(): Promise<number> {
   const text = await (await fetch(`${server.url}/metrics`)).text();
   return [...text.matchAll(/^themis_http_requests_total\{[^}]*\} (\d+)/gm)].reduce(
@@ -157,7 +157,7 @@ describe('queries', () => {
     expect(open).not.toContain('1..100000');
   });
 
-  test('errors are typed and carry their place', async () => {
+  test('errors are typed and carry their position', async () => {
     const failure = client.query('FOR u IN users\nFITLER u RETURN u').all();
     await expect(failure).rejects.toMatchObject({
       code: 'AQL_PARSE',
@@ -249,14 +249,14 @@ test('following changes ends when its signal aborts, also while it waits', async
   const seen: string[] = [];
   for await (const change of client.changes({ after: next, signal: abort.signal })) {
     seen.push(change.operation);
-    // The loop asks for more first, so that the signal meets a request under way.
+    // Lets the loop send its next request first, so that the abort hits an in-flight request.
     setImmediate(() => abort.abort());
   }
   await users.delete('last');
   expect(seen).toEqual(['insert']);
 });
 
-test('who follows a quiet collection learns how far it was read', async () => {
+test('a feed on an idle collection still reports resume tokens', async () => {
   const abort = new AbortController();
   const { next } = await client.readChanges({ after: 'now' });
   await client.createCollection({ name: 'elsewhere' });
@@ -273,20 +273,20 @@ test('who follows a quiet collection learns how far it was read', async () => {
 });
 
 test('imports stream and report lines', async () => {
-  const answer = await users.import(
+  const response = await users.import(
     '{"_key":"i1","name":"I","age":1}\n{"_key":\n{"_key":"i2","name":"J","age":2}\n',
   );
-  expect(answer).toMatchObject({ created: 2, failed: 1 });
-  expect(answer.errors[0]).toMatchObject({ line: 2, error: { code: 'BAD_JSON' } });
+  expect(response).toMatchObject({ created: 2, failed: 1 });
+  expect(response.errors[0]).toMatchObject({ line: 2, error: { code: 'BAD_JSON' } });
 });
 
 describe('when the server is in trouble', () => {
   async function flaky(
-    answer: (n: number) => { status: number; body: string } | undefined,
+    respond: (n: number) => { status: number; body: string } | undefined,
   ): Promise<[Server, string]> {
     let n = 0;
     const http = createServer((request, response) => {
-      const reply = answer(++n);
+      const reply = respond(++n);
       if (reply === undefined) return void request.socket.destroy();
       response.writeHead(reply.status, { 'content-type': 'application/json' }).end(reply.body);
     });
@@ -305,7 +305,7 @@ describe('when the server is in trouble', () => {
     http.close();
   });
 
-  test('nobody there: a typed error that names the address', async () => {
+  test('an unreachable server gives a typed error that names the address', async () => {
     const other = new ThemisClient({ url: 'http://127.0.0.1:9', retry: { attemptsMax: 2 } });
     await expect(other.get('users/k')).rejects.toMatchObject({
       code: 'CONNECTION_FAILED',
@@ -320,7 +320,7 @@ describe('when the server is in trouble', () => {
     await other.close();
   });
 
-  test('an answer that is not ours says so', async () => {
+  test('a response from another service is reported as such', async () => {
     const [http, url] = await flaky(() => ({ status: 502, body: '<html>bad gateway</html>' }));
     const other = new ThemisClient({ url, retry: { attemptsMax: 1 } });
     await expect(other.query('RETURN 1').all()).rejects.toMatchObject({
@@ -332,7 +332,7 @@ describe('when the server is in trouble', () => {
   });
 });
 
-test('reads that travel together share neither their entity nor their error', async () => {
+test('coalesced reads share neither their entity nor their error', async () => {
   await users.put('twin', { name: 'Twin', age: 1 });
   const bad = users.get('\ud800').catch((error: unknown) => error);
   const [one, other] = await Promise.all([users.get('twin'), users.get('twin')]);

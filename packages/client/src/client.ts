@@ -1,32 +1,32 @@
 import type {
   BatchPutItem,
-  BatchWriteAnswer,
+  BatchWriteResponse,
   ChangeBody,
-  ChangefeedAnswer,
+  ChangefeedResponse,
   CollectionBody,
   CollectionSpecBody,
   GraphBody,
   GraphSpecBody,
-  SeriesAggregateAnswer,
+  SeriesAggregateResponse,
   SeriesAggregateRequest,
-  SeriesPutAnswer,
+  SeriesPutResponse,
   SeriesPutRequest,
-  SeriesQueryAnswer,
+  SeriesQueryResponse,
   SeriesQueryRequest,
-  HybridSearchAnswer,
+  HybridSearchResponse,
   HybridSearchRequest,
-  ShortestPathAnswer,
+  ShortestPathResponse,
   ShortestPathRequest,
-  TransactionAnswer,
+  TransactionResponse,
   TransactionBeginRequest,
-  TraverseAnswer,
+  TraverseResponse,
   TraverseRequest,
   AnalyzerBody,
   FulltextHitBody,
-  FulltextSearchAnswer,
+  FulltextSearchResponse,
   FulltextSearchRequest,
   VectorHitBody,
-  VectorSearchAnswer,
+  VectorSearchResponse,
   VectorSearchRequest,
 } from '@themisdb/protocol';
 import { hasCode, isThemisError } from '@themisdb/base';
@@ -39,7 +39,7 @@ import { Collection } from './collection.ts';
 import { Commit } from './commit.ts';
 import { QueryCursor, type QueryOptions } from './cursor.ts';
 import { EntityCalls } from './entity-calls.ts';
-import type { OperatorKey, OrderSigner } from './order-signer.ts';
+import type { OperatorKey, RequestSigner } from './request-signer.ts';
 import { Session } from './session.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
 
@@ -53,11 +53,28 @@ export class Scope {
     this.#entities = new EntityCalls(session);
   }
 
+  /**
+   * Returns a handle for a collection. Sends no request, so the collection is not checked for
+   * existence.
+   *
+   * @param name - The collection name.
+   */
   collection<T extends object = Record<string, unknown>>(name: string): Collection<T> {
     return new Collection<T>(this.session, name);
   }
 
-  /** Reads an entity by URN or `collection/key`; undefined if it does not exist. */
+  /**
+   * Reads one entity.
+   *
+   * @param reference - The entity's URN, or `collection/key`.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The entity, or undefined if it does not exist.
+   * @throws COLLECTION_NOT_FOUND if the collection does not exist.
+   * @example
+   * ```ts
+   * const ada = await client.get('users/ada');
+   * ```
+   */
   get<T = Record<string, unknown>>(
     reference: string,
     options?: CallOptions,
@@ -65,18 +82,59 @@ export class Scope {
     return this.#entities.get<T>(reference, options);
   }
 
+  /**
+   * Creates or replaces an entity.
+   *
+   * @param reference - The entity's URN, or `collection/key`.
+   * @param document - The document to store.
+   * @param options - Preconditions, idempotency key and timeout.
+   * @returns The entity's identifiers and new revision.
+   * @throws PRECONDITION_FAILED if a precondition does not hold.
+   * @throws UNIQUE_VIOLATION if the write would violate a unique index.
+   * @example
+   * ```ts
+   * const { _rev } = await client.put('users/ada', { name: 'Ada' });
+   * await client.put('users/ada', { name: 'Ada', age: 36 }, { ifMatch: _rev });
+   * ```
+   */
   put(reference: string, document: object, options?: WriteOptions): Promise<WriteResult> {
     return this.#entities.put(reference, document, options);
   }
 
+  /**
+   * Merges attributes into an existing entity.
+   *
+   * @param reference - The entity's URN, or `collection/key`.
+   * @param patch - The attributes to set. Objects are merged and arrays are replaced.
+   * @param options - Preconditions, idempotency key and timeout.
+   * @returns The entity's identifiers and new revision.
+   * @throws ENTITY_NOT_FOUND if the entity does not exist.
+   * @throws PRECONDITION_FAILED if the entity does not have the expected revision.
+   */
   patch(reference: string, patch: object, options?: WriteOptions): Promise<WriteResult> {
     return this.#entities.patch(reference, patch, options);
   }
 
+  /**
+   * Deletes an entity.
+   *
+   * @param reference - The entity's URN, or `collection/key`.
+   * @param options - Preconditions, idempotency key and timeout.
+   * @throws ENTITY_NOT_FOUND if the entity does not exist.
+   * @throws PRECONDITION_FAILED if the entity does not have the expected revision.
+   */
   delete(reference: string, options?: WriteOptions): Promise<WriteResult> {
     return this.#entities.delete(reference, options);
   }
 
+  /**
+   * Reads several entities in one request.
+   *
+   * @param references - URNs or `collection/key` references.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The entities in request order, with undefined for each missing one.
+   * @throws COLLECTION_NOT_FOUND if a collection does not exist.
+   */
   batchGet<T = Record<string, unknown>>(
     references: readonly string[],
     options?: CallOptions,
@@ -84,16 +142,54 @@ export class Scope {
     return this.#entities.batchGet<T>(references, options);
   }
 
-  batchPut(items: readonly BatchPutItem[], options?: WriteOptions): Promise<BatchWriteAnswer> {
+  /**
+   * Writes several entities in one transaction. An item that fails does not prevent the others.
+   *
+   * @param items - Each item has `ref` or `collection`, `entity`, and optionally `mode` and
+   *   `if_match`.
+   * @param options - The idempotency key and timeout.
+   * @returns A result or an error for each item, in request order.
+   */
+  batchPut(items: readonly BatchPutItem[], options?: WriteOptions): Promise<BatchWriteResponse> {
     return this.#entities.batchPut(items, options);
   }
 
-  batchDelete(references: readonly string[], options?: WriteOptions): Promise<BatchWriteAnswer> {
+  /**
+   * Deletes several entities in one transaction. An item that fails does not prevent the others.
+   *
+   * @param references - URNs or `collection/key` references.
+   * @param options - The idempotency key and timeout.
+   * @returns A result or an error for each item, in request order.
+   */
+  batchDelete(references: readonly string[], options?: WriteOptions): Promise<BatchWriteResponse> {
     return this.#entities.batchDelete(references, options);
   }
 
-  /** Runs an AQL query. The `aql` tag includes the parameters; with a string pass them in `params`. */
+  /**
+   * Creates an AQL query. Bind parameters are sent separately from the text, which prevents
+   * injection.
+   *
+   * @param query - The AQL query.
+   * @param options - Page size, limits and other query options.
+   * @returns A handle for reading the rows, which are fetched page by page.
+   * @example
+   * ```ts
+   * for await (const name of client.query(aql`FOR u IN users FILTER u.age > ${25} RETURN u.name`)) {
+   *   console.log(name);
+   * }
+   * ```
+   */
   query<T = unknown>(query: RowsOf<T>, options?: QueryOptions): QueryCursor<T>;
+  /**
+   * Creates an AQL query. Bind parameters are sent separately from the text, which prevents
+   * injection.
+   *
+   * @param text - The AQL text.
+   * @param params - The bind parameters. Use the key `"@name"` for the collection parameter
+   *   `@@name`.
+   * @param options - Page size, limits and other query options.
+   * @returns A handle for reading the rows, which are fetched page by page.
+   */
   query<T = unknown>(
     text: string,
     params?: Readonly<Record<string, unknown>>,
@@ -118,50 +214,85 @@ export class Scope {
   }
 
   /**
-   * Returns the URNs of all nodes within `maxDepth` edges of `start`, nearest first, without `start`
-   * itself. `edgeType` is an edge collection or a value of the attribute `type`. Pass a
-   * `TraverseRequest` for more options and the full answer.
+   * Finds the vertices that are reachable from a start vertex.
+   *
+   * @param start - The URN or `collection/key` of the start vertex.
+   * @param maxDepth - The maximum number of edges from the start vertex.
+   * @param edgeType - An edge collection, or a value of the edges' `type` attribute.
+   * @returns The URNs of the vertices, nearest first, excluding the start vertex.
    */
   graphTraverse(start: string, maxDepth?: number, edgeType?: string): Promise<readonly string[]>;
-  graphTraverse(request: TraverseRequest, options?: CallOptions): Promise<TraverseAnswer>;
+  /**
+   * Finds the vertices that are reachable from a start vertex.
+   *
+   * @param request - The start vertex, the depth and the edges to follow.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The full traversal response.
+   */
+  graphTraverse(request: TraverseRequest, options?: CallOptions): Promise<TraverseResponse>;
   async graphTraverse(
     start: string | TraverseRequest,
     second?: number | CallOptions,
     edgeType?: string,
-  ): Promise<readonly string[] | TraverseAnswer> {
+  ): Promise<readonly string[] | TraverseResponse> {
     if (typeof start !== 'string')
-      return this.#ask<TraverseAnswer>('/graph/traverse', start, second as CallOptions);
+      return this.#post<TraverseResponse>('/graph/traverse', start, second as CallOptions);
     const maxDepth = (second as number | undefined) ?? 3;
     const type = edgeType === undefined ? {} : { edge_type: edgeType };
-    const answer = await this.graphTraverse({ start, max_depth: maxDepth, ...type });
-    return answer.nodes;
-  }
-
-  /** The shortest paths between two nodes, by edges or by weight; empty if there is none. */
-  async shortestPath(
-    request: ShortestPathRequest,
-    options?: CallOptions,
-  ): Promise<ShortestPathAnswer['paths']> {
-    return (await this.#ask<ShortestPathAnswer>('/graph/shortest-path', request, options)).paths;
+    const response = await this.graphTraverse({ start, max_depth: maxDepth, ...type });
+    return response.nodes;
   }
 
   /**
-   * The entities whose texts fit some words best, best first: `solar "flat roof" panel* -wind`. Pass a
-   * `FulltextSearchRequest` for a collection, attributes, a filter and more.
+   * Finds the shortest paths between two vertices.
+   *
+   * @param request - The two vertices, and optionally a weight attribute and the number of paths.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The paths, shortest first. Empty if the target is unreachable.
+   */
+  async shortestPath(
+    request: ShortestPathRequest,
+    options?: CallOptions,
+  ): Promise<ShortestPathResponse['paths']> {
+    return (await this.#post<ShortestPathResponse>('/graph/shortest-path', request, options)).paths;
+  }
+
+  /**
+   * Runs a full-text search.
+   *
+   * @param given - A search string such as `solar "flat roof" panel* -wind`, or a request with
+   *   more options.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The hits, most relevant first.
    */
   async search(
     given: string | FulltextSearchRequest,
     options?: CallOptions,
   ): Promise<readonly FulltextHitBody[]> {
     const request = typeof given === 'string' ? { query: given } : given;
-    return (await this.#ask<FulltextSearchAnswer>('/search/fulltext', request, options)).results;
+    return (await this.#post<FulltextSearchResponse>('/search/fulltext', request, options)).results;
   }
 
   /**
-   * The entities whose vectors are nearest to `embedding`, nearest first, by a vector index. Pass a `VectorSearchRequest`
-   * for a collection, a filter and more.
+   * Runs a nearest-neighbor search on a vector index.
+   *
+   * @param embedding - The query vector, with the dimension of the index.
+   * @param k - The maximum number of results.
+   * @returns The hits, nearest first.
+   * @example
+   * ```ts
+   * const hits = await client.vectorSearch([1, 0], 5);
+   * ```
    */
   vectorSearch(embedding: Embedding, k?: number): Promise<readonly VectorHitBody[]>;
+  /**
+   * Runs a nearest-neighbor search on a vector index.
+   *
+   * @param request - The query vector, and optionally the collection, a filter and the target
+   *   recall.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The hits, nearest first.
+   */
   vectorSearch(
     request: VectorSearchRequest,
     options?: CallOptions,
@@ -172,62 +303,92 @@ export class Scope {
   ): Promise<readonly VectorHitBody[]> {
     const [k, options] = typeof second === 'number' ? [second, {}] : [10, second];
     const request = isEmbedding(given) ? { embedding: [...given], k } : given;
-    return (await this.#ask<VectorSearchAnswer>('/vector/search', request, options)).results;
+    return (await this.#post<VectorSearchResponse>('/vector/search', request, options)).results;
   }
 
-  /** The entities that fit some words and a vector best together, best first. */
+  /**
+   * Runs a full-text search and a vector search, and merges the two rankings.
+   *
+   * @param request - The full-text query, the query vector and how to merge the rankings.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The hits, best first.
+   */
   async hybridSearch(
     request: HybridSearchRequest,
     options?: CallOptions,
   ): Promise<readonly VectorHitBody[]> {
-    return (await this.#ask<HybridSearchAnswer>('/search/hybrid', request, options)).results;
+    return (await this.#post<HybridSearchResponse>('/search/hybrid', request, options)).results;
   }
 
-  /** Writes points of time series; all or none. Sending it again has the same effect. */
-  tsPut(request: SeriesPutRequest, options?: CallOptions): Promise<SeriesPutAnswer> {
-    return this.#ask<SeriesPutAnswer>('/ts/put', request, { ...options, isWrite: true });
+  /**
+   * Writes time series points atomically. A point overwrites an earlier one with the same
+   * timestamp, so the call is idempotent.
+   *
+   * @param request - The collection, and the tags and points of each series.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The number of points written, and the points rejected as older than the retention
+   *   period.
+   */
+  tsPut(request: SeriesPutRequest, options?: CallOptions): Promise<SeriesPutResponse> {
+    return this.#post<SeriesPutResponse>('/ts/put', request, { ...options, isWrite: true });
   }
 
-  /** The points of each series that has the given tags. */
+  /**
+   * Reads the points of each matching time series, by default the first 1,000 of each.
+   *
+   * @param request - The collection, the tags to match and the time range.
+   * @param options - The timeout, abort signal and read consistency level.
+   */
   async tsQuery(
     request: SeriesQueryRequest,
     options?: CallOptions,
-  ): Promise<SeriesQueryAnswer['series']> {
-    return (await this.#ask<SeriesQueryAnswer>('/ts/query', request, options)).series;
+  ): Promise<SeriesQueryResponse['series']> {
+    return (await this.#post<SeriesQueryResponse>('/ts/query', request, options)).series;
   }
 
-  /** Aggregates by buckets of time: a column of numbers for each function. */
+  /**
+   * Aggregates time series into time buckets, with one result column for each function.
+   *
+   * @param request - The collection, the aggregate functions, the bucket size and the time range.
+   * @param options - The timeout, abort signal and read consistency level.
+   */
   async tsAggregate(
     request: SeriesAggregateRequest,
     options?: CallOptions,
-  ): Promise<SeriesAggregateAnswer['series']> {
-    return (await this.#ask<SeriesAggregateAnswer>('/ts/aggregate', request, options)).series;
+  ): Promise<SeriesAggregateResponse['series']> {
+    return (await this.#post<SeriesAggregateResponse>('/ts/aggregate', request, options)).series;
   }
 
-  async #ask<Answer>(
+  async #post<CallResponse>(
     path: string,
     json: object,
     options?: CallOptions & { readonly isWrite?: boolean },
-  ): Promise<Answer> {
+  ): Promise<CallResponse> {
     const call = { ...options, method: 'POST', path, json, isRepeatable: true };
-    const answer = await this.session.call(call);
-    return answer.body as Answer;
+    const response = await this.session.call(call);
+    return response.body as CallResponse;
   }
 
-  /** The plan of a query, without running it. */
+  /**
+   * Returns the execution plan of a query without running it.
+   *
+   * @param query - The AQL query.
+   * @param params - The bind parameters. Use the key `"@name"` for the collection parameter
+   *   `@@name`.
+   */
   async explain(
     query: AqlQuery | string,
     params?: Readonly<Record<string, unknown>>,
   ): Promise<unknown> {
     const text = isAqlQuery(query) ? query.query : query;
     const values = isAqlQuery(query) ? query.params : (params ?? {});
-    const answer = await this.session.call({
+    const response = await this.session.call({
       method: 'POST',
       path: '/query/aql/explain',
       json: { query: text, params: values },
       isRepeatable: true,
     });
-    return answer.body;
+    return response.body;
   }
 }
 
@@ -237,7 +398,7 @@ function isEmbedding(given: Embedding | VectorSearchRequest): given is Embedding
   return Array.isArray(given) || ArrayBuffer.isView(given);
 }
 
-/** Reads and writes of one open transaction. */
+/** An open transaction, with the same read and write operations as a client. */
 export class Transaction extends Scope {
   readonly id: string;
   #commit: Commit | undefined;
@@ -248,56 +409,85 @@ export class Transaction extends Scope {
   }
 
   /**
-   * If the answer is lost, the client asks again. UNKNOWN_OUTCOME if no node can tell in time; a later call
-   * asks once more.
+   * Commits the transaction. Its writes are durable when this returns. If the response is lost,
+   * the commit is resent with the same idempotency key.
+   *
+   * @throws WRITE_CONFLICT if the transaction conflicts with a concurrent one.
+   * @throws TRANSACTION_LOST if the node that held the transaction has lost it.
+   * @throws UNKNOWN_OUTCOME if no node reports the outcome before the timeout. Call `commit` again
+   *   to find out.
    */
-  commit(): Promise<TransactionAnswer> {
+  commit(): Promise<TransactionResponse> {
     return (this.#commit ??= new Commit(this.session)).send();
   }
 
-  async rollback(): Promise<TransactionAnswer> {
-    const answer = await this.session.call({
+  /** Rolls back the transaction and discards its writes. */
+  async rollback(): Promise<TransactionResponse> {
+    const response = await this.session.call({
       method: 'POST',
       path: '/transaction/rollback',
       isWrite: true,
       isRepeatable: false,
     });
-    return answer.body as TransactionAnswer;
+    return response.body as TransactionResponse;
   }
 }
 
 export interface TransactionOptions extends TransactionBeginRequest {
-  /** How often the transaction is attempted in total. Default 10. */
+  /** The maximum number of attempts, including the first. Defaults to 10. */
   readonly attemptsMax?: number | undefined;
 }
 
 export interface RequestOptions extends CallOptions {
   /** Overrides the client's `operator`. */
-  readonly operator?: OperatorKey | OrderSigner | undefined;
+  readonly operator?: OperatorKey | RequestSigner | undefined;
   /** Sent as JSON. */
   readonly json?: unknown;
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
-/** A client for one database. Share one instance, and close it at the end. */
+/**
+ * A ThemisDB client. Share one instance across the application, and close it at shutdown.
+ *
+ * @example
+ * ```ts
+ * const client = new ThemisClient({ url: 'http://127.0.0.1:8080' });
+ * const users = await client.createCollection({ name: 'users' }, { ifNotExists: true });
+ * await users.put('ada', { name: 'Ada' });
+ * await client.close();
+ * ```
+ */
 export class ThemisClient extends Scope {
   readonly #random: () => number;
 
-  /** Takes options, or only the address of a node. */
+  /**
+   * Creates a client. Connections are opened on first use.
+   *
+   * @param given - The client options, or just the address of a node.
+   * @throws INVALID_FIELD if an option is unknown or invalid.
+   */
   constructor(given: ClientOptions | string | Session = {}) {
     const options = typeof given === 'string' ? { url: given } : given;
     super(options instanceof Session ? options : sessionFrom(options));
     this.#random = Math.random;
   }
 
-  /** A client for another namespace that shares the connections of this one. */
+  /**
+   * Returns a client for another namespace. Both clients share their connections.
+   *
+   * @param name - The namespace.
+   */
   namespace(name: string): ThemisClient {
     return new ThemisClient(this.session.with({ namespace: name }));
   }
 
   /**
-   * Creates a collection. If it exists this fails with COLLECTION_EXISTS, or with `ifNotExists` leaves
-   * the existing collection unchanged.
+   * Creates a collection and returns a handle for it.
+   *
+   * @param spec - The collection definition, as in `POST /collections`: `name`, `type`, `schema`
+   *   and so on.
+   * @throws COLLECTION_EXISTS if the name is taken and the call does not allow an existing
+   *   collection.
    */
   async createCollection<T extends object = Record<string, unknown>>(
     spec: CollectionSpecBody,
@@ -318,25 +508,27 @@ export class ThemisClient extends Scope {
     return (await this.request<{ namespaces: string[] }>('GET', '/namespaces')).namespaces;
   }
 
+  /** Lists the collections in the namespace. */
   async collections(): Promise<readonly CollectionBody[]> {
-    const answer = await this.session.call({
+    const response = await this.session.call({
       method: 'GET',
       path: '/collections',
       isRepeatable: true,
     });
-    return (answer.body as { collections: CollectionBody[] }).collections;
+    return (response.body as { collections: CollectionBody[] }).collections;
   }
 
-  /** Gives an analyzer of texts a name, under which queries and text indexes know it. */
+  /** Registers a named text analyzer for use in queries and full-text indexes. */
   createAnalyzer(analyzer: AnalyzerBody): Promise<AnalyzerBody> {
     return this.request('POST', '/analyzers', { json: analyzer });
   }
 
-  /** Creates a named graph, and any collection it names that does not exist. */
+  /** Creates a named graph, and any of its collections that do not exist yet. */
   async createGraph(spec: GraphSpecBody): Promise<GraphBody> {
     return this.request('POST', '/graphs', { json: spec });
   }
 
+  /** Lists the named graphs in the namespace. */
   async graphs(): Promise<readonly GraphBody[]> {
     return (await this.request<{ graphs: GraphBody[] }>('GET', '/graphs')).graphs;
   }
@@ -347,8 +539,13 @@ export class ThemisClient extends Scope {
   }
 
   /**
-   * Calls any route of the HTTP API with this client's deadline, namespace and typed errors. `path`
-   * includes the query string. Only GET requests are retried.
+   * Calls any endpoint of the HTTP API. Only GET requests are retried after a connection failure.
+   *
+   * @param method - The HTTP method.
+   * @param path - The path, including the query string.
+   * @param options - The JSON body, additional headers and timeout.
+   * @returns The parsed response body.
+   * @throws INVALID_FIELD if the path does not start with a slash or contains control characters.
    */
   async request<T = unknown>(
     method: string,
@@ -360,31 +557,51 @@ export class ThemisClient extends Scope {
       throw themisError('INVALID_FIELD', { message });
     }
     const isRepeatable = method === 'GET';
-    const answer = await this.session.order(
+    const response = await this.session.callSigned(
       { ...options, method, path, isRepeatable },
       options.operator,
     );
-    return answer.body as T;
+    return response.body as T;
   }
 
+  /**
+   * Starts a transaction that the caller commits or rolls back. Prefer `transaction`, which also
+   * retries after conflicts.
+   *
+   * @param options - The fields of `POST /transaction/begin`, such as `isolation`.
+   */
   async begin(options: TransactionBeginRequest = {}): Promise<Transaction> {
-    const answer = await this.session.call({
+    const response = await this.session.call({
       method: 'POST',
       path: '/transaction/begin',
       json: options,
       isWrite: true,
-      // A transaction whose id never arrived stays empty, and expires.
+      // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
       isRepeatable: true,
     });
-    const { id } = answer.body as TransactionAnswer;
-    const othersWait = options.retry_of !== undefined;
-    return new Transaction(this.session.with({ transaction: id, othersWait }), id);
+    const { id } = response.body as TransactionResponse;
+    const hasPriority = options.retry_of !== undefined;
+    return new Transaction(this.session.with({ transaction: id, hasPriority }), id);
   }
 
   /**
-   * Runs `body` in a transaction and commits it. After a conflict, or when the leader is lost, it runs
-   * `body` again from the start, so `body` must have no effects outside the database. Any other error
-   * rolls the transaction back and is rethrown.
+   * Runs a function in a transaction and commits it. After a write conflict or the loss of a node,
+   * the function is retried from the start, for up to ten attempts by default. Any other error
+   * rolls the transaction back and is passed to the caller.
+   *
+   * @param body - The work to do. It may run several times, so it must have no side effects
+   *   outside the database.
+   * @param options - The isolation level and the maximum number of attempts.
+   * @returns The result of `body`.
+   * @throws WRITE_CONFLICT if the last attempt also conflicts.
+   * @throws UNKNOWN_OUTCOME if the client cannot determine whether the commit succeeded.
+   * @example
+   * ```ts
+   * await client.transaction(async (tx) => {
+   *   await tx.delete('drafts/a');
+   *   await tx.put('posts/a', { title: 'Hello' });
+   * });
+   * ```
    */
   async transaction<R>(
     body: (transaction: Transaction) => PromiseLike<R>,
@@ -400,7 +617,7 @@ export class ThemisClient extends Scope {
         await transaction.commit();
         return result;
       } catch (error) {
-        await this.#giveUp(transaction, error);
+        await this.#rollbackAfterError(transaction, error);
         const hadNoEffect = hasCode(
           error,
           'WRITE_CONFLICT',
@@ -409,7 +626,7 @@ export class ThemisClient extends Scope {
           'SHUTTING_DOWN',
         );
         if (!hadNoEffect || attempt >= attemptsMax) throw error;
-        // After a conflict the server schedules the next attempt, so there is no need to wait here.
+        // No backoff is needed after a conflict, because the server schedules the retry.
         conflicted = hasCode(error, 'WRITE_CONFLICT') ? transaction.id : undefined;
         if (conflicted !== undefined) continue;
         const ceilingMs = Math.min(1_000, 10 * 2 ** attempt);
@@ -418,17 +635,39 @@ export class ThemisClient extends Scope {
     }
   }
 
+  /**
+   * Follows the change feed indefinitely, reconnecting after server restarts.
+   *
+   * @param options - The resume token, the collection to follow and the abort signal.
+   * @throws CHANGES_TRIMMED during iteration, if the changes after the resume token are no longer
+   *   retained.
+   * @example
+   * ```ts
+   * for await (const change of client.changes({ collection: 'users' })) console.log(change.operation);
+   * ```
+   */
   changes(options: ChangesOptions = {}): AsyncIterableIterator<ChangeBody> {
     return followChanges(this.session, options);
   }
 
-  readChanges(options: ChangesOptions = {}): Promise<ChangefeedAnswer> {
+  /**
+   * Reads one page of the change feed.
+   *
+   * @param options - The resume token, the collection, the page size and `waitMs`, which defaults
+   *   to 0.
+   * @returns The changes, which may be empty, and the next resume token.
+   * @throws CHANGES_TRIMMED if the changes after the resume token are no longer retained.
+   */
+  readChanges(options: ChangesOptions = {}): Promise<ChangefeedResponse> {
     return readChanges(this.session, options);
   }
 
   /**
-   * A snapshot of all namespaces as newline-delimited JSON, in the format of `themisdb backup`. With
-   * `after`, only the changes since the backup that ended at that token. CHANGES_TRIMMED.
+   * Streams a backup of all namespaces as newline-delimited JSON, in the format of `themisdb
+   * backup`. With `after`, the backup is incremental and starts at the resume token that ended an
+   * earlier one.
+   *
+   * @throws CHANGES_TRIMMED if the changes since `after` are no longer retained.
    */
   backup({ after }: { readonly after?: string | undefined } = {}): AsyncIterable<Uint8Array> {
     const query = after === undefined ? '' : `?after=${encodeURIComponent(after)}`;
@@ -439,15 +678,16 @@ export class ThemisClient extends Scope {
     });
   }
 
+  /** Closes the client's connections. Later calls fail with BAD_REQUEST. */
   close(): Promise<void> {
     return this.session.caller.close();
   }
 
   /**
-   * Rolls back after an error. A failed rollback is ignored: the server has ended the transaction or
-   * will do so.
+   * A failed rollback is ignored, because the server has already aborted the transaction or will
+   * expire it.
    */
-  async #giveUp(transaction: Transaction, cause: unknown): Promise<void> {
+  async #rollbackAfterError(transaction: Transaction, cause: unknown): Promise<void> {
     try {
       await transaction.rollback();
     } catch (error) {

@@ -41,7 +41,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** A transport that keeps what was sent where. */
+/** A transport that records each request and its destination. */
 class Recorder implements Transport {
   readonly sent: TransportRequest[] = [];
   readonly #real = makeTransport({ connectionsMax: 4 });
@@ -75,7 +75,7 @@ function origins({ sent }: Recorder): string[] {
   return sent.splice(0).map(({ origin }) => origin);
 }
 
-test('writes go to the leader once an answer named it, reads stay', () =>
+test('writes go to the leader once a response named it, reads stay', () =>
   withClient({ urls }, async (client, recorder) => {
     const c = client.collection('c');
     await c.get('nothing');
@@ -118,7 +118,7 @@ test('consistency is that of the client, or of the call', () =>
     ]);
   }));
 
-test('a node that is gone is passed over, also when it led', () =>
+test('a failed node is skipped, even if it was the leader', () =>
   withClient({ urls: [...urls].reverse() }, async (client, recorder) => {
     const c = client.collection('c');
     await c.put('counter', { n: 0 });

@@ -1,8 +1,8 @@
 import type {
   BatchPutItem,
-  BatchWriteAnswer,
+  BatchWriteResponse,
   CollectionBody,
-  ImportAnswer,
+  ImportResponse,
   IndexBody,
   IndexSpecBody,
 } from '@themisdb/protocol';
@@ -20,7 +20,7 @@ export interface ImportOptions extends CallOptions {
    * `_key`.
    */
   readonly key?: string | undefined;
-  /** The most errors to return; all failed lines are counted. */
+  /** The maximum number of errors to return. All failed lines are counted regardless. */
   readonly errorsMax?: number | undefined;
   /**
    * Lines sent repeatedly with the same key are stored only once: a repetition continues after the last
@@ -40,12 +40,30 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
     this.#entities = new EntityCalls(session);
   }
 
-  /** The document, or undefined if it does not exist. */
+  /**
+   * Reads one document.
+   *
+   * @param key - The document's `_key`.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The document, or undefined if it does not exist.
+   * @throws COLLECTION_NOT_FOUND if the collection does not exist.
+   */
   get(key: string, options?: CallOptions): Promise<Entity<T> | undefined> {
     return this.#entities.get<T>(this.#reference(key), options);
   }
 
-  /** Creates a document; a missing `_key` is generated. KEY_EXISTS. */
+  /**
+   * Inserts a new document. Generates a `_key` if the document has none.
+   *
+   * @param document - The document to store.
+   * @param options - The idempotency key and timeout.
+   * @returns The document's identifiers and revision.
+   * @throws KEY_EXISTS if a document with the same key exists.
+   * @example
+   * ```ts
+   * const { _key } = await client.collection('users').insert({ name: 'Ada' });
+   * ```
+   */
   async insert(document: DocumentInput<T>, options?: WriteOptions): Promise<WriteResult> {
     const [result] = await this.#writeBatch(
       [{ collection: this.name, entity: document as never, mode: 'insert' }],
@@ -54,21 +72,53 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
     return result!;
   }
 
-  /** Creates the document, or replaces it if it exists. */
+  /**
+   * Creates or replaces a document.
+   *
+   * @param key - The document's `_key`.
+   * @param document - The document to store.
+   * @param options - Preconditions, idempotency key and timeout.
+   * @returns The document's identifiers and new revision.
+   * @throws PRECONDITION_FAILED if a precondition does not hold.
+   * @throws UNIQUE_VIOLATION if the write would violate a unique index.
+   */
   put(key: string, document: DocumentInput<T>, options?: WriteOptions): Promise<WriteResult> {
     return this.#entities.put(this.#reference(key), document, options);
   }
 
-  /** Merges into the existing document. */
+  /**
+   * Merges attributes into an existing document.
+   *
+   * @param key - The document's `_key`.
+   * @param patch - The attributes to set. Objects are merged and arrays are replaced.
+   * @param options - Preconditions, idempotency key and timeout.
+   * @returns The document's identifiers and new revision.
+   * @throws ENTITY_NOT_FOUND if the document does not exist.
+   * @throws PRECONDITION_FAILED if the document does not have the expected revision.
+   */
   patch(key: string, patch: PatchInput<T>, options?: WriteOptions): Promise<WriteResult> {
     return this.#entities.patch(this.#reference(key), patch, options);
   }
 
+  /**
+   * Deletes a document.
+   *
+   * @param key - The document's `_key`.
+   * @param options - Preconditions, idempotency key and timeout.
+   * @throws ENTITY_NOT_FOUND if the document does not exist.
+   * @throws PRECONDITION_FAILED if the document does not have the expected revision.
+   */
   delete(key: string, options?: WriteOptions): Promise<WriteResult> {
     return this.#entities.delete(this.#reference(key), options);
   }
 
-  /** Reads many documents in one request; undefined for each that does not exist. */
+  /**
+   * Reads several documents in one request.
+   *
+   * @param keys - The `_key` of each document.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The documents in request order, with undefined for each missing one.
+   */
   async batchGet(
     keys: readonly string[],
     options?: CallOptions,
@@ -80,20 +130,32 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
   }
 
   /**
-   * Creates or replaces many documents in one transaction. The results are in the same order, with an
-   * error for each document that failed.
+   * Creates or replaces several documents in one transaction. A document that fails does not
+   * prevent the others.
+   *
+   * @param documents - The documents to store.
+   * @param options - The idempotency key and timeout.
+   * @returns A result or an error for each document, in request order.
    */
   async batchPut(
     documents: readonly DocumentInput<T>[],
     options?: WriteOptions,
-  ): Promise<BatchWriteAnswer> {
+  ): Promise<BatchWriteResponse> {
     return this.#entities.batchPut(
       documents.map((entity): BatchPutItem => ({ collection: this.name, entity: entity as never })),
       options,
     );
   }
 
-  async batchDelete(keys: readonly string[], options?: WriteOptions): Promise<BatchWriteAnswer> {
+  /**
+   * Deletes several documents in one transaction. A document that fails does not prevent the
+   * others.
+   *
+   * @param keys - The `_key` of each document.
+   * @param options - The idempotency key and timeout.
+   * @returns A result or an error for each key, in request order.
+   */
+  async batchDelete(keys: readonly string[], options?: WriteOptions): Promise<BatchWriteResponse> {
     return this.#entities.batchDelete(
       keys.map((key) => this.#reference(key)),
       options,
@@ -101,14 +163,19 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
   }
 
   /**
-   * Imports newline-delimited JSON in several transactions. When the connection or the node is lost,
-   * text and bytes are sent again and still stored only once. A stream cannot be sent again; if it
-   * fails, `details.committed` of the error says what was committed.
+   * Bulk-loads documents in several transactions, so the import is not atomic. After a connection
+   * or node failure the data is resent, and each document is still stored only once.
+   *
+   * @param lines - Newline-delimited JSON. A stream cannot be resent: if it fails, the error's
+   *   `details.committed` reports the progress.
+   * @param options - Duplicate handling, the key attribute and the timeout, which defaults to one
+   *   hour.
+   * @returns The counts of created, updated, ignored and failed lines, and the first errors.
    */
   async import(
     lines: string | Uint8Array | AsyncIterable<Uint8Array>,
     options: ImportOptions = {},
-  ): Promise<ImportAnswer> {
+  ): Promise<ImportResponse> {
     const { onDuplicate = 'error', key, errorsMax, idempotencyKey } = options;
     const query = new URLSearchParams({ on_duplicate: onDuplicate });
     if (key !== undefined) query.set('key', key);
@@ -121,17 +188,28 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
       timeoutMs: options.timeoutMs ?? 3_600_000,
       signal: options.signal,
     };
-    const answer = await this.#session.write(call, idempotencyKey);
-    return answer.body as ImportAnswer;
+    const response = await this.#session.write(call, idempotencyKey);
+    return response.body as ImportResponse;
   }
 
+  /**
+   * Returns the collection's definition, indexes and size.
+   *
+   * @param options - With `exactCount`, counts the documents exactly, which scans the collection.
+   */
   async info(options?: CallOptions & { readonly exactCount?: boolean }): Promise<CollectionBody> {
     const query = options?.exactCount ? '?count=exact' : '';
     return (await this.#read(`${this.#path}${query}`, options)) as CollectionBody;
   }
 
+  /**
+   * Creates and builds an index. The call times out after ten minutes.
+   *
+   * @param spec - The index definition: `fields`, `type`, `unique` and so on.
+   * @param options - The timeout, abort signal and read consistency level.
+   */
   async createIndex(spec: IndexSpecBody, options?: CallOptions): Promise<IndexBody> {
-    const answer = await this.#session.call({
+    const response = await this.#session.call({
       method: 'POST',
       path: `${this.#path}/indexes`,
       json: spec,
@@ -140,14 +218,25 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
       timeoutMs: 600_000,
       ...options,
     });
-    return answer.body as IndexBody;
+    return response.body as IndexBody;
   }
 
+  /**
+   * Lists the collection's index definitions.
+   *
+   * @param options - The timeout, abort signal and read consistency level.
+   */
   async indexes(options?: CallOptions): Promise<readonly IndexBody[]> {
     return ((await this.#read(`${this.#path}/indexes`, options)) as { indexes: IndexBody[] })
       .indexes;
   }
 
+  /**
+   * Drops an index.
+   *
+   * @param idOrName - The ID or name of the index.
+   * @param options - The timeout, abort signal and read consistency level.
+   */
   async dropIndex(idOrName: number | string, options?: CallOptions): Promise<void> {
     const id = encodeURIComponent(String(idOrName));
     await this.#session.call({
@@ -159,6 +248,11 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
     });
   }
 
+  /**
+   * Deletes all documents and keeps the index definitions.
+   *
+   * @param options - The timeout, abort signal and read consistency level.
+   */
   async truncate(options?: CallOptions): Promise<void> {
     await this.#session.call({
       method: 'PUT',
@@ -169,6 +263,11 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
     });
   }
 
+  /**
+   * Drops the collection with its documents and indexes.
+   *
+   * @param options - The timeout, abort signal and read consistency level.
+   */
   async drop(options?: CallOptions): Promise<void> {
     await this.#session.call({
       method: 'DELETE',
@@ -185,14 +284,14 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
 
   #reference(key: string | null | undefined): string {
     if (key === undefined || key === null) {
-      const message = `the key of a document of "${this.name}" is ${key}; insert() makes a new one`;
+      const message = `the key of a document of "${this.name}" is ${key}; use insert() to generate a key`;
       throw themisError('INVALID_FIELD', { message });
     }
     return `${this.name}/${key}`;
   }
 
   async #read(path: string, options: CallOptions | undefined): Promise<unknown> {
-    const answer = await this.#session.call({
+    const response = await this.#session.call({
       method: 'GET',
       path,
       isRepeatable: true,
@@ -200,14 +299,14 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
       signal: options?.signal,
       consistency: options?.consistency,
     });
-    return answer.body;
+    return response.body;
   }
 
   async #writeBatch(
     items: readonly BatchPutItem[],
     options?: WriteOptions,
   ): Promise<WriteResult[]> {
-    const answer = await this.#entities.batchPut(items, options);
-    return EntityCalls.mustSucceed(answer);
+    const response = await this.#entities.batchPut(items, options);
+    return EntityCalls.mustSucceed(response);
   }
 }

@@ -1,5 +1,5 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import { themisError, type TransactionAnswer } from '@themisdb/protocol';
+import { themisError, type TransactionResponse } from '@themisdb/protocol';
 import { isInDoubt } from './retry.ts';
 import type { Session } from './session.ts';
 
@@ -7,21 +7,24 @@ import type { Session } from './session.ts';
 export class Commit {
   readonly #session: Session;
   readonly #key: string;
-  /** An attempt may have taken effect, so the failure of a later one does not mean that none did. */
+  /**
+   * Whether an earlier commit attempt may have succeeded. If so, a later failure does not prove
+   * that the transaction aborted.
+   */
   #isInDoubt = false;
 
   constructor(session: Session) {
     this.#session = session;
-    // The answer is kept on a shard that takes part anyway.
-    const place = session.lastUuid === undefined ? '' : `@${session.lastUuid}`;
-    this.#key = `commit-${session.transaction}${place}`;
+    // The suffix stores the idempotency record on a shard that is already a participant.
+    const routingSuffix = session.lastUuid === undefined ? '' : `@${session.lastUuid}`;
+    this.#key = `commit-${session.transaction}${routingSuffix}`;
   }
 
-  async send(timeoutMs: number = this.#session.caller.timeoutMs): Promise<TransactionAnswer> {
+  async send(timeoutMs: number = this.#session.caller.timeoutMs): Promise<TransactionResponse> {
     const endMs = performance.now() + timeoutMs;
     const isRepeated = this.#isInDoubt;
     try {
-      const answer = await this.#session.call({
+      const response = await this.#session.call({
         method: 'POST',
         path: '/transaction/commit',
         headers: { 'idempotency-key': this.#key },
@@ -29,10 +32,10 @@ export class Commit {
         isRepeatable: isRepeated,
         timeoutMs,
       });
-      return answer.body as TransactionAnswer;
+      return response.body as TransactionResponse;
     } catch (cause) {
       this.#isInDoubt ||= isInDoubt(cause);
-      if (!this.#isInDoubt || tellsOutcome(cause)) throw cause;
+      if (!this.#isInDoubt || isDefiniteOutcome(cause)) throw cause;
       const remainingMs = Math.floor(endMs - performance.now());
       if (!isRepeated && remainingMs > 0) return this.send(remainingMs);
       const why = isThemisError(cause) ? cause.message : String(cause);
@@ -42,6 +45,6 @@ export class Commit {
   }
 }
 
-function tellsOutcome(error: unknown): boolean {
+function isDefiniteOutcome(error: unknown): boolean {
   return hasCode(error, 'WRITE_CONFLICT', 'TRANSACTION_LOST', 'TRANSACTION_ENDED');
 }

@@ -3,7 +3,7 @@ import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 import { silentLog } from '@themisdb/base';
 import { ThemisClient } from './client.ts';
 
-// Many clients want the same thing at the same time: they queue, and none fails while there is something left.
+// Under contention, clients queue instead of failing.
 
 let server: RunningServer;
 let client: ThemisClient;

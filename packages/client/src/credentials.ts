@@ -3,17 +3,20 @@ import { themisError } from '@themisdb/protocol';
 
 type TokenSource = () => string | Promise<string>;
 
-/** How a client proves who it is: an API key or the token of a login, or a name and a password. */
+/** Credentials: an API key or access token, or a username and password. */
 export type Credentials =
   | {
-      /** A function is asked at each request. */
+      /** The API key or access token. A function is called for every request. */
       readonly token: string | TokenSource;
-      /** Called when the server refuses the token. The call is sent again with the new one, which holds from then on. */
+      /**
+       * A function that returns a new access token when the server rejects the current one. The
+       * call is retried with the new token, which is also used for later calls.
+       */
       readonly renew?: TokenSource | undefined;
     }
   | { readonly user: string; readonly password: string };
 
-/** Gives the value of the header Authorization. */
+/** Supplies the `Authorization` header, and renews the access token. */
 export class Authorization {
   #header: TokenSource;
   readonly #renew: TokenSource | undefined;
@@ -25,7 +28,7 @@ export class Authorization {
     this.#renew = 'token' in credentials ? credentials.renew : undefined;
   }
 
-  /** How often the token was renewed; undefined if it cannot be. */
+  /** The number of renewals so far, or undefined if the access token is not renewable. */
   get renewals(): number | undefined {
     return this.#renew === undefined ? undefined : this.#renewals;
   }
@@ -34,7 +37,10 @@ export class Authorization {
     return this.#header();
   }
 
-  /** `renewals` is the count from before the refused call: calls that are refused together share one renewal. */
+  /**
+   * Renews the access token, unless that has happened since the caller read `renewals`. Concurrent
+   * calls share one renewal.
+   */
   async renew(renewals: number): Promise<void> {
     if (renewals !== this.#renewals) return;
     await (this.#renewing ??= this.#replace().finally(() => (this.#renewing = undefined)));

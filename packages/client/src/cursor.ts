@@ -1,7 +1,7 @@
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
-  QueryAnswer,
+  QueryResponse,
   QueryOptionsBody,
   QueryStatsBody,
   QueryWarningBody,
@@ -11,7 +11,7 @@ import type { Session } from './session.ts';
 
 export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, CallOptions {}
 
-/** A false match is harmless: the read then goes to the leader, with an idempotency key. */
+/** Detects modifying queries. A false positive only sends a read to the leader. */
 const modifyingWords = /\b(insert|update|replace|remove|upsert)\b/i;
 
 /** A cursor whose query has run. */
@@ -26,9 +26,9 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   readonly #text: string;
   readonly #params: Readonly<Record<string, unknown>>;
   readonly #options: QueryOptions;
-  #started: Promise<QueryAnswer> | undefined;
+  #started: Promise<QueryResponse> | undefined;
   #isRead = false;
-  #last: QueryAnswer | undefined;
+  #last: QueryResponse | undefined;
 
   constructor(
     session: Session,
@@ -41,55 +41,62 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     this.#options = options;
   }
 
-  /** The statistics of the last page fetched; they are final after the last row. */
+  /** The query statistics as of the last page fetched. They are final after the last row. */
   get stats(): QueryStatsBody | undefined {
     return this.#last?.stats;
   }
 
+  /** The query's warnings, such as a division by zero. */
   get warnings(): readonly QueryWarningBody[] {
     return this.#last?.warnings ?? [];
   }
 
+  /** Measurements for each operator, if the query ran with the `profile` option. */
   get profile(): unknown {
     return this.#last?.profile;
   }
 
-  /** `await client.query('REMOVE …')` runs the query, though nobody reads a row. */
+  /**
+   * Makes the cursor awaitable, so that `await client.query('REMOVE …')` runs without reading any
+   * rows.
+   */
   // oxlint-disable-next-line unicorn/no-thenable
   then<A = StartedCursor<T>, B = never>(
     onStarted?: ((cursor: StartedCursor<T>) => A | PromiseLike<A>) | null,
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.#started ??= this.#start();
-    // A promise cannot resolve to something that has this method.
+    // Hides `then`, because a promise would recursively unwrap a thenable.
     const withoutThen = (): StartedCursor<T> =>
       Object.defineProperty(this, 'then', { value: undefined });
     return this.#started.then(withoutThen).then(onStarted, onError);
   }
 
+  /** Yields the rows one page at a time. Throws BAD_REQUEST if the cursor has already been read. */
   async *pages(): AsyncIterableIterator<readonly T[]> {
     yield* this.#pagesFrom(await this.#beginReading());
   }
 
-  #beginReading(): Promise<QueryAnswer> {
+  #beginReading(): Promise<QueryResponse> {
     if (this.#isRead) {
-      const message = 'the rows of a cursor can be read once; keep them, or run the query again';
+      const message =
+        'the rows of a cursor can only be read once; store them, or run the query again';
       throw themisError('BAD_REQUEST', { message });
     }
     this.#isRead = true;
     return (this.#started ??= this.#start());
   }
 
-  async *#pagesFrom(first: QueryAnswer): AsyncIterableIterator<readonly T[]> {
-    let answer = first;
+  async *#pagesFrom(first: QueryResponse): AsyncIterableIterator<readonly T[]> {
+    let response = first;
     try {
       for (;;) {
-        if (answer.results.length > 0) yield answer.results as readonly T[];
-        if (!answer.has_more) return;
-        answer = await this.#next(answer.cursor!);
+        if (response.results.length > 0) yield response.results as readonly T[];
+        if (!response.has_more) return;
+        response = await this.#next(response.cursor!);
       }
     } finally {
-      if (answer.has_more) await this.#closeCursor(answer.cursor!);
+      if (response.has_more) await this.#closeCursor(response.cursor!);
     }
   }
 
@@ -97,6 +104,7 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     for await (const page of this.pages()) yield* page;
   }
 
+  /** Fetches all rows. Throws BAD_REQUEST if the cursor has already been read. */
   async all(): Promise<T[]> {
     const first = await this.#beginReading();
     if (!first.has_more) return first.results as T[];
@@ -105,13 +113,13 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     return rows;
   }
 
-  /** The first row, or undefined. */
+  /** Returns the first row, if any, and closes the cursor. */
   async first(): Promise<T | undefined> {
     for await (const page of this.pages()) return page[0];
     return undefined;
   }
 
-  async #start(): Promise<QueryAnswer> {
+  async #start(): Promise<QueryResponse> {
     const { timeoutMs, signal, consistency, ...options } = this.#options;
     const isWrite = modifyingWords.test(this.#text);
     const call = {
@@ -124,13 +132,13 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
       timeoutMs,
       signal,
     };
-    const answer = await (isWrite ? this.#session.write(call) : this.#session.call(call));
-    return this.#keep(answer.body);
+    const response = await (isWrite ? this.#session.write(call) : this.#session.call(call));
+    return this.#keep(response.body);
   }
 
-  async #next(id: string): Promise<QueryAnswer> {
+  async #next(id: string): Promise<QueryResponse> {
     const { timeoutMs, signal } = this.#options;
-    const answer = await this.#session.call({
+    const response = await this.#session.call({
       method: 'POST',
       path: `/cursor/${encodeURIComponent(id)}`,
       // If a page was sent but not received, a retry would skip it.
@@ -138,11 +146,11 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
       timeoutMs,
       signal,
     });
-    return this.#keep(answer.body);
+    return this.#keep(response.body);
   }
 
-  #keep(body: unknown): QueryAnswer {
-    this.#last = body as QueryAnswer;
+  #keep(body: unknown): QueryResponse {
+    this.#last = body as QueryResponse;
     return this.#last;
   }
 
@@ -151,7 +159,7 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     try {
       await this.#session.call({ method: 'DELETE', path, isRepeatable: true });
     } catch (error) {
-      // The server closes a cursor that nobody reads.
+      // The server expires idle cursors anyway.
       if (!isThemisError(error)) throw error;
     }
   }

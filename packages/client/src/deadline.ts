@@ -1,10 +1,10 @@
 import { Cancellation, lazyTimers } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-/** Timers hold no more than 24 days. */
+/** `setTimeout` overflows above roughly 24 days. */
 const timeoutMsMax = 24 * 86_400_000;
 
-/** These keep the process alive. */
+/** Unlike the frame connection's timers, these keep the process alive. */
 const timers = lazyTimers({ monotonicMs: () => performance.now() }, (delayMs, run) => {
   const timer = setTimeout(run, Math.ceil(delayMs));
   return { cancel: () => clearTimeout(timer) };
@@ -23,7 +23,7 @@ export class Deadline extends Cancellation {
     this.#endsMs = performance.now() + timeoutMs;
     this.after(timers, timeoutMs, () =>
       themisError('REQUEST_TIMEOUT', {
-        message: `no answer within the deadline of ${timeoutMs} ms`,
+        message: `no response within the deadline of ${timeoutMs} ms`,
         details: { timeoutMs },
       }),
     );

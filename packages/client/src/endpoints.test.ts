@@ -5,7 +5,7 @@ const [a, b, c] = ['http://a', 'http://b', 'http://c'];
 const write = { isWrite: true };
 const read = { isWrite: false };
 
-test('one endpoint until it fails, then the next, round and round', () => {
+test('one endpoint is used until it fails, then the next, cyclically', () => {
   const endpoints = new Endpoints([a, b, c], { spreadReads: false });
   expect([endpoints.pick(read), endpoints.pick(write), endpoints.pick(read)]).toEqual([a, a, a]);
   endpoints.failed(a);
@@ -19,31 +19,31 @@ test('one endpoint until it fails, then the next, round and round', () => {
 
 test('writes go to the leader, until it fails', () => {
   const endpoints = new Endpoints([a, b, c], { spreadReads: false });
-  endpoints.heard(c);
+  endpoints.recordLeader(c);
   expect([endpoints.pick(write), endpoints.pick(read)]).toEqual([c, a]);
   endpoints.failed(c);
   expect(endpoints.pick(write)).toBe(a);
-  endpoints.heard(undefined);
-  endpoints.heard('http://stranger');
+  endpoints.recordLeader(undefined);
+  endpoints.recordLeader('http://stranger');
   expect(endpoints.pick(write)).toBe(a);
 });
 
-test('one address alone is never left, whatever an answer names', () => {
+test('a single endpoint is always used, whichever leader a response names', () => {
   const endpoints = new Endpoints([a], { spreadReads: false });
-  endpoints.heard(b);
+  endpoints.recordLeader(b);
   endpoints.failed(a);
   expect([endpoints.pick(write), endpoints.pick(read)]).toEqual([a, a]);
 });
 
 test('reads are spread when that is asked for', () => {
   const endpoints = new Endpoints([a, b, c], { spreadReads: true });
-  endpoints.heard(b);
+  endpoints.recordLeader(b);
   const picked = Array.from({ length: 4 }, () => endpoints.pick(read));
   expect(picked).toEqual([a, b, c, a]);
   expect(endpoints.pick(write)).toBe(b);
 });
 
-test('an address may leave out the scheme; what is none is named', () => {
+test('an address may leave out the scheme; invalid addresses are reported', () => {
   const given = ['localhost:8080', 'https://db.example/', '127.0.0.1', '[::1]:9090'];
   expect(given.map(originOf)).toEqual([
     'http://localhost:8080',
@@ -52,7 +52,9 @@ test('an address may leave out the scheme; what is none is named', () => {
     'http://[::1]:9090',
   ]);
   for (const address of ['ftp://x', '', 'a b', 'localhost:port']) {
-    expect(() => originOf(address)).toThrow(`${JSON.stringify(address)} is not the address`);
+    expect(() => originOf(address)).toThrow(
+      `${JSON.stringify(address)} is not a valid server address`,
+    );
   }
 });
 
@@ -66,6 +68,6 @@ test('the leader of a shard is asked if it is known; after a failure one call tr
   expect(pick(b)).toBe(a);
   now.mockReturnValue(6000);
   expect([pick(b), pick(b)]).toEqual([b, a]);
-  endpoints.answered(b);
+  endpoints.succeeded(b);
   expect(pick(b)).toBe(b);
 });

@@ -1,18 +1,17 @@
 import { themisError } from '@themisdb/protocol';
 
-/** A node that failed is passed over for this long, even where it leads a shard. */
+/** How long a failed node is avoided, even if it leads a shard. */
 const avoidMs = 5000;
 
 /**
- * Chooses the endpoint for each call. One endpoint is used until it fails, then the next. Writes go
- * directly to the leader if it is a known endpoint, which saves a hop; any other endpoint forwards
- * them.
+ * Chooses the node for each call. Uses one node until it fails, then fails over to the next.
+ * Writes go directly to the leader if it is a configured endpoint, which saves a forwarding hop.
  */
 export class Endpoints {
   readonly #origins: readonly string[];
   readonly #spreadReads: boolean;
   #current = 0;
-  #turn = 0;
+  #roundRobin = 0;
   #leader: string | undefined;
   readonly #avoidedUntilMs = new Map<string, number>();
 
@@ -25,7 +24,10 @@ export class Endpoints {
     return this.#origins.length;
   }
 
-  /** `shardLeader` leads the shard of the entity that the call is about. */
+  /**
+   * Picks a node. Prefers `shardLeader`, the leader of the target entity's shard, if it is a
+   * configured endpoint. Credentials are never sent to other addresses.
+   */
   pick({
     isWrite,
     shardLeader,
@@ -33,18 +35,19 @@ export class Endpoints {
     readonly isWrite: boolean;
     readonly shardLeader?: string | undefined;
   }): string {
-    if (shardLeader !== undefined && this.#admits(shardLeader)) return shardLeader;
-    if (isWrite && this.#leader !== undefined && this.#admits(this.#leader)) return this.#leader;
+    if (shardLeader !== undefined && this.#isEligible(shardLeader)) return shardLeader;
+    if (isWrite && this.#leader !== undefined && this.#isEligible(this.#leader))
+      return this.#leader;
     if (this.#spreadReads && !isWrite) {
       for (let tried = 0; tried < this.count; tried++) {
-        const origin = this.#origins[this.#turn++ % this.count]!;
-        if (this.#admits(origin)) return origin;
+        const origin = this.#origins[this.#roundRobin++ % this.count]!;
+        if (this.#isEligible(origin)) return origin;
       }
     }
     return this.#origins[this.#current]!;
   }
 
-  /** Reports that an endpoint did not answer or cannot serve; others are tried first from now on. */
+  /** Marks a node as unreachable or unavailable, so that other nodes are preferred. */
   failed(origin: string): void {
     this.#avoidedUntilMs.set(origin, performance.now() + avoidMs);
     if (this.#leader === origin) this.#leader = undefined;
@@ -53,12 +56,15 @@ export class Endpoints {
     }
   }
 
-  answered(origin: string): void {
+  succeeded(origin: string): void {
     this.#avoidedUntilMs.delete(origin);
   }
 
-  /** Credentials go to given addresses only. After a failure, single calls find out whether the node is back. */
-  #admits(origin: string): boolean {
+  /**
+   * Whether a call may use this node. Only configured endpoints qualify, because calls carry
+   * credentials. A failed node gets one probe call for each avoidance period.
+   */
+  #isEligible(origin: string): boolean {
     const untilMs = this.#avoidedUntilMs.get(origin);
     if (untilMs === undefined) return this.#origins.includes(origin);
     if (performance.now() < untilMs) return false;
@@ -66,19 +72,22 @@ export class Endpoints {
     return true;
   }
 
-  /** Records the leader's address, which the server names in its answers. */
-  heard(leaderUrl: string | undefined): void {
+  /** Records the leader's address from a response header. */
+  recordLeader(leaderUrl: string | undefined): void {
     if (leaderUrl === undefined || leaderUrl === this.#leader) return;
     if (this.#origins.length > 1 && this.#origins.includes(leaderUrl)) this.#leader = leaderUrl;
   }
 }
 
-/** The origin of a server's address. `localhost:8080` is short for `http://localhost:8080`. INVALID_FIELD. */
+/**
+ * Normalizes an address to its origin. The scheme defaults to `http`. Throws INVALID_FIELD if the
+ * address is malformed.
+ */
 export function originOf(address: string): string {
   const full = address.includes('://') ? address : `http://${address.trim()}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
   if (url?.protocol === 'http:' || url?.protocol === 'https:') return url.origin;
   throw themisError('INVALID_FIELD', {
-    message: `${JSON.stringify(address)} is not the address of a server, which looks like http://127.0.0.1:8080`,
+    message: `${JSON.stringify(address)} is not a valid server address; expected a URL like http://127.0.0.1:8080`,
   });
 }

@@ -1,8 +1,8 @@
 import { hasCode } from '@themisdb/base';
 import type {
-  BatchGetAnswer,
+  BatchGetResponse,
   BatchPutItem,
-  BatchWriteAnswer,
+  BatchWriteResponse,
   BatchWriteResult,
 } from '@themisdb/protocol';
 import { bodyText } from './body-text.ts';
@@ -25,14 +25,14 @@ export class EntityCalls {
     }
     try {
       const path = entityPath(reference);
-      const answer = await this.#session.call({
+      const response = await this.#session.call({
         method: 'GET',
         path,
         uuid: this.#session.uuidOf(reference),
         isRepeatable: true,
         ...options,
       });
-      return answer.body as Entity<T>;
+      return response.body as Entity<T>;
     } catch (error) {
       if (hasCode(error, 'ENTITY_NOT_FOUND')) return undefined;
       throw error;
@@ -41,13 +41,13 @@ export class EntityCalls {
 
   async put(reference: string, document: object, options?: WriteOptions): Promise<WriteResult> {
     const { writes, caller } = this.#session;
-    const alone = (body: string): Promise<WriteResult> =>
+    const sendSingle = (body: string): Promise<WriteResult> =>
       this.#write('PUT', reference, body, options);
     if (document === undefined) return this.#write('PUT', reference, undefined, options);
     const mayCombine = writes !== undefined && options === undefined && !caller.routes.isSharded;
     return mayCombine
-      ? writes.put(reference, bodyText(document), alone)
-      : alone(bodyText(document));
+      ? writes.put(reference, bodyText(document), sendSingle)
+      : sendSingle(bodyText(document));
   }
 
   async patch(reference: string, patch: object, options?: WriteOptions): Promise<WriteResult> {
@@ -67,7 +67,7 @@ export class EntityCalls {
     references: readonly string[],
     options?: CallOptions,
   ): Promise<(Entity<T> | undefined)[]> {
-    const answer = await this.#session.call({
+    const response = await this.#session.call({
       method: 'POST',
       path: '/batch/get',
       json: { items: references },
@@ -75,7 +75,7 @@ export class EntityCalls {
       isRepeatable: true,
       ...options,
     });
-    return (answer.body as BatchGetAnswer).results.map((result) => {
+    return (response.body as BatchGetResponse).results.map((result) => {
       if ('entity' in result) return result.entity as Entity<T>;
       if (result.error.code === 'ENTITY_NOT_FOUND') return undefined;
       throw errorFromBody(result.error);
@@ -85,20 +85,20 @@ export class EntityCalls {
   async batchPut(
     items: readonly BatchPutItem[],
     options?: WriteOptions,
-  ): Promise<BatchWriteAnswer> {
+  ): Promise<BatchWriteResponse> {
     return this.#batchWrite('/batch/put', items, options);
   }
 
   async batchDelete(
     references: readonly string[],
     options?: WriteOptions,
-  ): Promise<BatchWriteAnswer> {
+  ): Promise<BatchWriteResponse> {
     return this.#batchWrite('/batch/delete', references, options);
   }
 
   /** The results if all writes succeeded; otherwise throws the first error. */
-  static mustSucceed(answer: BatchWriteAnswer): WriteResult[] {
-    return answer.results.map((result: BatchWriteResult) => {
+  static mustSucceed(response: BatchWriteResponse): WriteResult[] {
+    return response.results.map((result: BatchWriteResult) => {
       if ('error' in result) throw errorFromBody(result.error);
       return result;
     });
@@ -108,8 +108,8 @@ export class EntityCalls {
     path: string,
     items: readonly unknown[],
     options: WriteOptions | undefined,
-  ): Promise<BatchWriteAnswer> {
-    const answer = await this.#session.write(
+  ): Promise<BatchWriteResponse> {
+    const response = await this.#session.write(
       {
         method: 'POST',
         path,
@@ -119,7 +119,7 @@ export class EntityCalls {
       },
       options?.idempotencyKey,
     );
-    return answer.body as BatchWriteAnswer;
+    return response.body as BatchWriteResponse;
   }
 
   async #write(
@@ -132,7 +132,7 @@ export class EntityCalls {
     if (body !== undefined) headers['content-type'] = 'application/json';
     if (options?.ifMatch !== undefined) headers['if-match'] = `"${options.ifMatch}"`;
     if (options?.ifNoneMatch !== undefined) headers['if-none-match'] = options.ifNoneMatch;
-    const answer = await this.#session.write(
+    const response = await this.#session.write(
       {
         method,
         path: entityPath(reference),
@@ -145,11 +145,11 @@ export class EntityCalls {
       },
       options?.idempotencyKey,
     );
-    return answer.body as WriteResult;
+    return response.body as WriteResult;
   }
 }
 
-/** BAD_UTF8 when `reference` has a lone surrogate. */
+/** Returns the URL path of an entity. Throws BAD_UTF8 if `reference` has a lone surrogate. */
 function entityPath(reference: string): string {
   try {
     return `/entity/${encodeURIComponent(reference)}`;

@@ -19,7 +19,10 @@ const framesOf = (url: string, namespace: string): ThemisClient =>
 beforeAll(async () => void (server = await start()));
 afterAll(() => server.stop());
 
-/** Counts the connections to `server`, and lets through only what `isLet` says of the first bytes. */
+/**
+ * A proxy that counts connections to `server`, and forwards only those whose first bytes pass the
+ * filter.
+ */
 async function proxy(
   isLet: (first: string) => boolean,
 ): Promise<{ url: string; heads: string[]; sockets: Socket[]; server: Server }> {
@@ -43,8 +46,8 @@ async function proxy(
 }
 
 test('everything but the opening travels in frames', async () => {
-  const way = await proxy(() => true);
-  const client = framesOf(way.url, 'frames');
+  const relay = await proxy(() => true);
+  const client = framesOf(relay.url, 'frames');
   const things = await client.createCollection({ name: 'things' });
   await Promise.all(Array.from({ length: 200 }, (_, n) => things.put(`${n}`, { n, text: 'ä€😀' })));
   expect(await things.get('7')).toMatchObject({ n: 7, text: 'ä€😀' });
@@ -53,12 +56,12 @@ test('everything but the opening travels in frames', async () => {
   ]);
   await expect(things.get('a/b')).resolves.toBeUndefined();
   await expect(client.query('RETURN').all()).rejects.toMatchObject({ code: 'AQL_PARSE' });
-  expect(way.heads).toEqual(['GET /frames HTTP/1.1']);
+  expect(relay.heads).toEqual(['GET /frames HTTP/1.1']);
   await client.close();
-  way.server.close();
+  relay.server.close();
 });
 
-test('a program goes on after it has closed its client', async () => {
+test('a program continues after it has closed its client', async () => {
   const program = `
     import { ThemisClient } from '@themisdb/client';
     const client = new ThemisClient({ url: '${server.url}', protocol: 'frames' });
@@ -74,29 +77,29 @@ test('a program goes on after it has closed its client', async () => {
 });
 
 test('a proxy that lets no frames through costs one attempt', async () => {
-  const way = await proxy((head) => !head.includes('/frames'));
-  const client = framesOf(way.url, 'proxied');
+  const relay = await proxy((head) => !head.includes('/frames'));
+  const client = framesOf(relay.url, 'proxied');
   const things = await client.createCollection({ name: 'things' });
   for (let n = 0; n < 5; n++) await things.put(`${n}`, { n });
   expect(await things.get('4')).toMatchObject({ n: 4 });
-  expect(way.heads.filter((head) => head.includes('/frames'))).toHaveLength(1);
+  expect(relay.heads.filter((head) => head.includes('/frames'))).toHaveLength(1);
   await client.close();
-  way.server.close();
+  relay.server.close();
 });
 
 test('a write whose connection breaks is sent again and takes effect once', async () => {
-  const way = await proxy(() => true);
-  const client = framesOf(way.url, 'broken');
+  const relay = await proxy(() => true);
+  const client = framesOf(relay.url, 'broken');
   const things = await client.createCollection({ name: 'things' });
   const writes = Array.from({ length: 50 }, (_, n) => things.insert({ n }));
-  for (const socket of way.sockets) socket.destroy();
+  for (const socket of relay.sockets) socket.destroy();
   await Promise.all(writes);
   expect((await things.info({ exactCount: true })).count).toBe(50);
   await client.close();
-  way.server.close();
+  relay.server.close();
 });
 
-test('a client goes on after the server was started again', async () => {
+test('a client reconnects after a server restart', async () => {
   const first = await start();
   const client = framesOf(first.url, 'default');
   expect(await client.query('RETURN 1').all()).toEqual([1]);
@@ -107,7 +110,7 @@ test('a client goes on after the server was started again', async () => {
   await second.stop();
 });
 
-test('a stop waits for what is under way, and not for idle connections', async () => {
+test('shutdown waits for in-flight requests, but not for idle connections', async () => {
   const mine = await start();
   const [idle, busy] = [framesOf(mine.url, 'default'), framesOf(mine.url, 'default')];
   await idle.query('RETURN 1').all();
@@ -119,7 +122,7 @@ test('a stop waits for what is under way, and not for idle connections', async (
   await Promise.all([idle.close(), busy.close()]);
 });
 
-test('a call that is given up ends its query on the server', async () => {
+test('a cancelled call ends its query on the server', async () => {
   const client = framesOf(server.url, 'default');
   const others = new ThemisClient({ url: server.url });
   const running = async (): Promise<number> =>
@@ -135,7 +138,7 @@ test('a call that is given up ends its query on the server', async () => {
   await Promise.all([client.close(), others.close()]);
 });
 
-test('credentials are asked for at the opening, and rights at every request', async () => {
+test('credentials are checked on upgrade, and permissions on every request', async () => {
   const closed = await start();
   const open = new ThemisClient({ url: closed.url });
   const addUser = async (name: string, role: string): Promise<string> => {
@@ -160,7 +163,7 @@ test('credentials are asked for at the opening, and rights at every request', as
   await closed.stop();
 });
 
-test('a wish for another protocol is ignored, and the request answered over HTTP', async () => {
+test('an upgrade to another protocol is ignored, and the request is served over HTTP', async () => {
   const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AA' };
   expect(await statusOf(server, { path: '/livez', headers })).toBe(200);
   const body = '{"query":"RETURN 1"}';
@@ -176,12 +179,12 @@ interface RawRequest {
   readonly body?: string;
 }
 
-/** The status of an answer without a change of the protocol. */
+/** The status of a response that does not upgrade the connection. */
 function statusOf({ port }: RunningServer, { body, ...options }: RawRequest): Promise<number> {
   return new Promise((resolve, reject) => {
-    request({ host: '127.0.0.1', port, agent: false, ...options }, (answer) => {
-      answer.resume();
-      resolve(answer.statusCode!);
+    request({ host: '127.0.0.1', port, agent: false, ...options }, (response) => {
+      response.resume();
+      resolve(response.statusCode!);
     })
       .on('error', reject)
       .end(body);

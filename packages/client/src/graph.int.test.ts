@@ -33,8 +33,8 @@ test('a graph is made, walked and searched for paths', async () => {
 
   expect(await client.graphTraverse(bonn)).toEqual([ulm]);
   expect(await client.graphTraverse(bonn, 1, 'slow')).toEqual([]);
-  const answer = await client.graphTraverse({ start: 'towns/ulm', direction: 'any' });
-  expect(answer).toMatchObject({ nodes: [bonn], has_more: false });
+  const response = await client.graphTraverse({ start: 'towns/ulm', direction: 'any' });
+  expect(response).toMatchObject({ nodes: [bonn], has_more: false });
   const ends = { start: bonn, target: ulm, graph: 'trains', weight: 'km' };
   expect(await client.shortestPath(ends)).toEqual([
     { nodes: [bonn, ulm], edges: [edge], weight: 400 },

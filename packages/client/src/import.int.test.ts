@@ -35,7 +35,7 @@ beforeAll(async () => {
       ),
     ),
   );
-  // Before there is a leader nothing is done in so little time.
+  // Such a short timeout would expire before a leader is elected.
   for (const url of urls) {
     while ((await fetch(`${url}/readyz`)).status !== 200) {
       await new Promise((resolve) => setTimeout(resolve, 10));
@@ -51,7 +51,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Lines that come for longer than a request, and the second thought it is given, may take. */
+/** Streams lines for longer than the request timeout and its grace period. */
 async function* slowLines(): AsyncGenerator<Uint8Array> {
   for (let n = 0; n < 5; n++) {
     yield Buffer.from(`{"n":${n}}\n`);
@@ -64,8 +64,8 @@ test.concurrent.each([0, 1])(
   async (n) => {
     const client = new ThemisClient({ url: urls[n]! });
     try {
-      const answer = await client.collection('c').import(slowLines());
-      expect(answer).toMatchObject({ lines: 5, created: 5 });
+      const response = await client.collection('c').import(slowLines());
+      expect(response).toMatchObject({ lines: 5, created: 5 });
     } finally {
       await client.close();
     }

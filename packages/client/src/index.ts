@@ -16,11 +16,11 @@ export { QueryCursor, type QueryOptions, type StartedCursor } from './cursor.ts'
 export { EncryptedCollection, type ClientEncryption } from './encryption/encrypted-collection.ts';
 export { parseJson, stringifyJson, type LargeIntegers } from './json.ts';
 export {
-  makeOrderSigner,
+  makeRequestSigner,
   type OperatorKey,
-  type OrderSigner,
-  type UnsignedOrder,
-} from './order-signer.ts';
+  type RequestSigner,
+  type UnsignedRequest,
+} from './request-signer.ts';
 export { from, QueryBuilder, type Comparison, type FieldPath } from './query-builder.ts';
 export type { Tracer } from './tracing.ts';
 export type { RetryOptions } from './retry.ts';

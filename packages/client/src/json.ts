@@ -7,10 +7,10 @@ import { JsonParser, stringifyExactly } from '@themisdb/protocol';
  */
 export type LargeIntegers = 'bigint' | 'number';
 
-// Text without a number of sixteen digits, which is nearly all text, is handled by the built-in JSON
-// functions. A false match only costs time.
+// Whether the text may contain an integer of 16 or more digits. If not, the faster built-in JSON
+// functions are exact. A false positive only costs time.
 function maybeLarge(text: string): boolean {
-  // Such a number includes one of every sixteen characters.
+  // Sampling every 16th character is enough to hit any run of 16 digits.
   for (let at = digitsMin - 1; at < text.length; at += digitsMin) {
     if (!isDigit(text, at)) continue;
     let start = at;

@@ -22,7 +22,15 @@ interface Clauses {
   readonly result: string;
 }
 
-/** Begins a query over a collection, whose documents are called `doc` in its text. */
+/**
+ * Starts building a query over a collection. The loop variable is named `doc`.
+ *
+ * @param collection - A collection handle or name.
+ * @example
+ * ```ts
+ * const rows = await client.query(from('users').filter('age', '>=', 18).limit(10)).all();
+ * ```
+ */
 export function from<T extends object = Record<string, unknown>>(
   collection: Collection<T> | string,
 ): QueryBuilder<Entity<T>> {
@@ -43,10 +51,12 @@ export class QueryBuilder<T, Row = T> implements AqlQuery {
     this.#clauses = clauses;
   }
 
+  /** The generated AQL text. */
   get query(): string {
     return this.toAql().query;
   }
 
+  /** The bind parameters of the generated query. */
   get params(): Readonly<Record<string, unknown>> {
     return this.toAql().params;
   }
@@ -70,31 +80,32 @@ export class QueryBuilder<T, Row = T> implements AqlQuery {
     return this.#add(aql`\n  FILTER ${left} ${value}`);
   }
 
-  /** A further `sort` directly after it orders the documents that this one finds equal. */
+  /** Sorts by an attribute. Consecutive calls add further sort keys. */
   sort(field: FieldPath<T>, direction: 'ASC' | 'DESC' = 'ASC'): QueryBuilder<T, Row> {
     const lead = this.#clauses.endsInSort ? ',' : '\n  SORT';
     const key = `${access(field)} ${oneOf(['ASC', 'DESC'], direction)}`;
     return this.#add(literal(`${lead} ${key}`), { endsInSort: true });
   }
 
+  /** Keeps at most `count` documents, after skipping the first `offset`. */
   limit(count: number, { offset }: { readonly offset?: number } = {}): QueryBuilder<T, Row> {
     return this.#add(
       offset === undefined ? aql`\n  LIMIT ${count}` : aql`\n  LIMIT ${offset}, ${count}`,
     );
   }
 
-  /** Rows have these attributes only. */
+  /** Projects each row to the named attributes. */
   select<Name extends keyof T & string>(...names: readonly Name[]): QueryBuilder<T, Pick<T, Name>> {
     const members = names.map((name) => `${JSON.stringify(name)}: doc${member(name)}`);
     return new QueryBuilder({ ...this.#clauses, result: `{ ${members.join(', ')} }` });
   }
 
-  /** One row: the number of documents. */
+  /** Returns a query whose only row is the number of matching documents. */
   count(): RowsOf<number> {
     return aql`${this.#clauses.lines}\n  COLLECT WITH COUNT INTO total\n  RETURN total`;
   }
 
-  /** One row for each value of the field, with the number of documents that have it. */
+  /** Returns a query that groups by `field` and counts the documents in each group. */
   countBy<Path extends FieldPath<T>>(
     field: Path,
   ): RowsOf<{ value: ValueAt<T, Path>; total: number }> {
@@ -102,7 +113,7 @@ export class QueryBuilder<T, Row = T> implements AqlQuery {
     return aql`${this.#clauses.lines}\n  COLLECT value = ${group} WITH COUNT INTO total\n  RETURN { value, total }`;
   }
 
-  /** The query in a form that can stand inside the `aql` tag. */
+  /** Returns the query in a form that can be nested in the `aql` tag. */
   toAql(): RowsOf<Row> {
     return aql`${this.#clauses.lines}\n  RETURN ${literal(this.#clauses.result)}`;
   }

@@ -1,7 +1,7 @@
 import { isThemisError } from '@themisdb/base';
-import type { BatchGetAnswer } from '@themisdb/protocol';
+import type { BatchGetResponse } from '@themisdb/protocol';
 import { errorFromBody } from '@themisdb/protocol';
-import { afterTurn } from './after-turn.ts';
+import { onNextTick } from './next-tick.ts';
 import type { Session } from './session.ts';
 
 interface Waiting {
@@ -19,7 +19,7 @@ const batchMax = 256;
 
 /**
  * Combines point reads made in one turn of the event loop into one `/batch/get` for each shard, and sends
- * equal reads once. Each read still gets its own answer or error. A single read is only delayed by the turn.
+ * equal reads once. Each read still gets its own result or error. A single read is only delayed by the turn.
  */
 export class ReadCoalescer {
   readonly #session: Session;
@@ -48,7 +48,7 @@ export class ReadCoalescer {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    afterTurn(() => this.#flush());
+    onNextTick(() => this.#flush());
   }
 
   #flush(): void {
@@ -60,16 +60,16 @@ export class ReadCoalescer {
 
   async #send({ uuid, reads: batch }: Batch): Promise<void> {
     try {
-      const answer = await this.#session.call({
+      const response = await this.#session.call({
         method: 'POST',
         path: '/batch/get',
         json: { items: [...batch.keys()] },
         uuid,
         isRepeatable: true,
       });
-      this.#settle(batch, answer.body as BatchGetAnswer);
+      this.#settle(batch, response.body as BatchGetResponse);
     } catch (error) {
-      if (batch.size > 1 && mayConcernOneRead(error)) {
+      if (batch.size > 1 && mayBeItemError(error)) {
         for (const read of batch) void this.#send({ uuid, reads: new Map([read]) });
         return;
       }
@@ -77,14 +77,14 @@ export class ReadCoalescer {
     }
   }
 
-  #settle(batch: Map<string, Waiting[]>, answer: BatchGetAnswer): void {
+  #settle(batch: Map<string, Waiting[]>, response: BatchGetResponse): void {
     let i = 0;
     for (const waiting of batch.values()) {
-      const result = answer.results[i++]!;
+      const result = response.results[i++]!;
       let readers = 0;
       for (const { resolve, reject } of waiting) {
         if ('entity' in result) {
-          // Each reader may change its entity.
+          // Each caller gets a separate copy, because callers may mutate the result.
           const entity = readers++ === 0 ? result.entity : structuredClone(result.entity);
           resolve(entity as Record<string, unknown>);
         } else if (result.error.code === 'ENTITY_NOT_FOUND') resolve(undefined);
@@ -94,7 +94,7 @@ export class ReadCoalescer {
   }
 }
 
-function mayConcernOneRead(error: unknown): boolean {
+function mayBeItemError(error: unknown): boolean {
   if (!isThemisError(error) || error.code === 'UNAUTHENTICATED') return false;
   return error.kind === 'invalid' || error.kind === 'denied';
 }

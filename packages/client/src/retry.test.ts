@@ -6,7 +6,7 @@ const broken = (sent: boolean): Error =>
   themisError('CONNECTION_FAILED', { message: 'm', details: { sent } });
 const conflict = themisError('WRITE_CONFLICT', { message: 'm' });
 
-test('a broken connection is retried only when that has no second effect', () => {
+test('a broken connection is retried only for idempotent calls', () => {
   const policy = new RetryPolicy(undefined, () => 1);
   expect(policy.delayMs(1, broken(true), false)).toBeUndefined();
   expect(policy.delayMs(1, broken(true), true)).toBe(20);
@@ -19,7 +19,7 @@ test('a broken connection is retried only when that has no second effect', () =>
   expect(policy.delayMs(1, new Error('m'), true)).toBeUndefined();
 });
 
-test('what a stop interrupted is repeated when that has no second effect, or it was not begun', () => {
+test('a call interrupted by shutdown is retried if it is idempotent or had not started', () => {
   const policy = new RetryPolicy(undefined, () => 1);
   const stopped = themisError('SHUTTING_DOWN', { message: 'm' });
   expect(policy.delayMs(1, stopped, true)).toBe(20);
@@ -38,7 +38,7 @@ test('delays double up to the ceiling, with full jitter, and end', () => {
   ]);
 });
 
-test('the server’s own waiting time is kept', () => {
+test('the server’s retry delay is honored', () => {
   const policy = new RetryPolicy(undefined, () => 0);
   const error = themisError('TOO_MANY_REQUESTS', { message: 'm', retryAfterMs: 500 });
   expect(policy.delayMs(1, error, true)).toBe(500);

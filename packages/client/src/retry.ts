@@ -3,7 +3,12 @@ import { isThemisError, type ThemisError } from '@themisdb/base';
 export interface RetryOptions {
   /** The total number of attempts, including the first. Default 5. */
   readonly attemptsMax?: number;
+  /**
+   * The upper bound of the first backoff delay, which doubles with each retry. Defaults to 20
+   * ms.
+   */
   readonly delayMsMin?: number;
+  /** The cap on the backoff delay. Defaults to 2 s. */
   readonly delayMsMax?: number;
 }
 
@@ -29,7 +34,7 @@ export class RetryPolicy {
     this.#tokens = Math.min(budgetMax, this.#tokens + 0.1);
   }
 
-  /** How long to wait before attempt number `attempt + 1`, or undefined if there must not be one. */
+  /** Returns the delay before the next attempt, or nothing if the call must not be retried. */
   delayMs(attempt: number, error: unknown, isRepeatable: boolean): number | undefined {
     if (attempt >= this.attemptsMax || !isThemisError(error) || !mayRetry(error, isRepeatable)) {
       return undefined;
@@ -46,8 +51,9 @@ export class RetryPolicy {
 const budgetMax = 10;
 
 /**
- * All calls under way fail together with their node, however many they are, so their first retry takes nothing from
- * the budget. A status means that a proxy answered, perhaps because of overload.
+ * Whether the node itself was lost. That fails all in-flight calls at once, so their first retry
+ * is exempt from the retry budget. An HTTP status means that a proxy responded, possibly because
+ * of overload, and is not exempt.
  */
 function isNodeLost({ code, details }: ThemisError): boolean {
   return (
@@ -55,20 +61,20 @@ function isNodeLost({ code, details }: ThemisError): boolean {
   );
 }
 
-/** Whether the call was cut off and may have taken effect. */
+/** Whether the call was interrupted and may have taken effect. */
 export function isInDoubt(error: unknown): error is ThemisError {
   return isThemisError(error) && mayRetry(error, true) && !mayRetry(error, false);
 }
 
 /**
- * After errors such as WRITE_CONFLICT the call had no effect, so any call may be repeated. After a
- * broken connection only a repeatable call may be.
+ * After errors such as WRITE_CONFLICT the call had no effect, so it is always safe to retry. After
+ * a connection failure, only idempotent calls are safe to retry.
  */
 function mayRetry(error: ThemisError, isRepeatable: boolean): boolean {
   // With an idempotency key the call takes effect once, however often it is sent.
   if (error.code === 'UNKNOWN_OUTCOME') return isRepeatable;
   if (!error.retryable) return false;
-  // A call that was interrupted by a stop may have taken effect in part.
+  // A call that a shutdown interrupted may have partly taken effect.
   if (error.code === 'SHUTTING_DOWN') return isRepeatable || error.details['started'] === false;
   if (error.code === 'CONNECTION_FAILED') return isRepeatable || error.details['sent'] === false;
   return error.kind !== 'timeout' || isRepeatable;

@@ -1,25 +1,25 @@
 import { hasCode } from '@themisdb/base';
 import { bodyText } from './body-text.ts';
-import type { Answer, Call, Caller } from './caller.ts';
-import { makeOrderSigner, type OperatorKey, type OrderSigner } from './order-signer.ts';
+import type { CallResponse, Call, Caller } from './caller.ts';
+import { makeRequestSigner, type OperatorKey, type RequestSigner } from './request-signer.ts';
 import { ReadCoalescer } from './read-coalescer.ts';
 import { WriteCoalescer } from './write-coalescer.ts';
 
-/** The namespace and, if there is one, the transaction that calls belong to. */
+/** The namespace and optional transaction that calls run in. */
 export interface SessionOptions {
   readonly caller: Caller;
   readonly namespace: string;
   readonly transaction?: string | undefined;
-  /** The transaction has priority after a conflict. */
-  readonly othersWait?: boolean | undefined;
+  /** Whether the transaction has retry priority after a conflict, so that others wait for it. */
+  readonly hasPriority?: boolean | undefined;
   /** Combine point reads made in the same turn of the event loop into one request. */
   readonly coalesceReads: boolean;
   readonly coalesceWrites: boolean;
   readonly newId: () => string;
-  readonly operator?: OperatorKey | OrderSigner | undefined;
+  readonly operator?: OperatorKey | RequestSigner | undefined;
 }
 
-const leadersMax = 4;
+const signaturesMax = 4;
 
 export class Session {
   readonly caller: Caller;
@@ -27,7 +27,7 @@ export class Session {
   readonly transaction: string | undefined;
   readonly reads: ReadCoalescer | undefined;
   readonly writes: WriteCoalescer | undefined;
-  /** In a transaction on several shards: the entity that it named last. */
+  /** The entity that the transaction accessed last, if the database has several shards. */
   lastUuid: string | undefined;
   readonly #options: SessionOptions;
 
@@ -45,20 +45,20 @@ export class Session {
     return new Session({ ...this.#options, ...change });
   }
 
-  call(call: Omit<Call, 'namespace' | 'transaction'>): Promise<Answer> {
+  call(call: Omit<Call, 'namespace' | 'transaction'>): Promise<CallResponse> {
     return this.caller.call(this.scoped(call));
   }
 
-  /** Sends a call, and once more with a signature if the server says that an operator has to sign it. */
-  async order(
+  /** Sends a call, and resends it signed if the server requires an operator's signature. */
+  async callSigned(
     call: Omit<Call, 'namespace' | 'transaction'>,
     operator: SessionOptions['operator'] = this.#options.operator,
-  ): Promise<Answer> {
+  ): Promise<CallResponse> {
     try {
       return await this.call(call);
     } catch (error) {
       if (operator === undefined || !hasCode(error, 'SIGNATURE_REQUIRED')) throw error;
-      const sign = typeof operator === 'function' ? operator : await makeOrderSigner(operator);
+      const sign = typeof operator === 'function' ? operator : await makeRequestSigner(operator);
       const body = call.json === undefined ? '' : bodyText(call.json);
       const cluster = error.details['cluster'] as string;
       const { method, path } = call;
@@ -67,27 +67,26 @@ export class Session {
   }
 
   /**
-   * A leader that steps down in the middle of an order, as when it is removed, passes it on to its successor. That
-   * one finds the signature used up, and needs a new one.
+   * Sends a signed request, signing it again after REQUEST_REPLAYED. A leader that steps down
+   * forwards the request to its successor, which rejects the used signature as a replay.
    */
-  async #signed(call: Omit<Call, 'namespace' | 'transaction'>): Promise<Answer> {
-    for (let leaders = 1; ; leaders++) {
+  async #signed(call: Omit<Call, 'namespace' | 'transaction'>): Promise<CallResponse> {
+    for (let signatures = 1; ; signatures++) {
       try {
         return await this.call(call);
       } catch (error) {
-        if (!hasCode(error, 'ORDER_REPEATED') || leaders === leadersMax) throw error;
+        if (!hasCode(error, 'REQUEST_REPLAYED') || signatures === signaturesMax) throw error;
       }
     }
   }
 
   /**
-   * Sends a write with an idempotency key. Inside a transaction only the commit needs protection, so
-   * there is no key.
+   * Writes get an idempotency key, except inside a transaction, where only the commit needs one.
    */
-  write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<Answer> {
+  write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<CallResponse> {
     const isWrite = call.isWrite ?? true;
     if (this.transaction !== undefined) return this.call({ ...call, isWrite, isRepeatable: false });
-    // The server keeps the answer to a key that ends in a uuid on the shard of that entity.
+    // The `@uuid` suffix makes the server store the idempotency record on that entity's shard.
     const key =
       idempotencyKey ?? this.#options.newId() + (call.uuid === undefined ? '' : `@${call.uuid}`);
     return this.call({
@@ -98,7 +97,10 @@ export class Session {
     });
   }
 
-  /** What a call about this entity is routed by. A transaction stays on the node that holds it. */
+  /**
+   * Returns the UUID to route a call by, or undefined inside a transaction, which is pinned to one
+   * node.
+   */
   uuidOf(reference: string | undefined): string | undefined {
     if (reference === undefined) return undefined;
     const uuid = this.caller.routes.uuidOf(this.namespace, reference);
@@ -108,7 +110,7 @@ export class Session {
   }
 
   scoped(call: Omit<Call, 'namespace' | 'transaction'>): Call {
-    const { othersWait } = this.#options;
-    return { ...call, namespace: this.namespace, transaction: this.transaction, othersWait };
+    const { hasPriority } = this.#options;
+    return { ...call, namespace: this.namespace, transaction: this.transaction, hasPriority };
   }
 }

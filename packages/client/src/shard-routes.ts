@@ -4,7 +4,7 @@ import {
   looksLikeUrn,
   tryUuid,
   uuidOfKey,
-  type ShardMapAnswer,
+  type ShardMapResponse,
 } from '@themisdb/protocol';
 import { loadTokenHash, type TokenHash } from '@themisdb/sharding';
 
@@ -14,24 +14,24 @@ export interface ShardRoute {
   readonly leaderUrl: string | undefined;
 }
 
-/** While a range moves the map changes with every step; it is fetched at most this often. */
+/** The minimum interval between refreshes. The shard map changes often during a range move. */
 const refreshMs = 1000;
 const uuidNamespacesMax = 1000;
 
 /**
- * The client's copy of the shard map. Any node answers any request, so an outdated copy costs a hop and
- * nothing else. Each answer names the version that its node knows; another version makes the client fetch it.
+ * The client's cached shard map. A stale map only costs a forwarding hop, because any node can
+ * serve any request. Responses carry the map's version, and a mismatch triggers a refresh.
  */
 export class ShardRoutes {
   #isSharded = false;
   #map: { version: string; routes: readonly ShardRoute[]; hash: TokenHash } | undefined;
-  /** The node that named another version. */
+  /** The node that reported a different shard map version. */
   #source: string | undefined;
   #nextRefreshMs = 0;
   readonly #uuidNamespaces = new Map<string, Uint8Array>();
 
-  /** Records the header X-Themis-Shard-Map of an answer. */
-  heard(origin: string, version: string | undefined): void {
+  /** Records the shard map version from a response's `X-Themis-Shard-Map` header. */
+  recordVersion(origin: string, version: string | undefined): void {
     if (version === undefined) return;
     this.#isSharded = true;
     if (version !== this.#map?.version) this.#source = origin;
@@ -45,8 +45,8 @@ export class ShardRoutes {
     return this.#source !== undefined && performance.now() >= this.#nextRefreshMs;
   }
 
-  /** Keeps the old map if no new one is to be had. */
-  async refresh(fetchFrom: (origin: string) => Promise<ShardMapAnswer>): Promise<void> {
+  /** Refreshes the shard map. Keeps the cached map if the request fails or times out. */
+  async refresh(fetchFrom: (origin: string) => Promise<ShardMapResponse>): Promise<void> {
     this.#nextRefreshMs = performance.now() + refreshMs;
     try {
       const { version, ranges } = await fetchFrom(this.#source!);
@@ -61,7 +61,10 @@ export class ShardRoutes {
     }
   }
 
-  /** Undefined with one shard, where nobody needs it, and for a reference that the server will refuse. */
+  /**
+   * Returns the UUID of the referenced entity, or undefined if there is only one shard or the
+   * reference is malformed.
+   */
   uuidOf(namespace: string, reference: string): string | undefined {
     if (!this.#isSharded) return undefined;
     if (looksLikeUrn(reference)) return tryUuid(reference.slice(-36));

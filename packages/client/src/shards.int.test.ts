@@ -23,11 +23,14 @@ afterAll(async () => {
 });
 
 async function shardOf(key: string): Promise<string> {
-  const answer = await client.request<{ shard_id: string }>('GET', `/v1/shard-for-key?key=${key}`);
-  return answer.shard_id;
+  const response = await client.request<{ shard_id: string }>(
+    'GET',
+    `/v1/shard-for-key?key=${key}`,
+  );
+  return response.shard_id;
 }
 
-/** Reads all keys at once; returns the shards that each request was about, as the server sees it. */
+/** Reads all keys concurrently, and returns the shards that each request addressed. */
 async function shardsOfRequests(): Promise<string[]> {
   send.mockClear();
   const found = await Promise.all(keys.map((key) => client.get(`things/${key}`)));
@@ -56,11 +59,11 @@ test.each([
   const writes = 100;
   for (let n = 0; n < writes; n++) await write(n);
   const entries = (await applied()).map((index, n) => index - before[n]!);
-  // Shards write a few entries of their own accord.
+  // Shards also write a few log entries in the background.
   expect(entries.filter((count) => count > writes / 4)).toHaveLength(1);
 });
 
-test('reads of one turn are grouped by shard, also after a move; answers move with their entity', async () => {
+test('reads of one turn are grouped by shard, also after a move; idempotency records move with their entity', async () => {
   await expect.poll(shardsOfRequests, patiently).toEqual(['shard-001', 'shard-002', 'shard-003']);
   const writeAll = async (): Promise<unknown> =>
     Promise.all(

@@ -15,7 +15,10 @@ interface Span {
 const clientKind = 2;
 const errorStatus = 2;
 
-/** Runs a call in a span, which tells of no keys and no values. `run` gets the headers of W3C Trace Context. */
+/**
+ * Runs a call in a span that contains no keys or values. `run` receives the W3C Trace Context
+ * headers.
+ */
 export async function traced<R>(
   tracer: Tracer,
   call: { readonly method: string; readonly path: string; readonly namespace?: string | undefined },
@@ -34,7 +37,7 @@ export async function traced<R>(
     return await run(/^0+$/.test(traceId) ? {} : { traceparent });
   } catch (error) {
     const code = isThemisError(error) ? error.code : '_OTHER';
-    // To find nothing is an ordinary result of a read.
+    // A read that finds no entity is not an error.
     if (code !== 'ENTITY_NOT_FOUND' || call.method !== 'GET') {
       span.setAttribute('error.type', code);
       span.setStatus({ code: errorStatus });

@@ -11,12 +11,12 @@ async function breakingAt(broken: string): Promise<string> {
     const breaks = step === broken && !steps.includes(step);
     steps.push(step);
     if (breaks) throw themisError('CONNECTION_FAILED', { message: 'm', details: { sent: true } });
-    const answer: Partial<TransportResponse> = {
+    const response: Partial<TransportResponse> = {
       status: 200,
       header: () => undefined,
       text: async () => '{"id": "t"}',
     };
-    return answer as TransportResponse;
+    return response as TransportResponse;
   };
   const client = new ThemisClient({ url: 'http://node', transport: { send } as Transport });
   await client.transaction((tx) => tx.put('films/alien', {})).catch(() => steps.push('error'));

@@ -1,4 +1,5 @@
-// Held by the check of types: `npm test` fails when a line is refused, or accepted below `@ts-expect-error`.
+// Compile-time tests: `npm test` fails if a valid line is rejected, or if a line marked as an
+// expected error compiles.
 import type { Collection, ThemisClient } from './index.ts';
 
 interface Product {
@@ -36,7 +37,7 @@ void client.put('anything/chair', chair);
 // @ts-expect-error no object
 void untyped.put('chair', 'Chair');
 
-/** A repository of one's own, over whatever type. */
+/** An application's generic repository class. */
 export async function save<T extends object>(
   collection: Collection<T>,
   key: string,

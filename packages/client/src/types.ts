@@ -1,4 +1,4 @@
-import type { WriteAnswer } from '@themisdb/protocol';
+import type { WriteResponse } from '@themisdb/protocol';
 
 export type { DocumentInput, Entity, PatchInput } from '@themisdb/protocol';
 
@@ -12,15 +12,16 @@ export type JsonValue =
   | readonly JsonValue[]
   | { readonly [name: string]: JsonValue };
 
-export type WriteResult = WriteAnswer;
+export type WriteResult = WriteResponse;
 
 export interface WriteOptions {
   /** The expected `_rev`; PRECONDITION_FAILED if the entity has another one. */
   readonly ifMatch?: string | undefined;
-  /** Only create the entity; PRECONDITION_FAILED if it exists. */
+  /** Writes only if the entity does not exist, and otherwise fails with PRECONDITION_FAILED. */
   readonly ifNoneMatch?: '*' | undefined;
   /**
-   * A call repeated with the same key takes effect once and gets the same answer. Default: a new key.
+   * Calls with the same idempotency key take effect once and return the same result. By default,
+   * each call generates its own key.
    */
   readonly idempotencyKey?: string | undefined;
   readonly timeoutMs?: number | undefined;

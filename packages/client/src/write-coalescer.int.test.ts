@@ -17,7 +17,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** A new collection, and the number of batches sent to it. The answers to the first `lost` of them do not arrive. */
+/** A new collection, and the number of batches sent to it. The responses to the first `lost` of them do not arrive. */
 async function begin(name: string, lost = 0) {
   const sent = { batches: 0 };
   const send: typeof http.send = async (request) => {
@@ -30,7 +30,7 @@ async function begin(name: string, lost = 0) {
   return { things: await client.createCollection({ name }), sent };
 }
 
-test('puts that travel together are answered as if each had gone alone', async () => {
+test('batched puts return the same results as single puts', async () => {
   const { things, sent } = await begin('together');
   const document = { n: 0 };
   const putAll = () =>
@@ -61,7 +61,7 @@ test('a put that is refused has its own error, and the others are written', asyn
   expect((await things.batchGet(numbers.map((n) => `k${n}`))).filter(Boolean)).toHaveLength(37);
 });
 
-test('a batch whose answer is lost is written once', async () => {
+test('a batch whose response is lost is written once', async () => {
   const { things, sent } = await begin('lost', 2);
   const results = await Promise.all(numbers.map((n) => things.put(`k${n}`, { n })));
   expect(sent.batches).toBe(5);

@@ -1,32 +1,36 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import type { BatchWriteAnswer } from '@themisdb/protocol';
-import { afterTurn } from './after-turn.ts';
+import type { BatchWriteResponse } from '@themisdb/protocol';
+import { onNextTick } from './next-tick.ts';
 import type { Session } from './session.ts';
 import type { WriteResult } from './types.ts';
 
 /** Sends one document, given as JSON, in a request of its own. */
-export type PutAlone = (text: string) => Promise<WriteResult>;
+export type SinglePut = (text: string) => Promise<WriteResult>;
 
 interface Waiting {
   readonly item: string;
-  /** Undefined: it was not written. */
+  /** Called with undefined if the put was not written and must be sent separately. */
   readonly resolve: (result: WriteResult | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** So many puts are under way before any is combined. A program that makes fewer at a time is never delayed. */
-const aloneMax = 4;
-/** Small, so that the next batch fills while the last is synced. */
+/**
+ * Batching starts above this number of in-flight puts, so low-concurrency callers are never
+ * delayed.
+ */
+const unbatchedMax = 4;
+/** Batches are small, so that one can fill while the previous one is being synced to disk. */
 const batchMax = 16;
 const textLengthMax = 16 * 1024;
 
 /**
- * Combines the puts made in one turn of the event loop into requests to `/batch/put`, each with one idempotency key. A put
- * that the server refuses there is sent again alone, so it gets its own error and harms no other.
+ * Batches the puts from one event loop iteration into `/batch/put` requests, each with one
+ * idempotency key. A put that the server rejects is resent separately, so it gets its own error
+ * and does not affect the others.
  */
 export class WriteCoalescer {
   readonly #session: Session;
-  readonly #underWay = new Set<string>();
+  readonly #inFlight = new Set<string>();
   readonly #batched = new Map<string, Promise<void>>();
   #waiting: Waiting[] = [];
 
@@ -34,18 +38,23 @@ export class WriteCoalescer {
     this.#session = session;
   }
 
-  async put(reference: string, text: string, alone: PutAlone): Promise<WriteResult> {
-    if (text.length > textLengthMax || this.#underWay.has(reference)) return alone(text);
-    this.#underWay.add(reference);
+  async put(reference: string, text: string, sendSingle: SinglePut): Promise<WriteResult> {
+    if (text.length > textLengthMax || this.#inFlight.has(reference)) return sendSingle(text);
+    this.#inFlight.add(reference);
     try {
-      const isCombined = this.#underWay.size > aloneMax;
-      return (isCombined ? await this.#add(reference, text) : undefined) ?? (await alone(text));
+      const isCombined = this.#inFlight.size > unbatchedMax;
+      return (
+        (isCombined ? await this.#add(reference, text) : undefined) ?? (await sendSingle(text))
+      );
     } finally {
-      this.#underWay.delete(reference);
+      this.#inFlight.delete(reference);
     }
   }
 
-  /** Resolves when the batch with a put of this entity has ended. A later write waits for that, or it could overtake. */
+  /**
+   * Resolves when the pending batch that contains this entity has finished. Later writes to the
+   * entity wait for it, to preserve their order.
+   */
   batchOf(reference: string): Promise<void> | undefined {
     return this.#batched.get(reference);
   }
@@ -54,7 +63,7 @@ export class WriteCoalescer {
     const written = new Promise<WriteResult | undefined>((resolve, reject) => {
       const item = `{"ref":${JSON.stringify(reference)},"entity":${text}}`;
       const count = this.#waiting.push({ item, resolve, reject });
-      if (count === 1) afterTurn(() => this.#flush());
+      if (count === 1) onNextTick(() => this.#flush());
       else if (count === batchMax) this.#flush();
     });
     const forget = (): void => void this.#batched.delete(reference);
@@ -78,7 +87,7 @@ export class WriteCoalescer {
         body: `{"items":[${batch.map(({ item }) => item).join(',')}]}`,
       });
       for (const [i, { resolve }] of batch.entries()) {
-        const result = (body as BatchWriteAnswer).results[i]!;
+        const result = (body as BatchWriteResponse).results[i]!;
         if ('error' in result) resolve(undefined);
         else {
           const { created: _, ...written } = result;
@@ -87,14 +96,17 @@ export class WriteCoalescer {
       }
     } catch (error) {
       for (const { resolve, reject } of batch)
-        if (isRefusedForContent(error)) resolve(undefined);
+        if (isRejectedForContent(error)) resolve(undefined);
         else reject(error);
     }
   }
 }
 
-/** Every attempt was refused alike, so none had an effect. After other errors a new key could write twice. */
-function isRefusedForContent(error: unknown): boolean {
+/**
+ * Whether the batch was rejected deterministically, so that no attempt took effect. After other
+ * errors, resending with a new idempotency key could write twice.
+ */
+function isRejectedForContent(error: unknown): boolean {
   if (isThemisError(error) && error.kind === 'invalid') return true;
   return hasCode(error, 'PERMISSION_DENIED', 'LIMIT_EXCEEDED', 'BODY_TOO_LARGE');
 }

@@ -16,7 +16,7 @@ import { RequestRouter } from './requests/request-router.ts';
 export interface ClusterOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
   readonly nodes: ClusterNodes;
-  /** The leadership of each shard, from shard 1. */
+  /** The leadership of each shard, by shard number. */
   readonly shards: ReadonlyMap<number, Leadership>;
   /** Four characters that identify this run of the node; new with every start. */
   readonly run: string;
@@ -31,7 +31,7 @@ const gossipMs = 200;
  */
 export class Cluster {
   readonly nodes: ClusterNodes;
-  /** The leadership of each shard, from shard 1. */
+  /** The leadership of each shard, by shard number. */
   readonly shards: ReadonlyMap<number, Leadership>;
   /** The leadership of shard 1. */
   readonly leadership: Leadership;
@@ -63,12 +63,12 @@ export class Cluster {
     });
   }
 
-  /** Undefined for data that is not sharded. */
+  /** Undefined if the database is not sharded. */
   get manager(): Manager | undefined {
     return this.#manager;
   }
 
-  /** Begins what sharded data needs: the manager, the spreading of leaders, and hearing of them. */
+  /** Starts the background services of a sharded database: the manager, leader balancing and gossip. */
   manageShards(options: Omit<ManagerOptions, 'env' | 'nodes' | 'shards'>): void {
     const { nodes, shards } = this;
     const env = this.#env;
@@ -95,18 +95,18 @@ export class Cluster {
     return leader === undefined || !this.nodes.hasOthers ? undefined : this.nodes.urlOf(leader);
   }
 
-  /** Whether this node serves requests, and why not. All shards must have a leader. */
+  /** Whether this node is ready to serve requests, or why not. Every shard must have a leader. */
   get readiness(): Readiness {
     if (this.#isDraining) return 'stopping';
-    // A shard that is just being added is not read yet.
+    // Ignore a shard that is still being added: no request reads it yet.
     const shards = [...this.shards.values()].slice(0, this.#ranges?.shardCount);
     if (shards.some(({ leader }) => leader === undefined)) return 'no-leader';
-    // The catalogue is in shard 1.
+    // Shard 1 holds the catalog.
     const isReady = this.leadership.isMember && shards.every(({ hasCaughtUp }) => hasCaughtUp);
     return isReady ? 'ok' : 'catching-up';
   }
 
-  /** NO_LEADER, which sends clients to another node, if this one has given up its replicas. */
+  /** @throws NO_LEADER, which sends clients to another node, if this node was removed from the cluster. */
   mustNotBeRemoved(): void {
     const { nodeId } = this.nodes;
     if (this.leadership.isMember || this.#manager?.state?.leaving.includes(nodeId) !== true) return;
@@ -116,8 +116,8 @@ export class Cluster {
   }
 
   /**
-   * Prepares a planned stop: the node reports that it is not ready and hands over what it leads, one shard after
-   * the other. It still accepts requests.
+   * Prepares a graceful shutdown: reports the node as not ready and transfers the leadership of its
+   * shards, one at a time. The node still accepts requests.
    */
   async drain(): Promise<void> {
     this.#isDraining = true;
@@ -127,8 +127,10 @@ export class Cluster {
   }
 
   /**
-   * Adds, removes or replaces a node. To be called on the node that leads shard 1. Resolves when every replica is
-   * where it should be then. `proof` is the signed order, in a secured cluster.
+   * Adds, removes or replaces a node, and resolves when all replicas have been relocated. Must be called
+   * on the leader of shard 1.
+   * @param proof The operator's signed request, in a secured cluster.
+   * @throws MEMBER_CHANGE_REFUSED, NOT_LEADER, REQUEST_TIMEOUT
    */
   changeMembers(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
     return this.#manager === undefined
@@ -136,7 +138,7 @@ export class Cluster {
       : this.#manager.placer.changeNodes(change, wait, proof);
   }
 
-  /** Does for another node what `changeMembers` does there for the shards it leads. */
+  /** Handles the manager's request to change the membership of a shard that this node leads. */
   takeMemberChange(body: Uint8Array, context: CallContext): Promise<Uint8Array> {
     return takeMemberChange({ shards: this.shards, guard: this.#guard }, body, context);
   }

@@ -1,11 +1,6 @@
 export { Cluster, type ClusterOptions } from './cluster.ts';
 export { Leadership } from './leadership/leadership.ts';
-export {
-  ClusterNodes,
-  type ClusterNodesOptions,
-  type NodeAddress,
-  type NodeService,
-} from './nodes/cluster-nodes.ts';
+export { ClusterNodes, type ClusterNodesOptions, type NodeService } from './nodes/cluster-nodes.ts';
 export type { ShardCalls, ShardService } from './nodes/shard-calls.ts';
 export {
   allNodes,
@@ -22,7 +17,7 @@ export {
 export { ShardAccess, type ShardAccessOptions } from './shards/shard-access.ts';
 export { firstMembers } from './placement/first-members.ts';
 export type { Move } from './placement/next-move.ts';
-export { localityFields, type Locality } from './placement/locality.ts';
+export { localityFields, type Locality } from './state/locality.ts';
 export { movesOfRange, type Resharding } from './placement/range-moves.ts';
 export {
   moveOf,
@@ -31,11 +26,13 @@ export {
   type ClusterState,
   type Job,
   type StoredMove,
-} from './manager/cluster-state.ts';
-export type { ManagerSettings, WaitOptions } from './manager/context.ts';
+} from './state/cluster-state.ts';
+export type { NodeAddress } from './state/node-address.ts';
+export type { ManagerSettings } from './state/settings.ts';
+export type { WaitOptions } from './manager/context.ts';
 export { shardsMax } from './manager/growth.ts';
 export type { Manager } from './manager/manager.ts';
-export { StateCopy } from './manager/state-copy.ts';
+export { StateCopy } from './state/state-copy.ts';
 export type { Metadata } from './manager/state-keeper.ts';
 export { OwnedIds, type Owner } from './requests/owned-ids.ts';
 export {
@@ -45,15 +42,15 @@ export {
   unknownOutcome,
   wasRefusedOnArrival,
 } from './requests/outcome.ts';
-export type { ClusterAnswer, ClusterRequest, Forwarded } from './requests/request.ts';
+export type { ClusterResponse, ClusterRequest, Forwarded } from './requests/request.ts';
 export {
   RequestRouter,
   tokenAhead,
   type Owned,
   type RequestRouterOptions,
 } from './requests/request-router.ts';
-export type { JobOrders } from './manager/context.ts';
-export type { NodeLimits } from './placement/node-limits.ts';
-export { ShardGuard, type Ordered } from './shards/shard-guard.ts';
+export type { JobAuthorizer } from './manager/context.ts';
+export type { NodeLimits } from './state/node-limits.ts';
+export { ShardGuard, type SignedOperation } from './members/shard-guard.ts';
 export { Admissions } from './members/admissions.ts';
 export { nodeChangeOf } from './members/node-change.ts';

@@ -3,11 +3,11 @@ export {
   isAllowed,
   mustBeAllowed,
   permissions,
-  type Decide,
-  type Need,
+  type Authorizer,
+  type AccessRequest,
   type Permission,
 } from './access/permission.ts';
-export { anyone, nameOf, stranger, type Owner, type Principal } from './access/principal.ts';
+export { unrestricted, nameOf, anonymous, type Owner, type Principal } from './access/principal.ts';
 export {
   allNamespaces,
   Rights,
@@ -20,7 +20,7 @@ export {
 export { backUp } from './backup/backup.ts';
 export type { BackupEnd, BackupHead } from './backup/format.ts';
 export { Restore, type RestoreOptions } from './backup/restore.ts';
-export { programCaller, type Caller, type IdempotencyKey } from './caller.ts';
+export { embeddedCaller, type Caller, type IdempotencyKey } from './access/caller.ts';
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
 export { Collections, type CollectionChange } from './collections/collections.ts';
 export { DocumentCipher } from './encryption/document-cipher.ts';
@@ -40,12 +40,12 @@ export {
   resolveReference,
   type EntityReference,
   type Target,
-} from './entities/reference.ts';
+} from './lookup/reference.ts';
 export type { WriteMode } from './entities/write-entity.ts';
-export { Analyzers } from './texts/analyzers.ts';
-export { fulltextSearchQuery } from './texts/fulltext-query.ts';
-export { hybridSearchQuery } from './searches/hybrid-query.ts';
-export { vectorSearchQuery } from './vectors/vector-query.ts';
+export { Analyzers } from './search/analyzers.ts';
+export { fulltextSearchQuery } from './search/fulltext-query.ts';
+export { hybridSearchQuery } from './search/hybrid-query.ts';
+export { vectorSearchQuery } from './search/vector-query.ts';
 export { shortestPathQuery, traverseQuery, type GraphQuery } from './graphs/graph-queries.ts';
 export { Graphs } from './graphs/graphs.ts';
 export {
@@ -59,17 +59,17 @@ export {
   OpenDatabase,
   type DatabaseLimits,
   type DatabaseOptions,
-  type DatabaseParts,
-} from './open-database.ts';
-export type { Cursors, Page } from './queries/cursors.ts';
-export { runQuery, type ResultForm, type SessionQuery } from './queries/run-query.ts';
+  type DatabaseDeps,
+} from './session/open-database.ts';
+export type { Cursors, Page } from './session/cursors.ts';
+export { runQuery, type ResultFormat, type SessionQuery } from './queries/run-query.ts';
 export { TimeSeries } from './series/time-series.ts';
-export { Session, type ResultForRev, type Written } from './session.ts';
-export type { OpenTransaction } from './transactions/open-transactions.ts';
+export { Session, type ResultForRev, type Written } from './session/session.ts';
+export type { OpenTransaction } from './session/open-transactions.ts';
 export {
   beginTransaction,
   commitTransaction,
   findTransaction,
   rollbackTransaction,
 } from './transactions/transactions.ts';
-export { KeyChanges } from './encryption/key-changes.ts';
+export { KeyManager } from './encryption/key-rotation.ts';

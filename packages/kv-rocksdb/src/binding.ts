@@ -31,7 +31,7 @@ export async function openNative(
   return database;
 }
 
-/** What one key of a read came to: its value, undefined when it has none, or why it failed. */
+/** The result for one key: its value, undefined if it is absent, or an error. */
 export type ReadResult = Uint8Array | undefined | Error;
 
 /**
@@ -58,13 +58,13 @@ export function readAll(
 /** `rocksdb_get` of librocksdb. */
 const getOperation = 1;
 
-/** Larger batches than this are not kept. */
+/** A native batch with more operations than this is not reused. */
 const operationsKept = 65_536;
 
 /**
- * Atomic native batches, one under way at a time, since the pool does not order them. The native
- * batch is kept from one to the next: its buffer costs as much as writing a few hundred entries. `close`
- * must come, or the database waits for it.
+ * Writes atomic native batches, one at a time, because the thread pool does not order them. The native
+ * batch is reused, since allocating its buffer costs as much as writing a few hundred entries. Call
+ * `close`, or closing the database blocks.
  */
 export class BatchWriter {
   readonly #session: NativeSession;
@@ -125,9 +125,9 @@ export interface CursorOptions {
 }
 
 /**
- * A native iterator without the stream it is wrapped in: that would read ahead unasked, and its
- * bookkeeping for each entry costs as much as the reading. One `read` at a time; `close` may come
- * at any moment, waits for the read under way, and must come.
+ * A native iterator without the binding's stream wrapper, which reads ahead and whose per-entry overhead
+ * doubles the cost. Only one `read` may be in flight. `close` is mandatory; it may be called at any time
+ * and waits for that read.
  */
 export class Cursor {
   readonly #iterator: NativeIterator;
@@ -151,10 +151,10 @@ export class Cursor {
     this.#last.catch(() => {});
   }
 
-  /** The next entries, as many as `count` (at most the capacity); fewer only at the end. */
+  /** Reads the next `count` entries (at most the capacity). Returns fewer only at the end. */
   async read(count: number): Promise<KvEntry[]> {
     await this.#last;
-    // The native iterator would answer "invalid argument".
+    // The native iterator would fail with "invalid argument".
     if (this.#closed !== undefined) throw new Error('Cursor session is closed');
     this.#iterator._limit = count;
     this.#last = settled((done) => this.#iterator._read(done));
@@ -169,11 +169,11 @@ export class Cursor {
 
   async #close(): Promise<void> {
     await Promise.allSettled([this.#last]);
-    // A reader that fails to end has read all the same.
+    // Ignore a failure to destroy the iterator: its reads have already succeeded.
     await Promise.allSettled([settled((done) => this.#iterator._destroy(done))]);
   }
 
-  /** In place of the stream's own method, which would push entry by entry. */
+  /** Replaces the stream's callback, which would push entries one at a time. */
   #onRead(error: Error | undefined, keys: ArrayBuffer[], values: ArrayBuffer[]): void {
     const iterator = this.#iterator;
     const done = iterator._pendingRead!;

@@ -37,7 +37,7 @@ async function kill(): Promise<void> {
   await once(child, 'exit');
 }
 
-/** The number of the last batch, having checked that all batches up to it are there, wholly. */
+/** Returns the number of the last batch, after checking that all batches up to it are complete. */
 async function lastOfPrefix(engine: KvEngine): Promise<number> {
   const count = Number(utf8Decode((await engine.get(utf8Encode('count')))!));
   const names = Array.from({ length: count + 10 }, (_, i) => [`${i + 1}:a`, `${i + 1}:b`]);
@@ -48,11 +48,11 @@ async function lastOfPrefix(engine: KvEngine): Promise<number> {
   return count;
 }
 
-test('after kill -9 the batches come back as a prefix, none in part', async () => {
+test('after kill -9 the engine recovers a prefix of whole batches', async () => {
   const reported = await untilWritten(2_000);
   await kill();
   const engine = await openRocksDB({ path });
-  // The kernel outlived the process: what was written before the kill is there, synced or not.
+  // The kernel outlived the process: writes before the kill survive, synced or not.
   expect(await lastOfPrefix(engine)).toBeGreaterThanOrEqual(reported);
   await engine.close();
 });

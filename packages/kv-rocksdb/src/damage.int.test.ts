@@ -35,7 +35,7 @@ test('a flipped byte in a data block is DATA_CORRUPT, never a wrong value', asyn
     await expect(scan()).rejects.toMatchObject({ code: 'DATA_CORRUPT' });
   }
   await expect(engine.multiGet(keys)).rejects.toMatchObject({ code: 'DATA_CORRUPT' });
-  // Damage in one place leaves the rest readable, also for those who ask in the same turn.
+  // Other blocks stay readable, even for reads in the same event loop turn.
   const each = await Promise.allSettled(keys.map((key) => engine.get(key)));
   const failed = each.filter((result) => result.status === 'rejected');
   expect(failed.length).toBeGreaterThan(0);

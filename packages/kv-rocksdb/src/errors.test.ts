@@ -24,7 +24,7 @@ test('the reason of a refused batch is looked for in its cause', () => {
   expect(error.message).toBe('RocksDB failed while writing: No space left on device');
 });
 
-test('an error of ours stays as it is', () => {
+test('a ThemisError is passed through unchanged', () => {
   const error = themisError('DATA_LOCKED', { message: 'held' });
   expect(fromNative(error, 'opening')).toBe(error);
 });

@@ -2,8 +2,8 @@ import { isThemisError, type ThemisError } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 
 /**
- * The one place where the engine's errors become ours. The binding passes on the text of RocksDB's
- * `Status` without its class, and says EIO for nearly all of them: the text must tell.
+ * Converts a RocksDB error to a ThemisError. The binding drops the class of the `Status` and reports EIO
+ * for nearly everything, so errors are classified by their message.
  */
 export function fromNative(error: unknown, doing: string): ThemisError {
   if (isThemisError(error)) return error;
@@ -19,7 +19,7 @@ function codeOf({ message, code }: Reason): ErrorCode {
     return 'DISK_FULL';
   }
   if (/lock file|lock hold by current process/i.test(message)) return 'DATA_LOCKED';
-  // Opening creates what may be absent, so a file that is missing was lost.
+  // Opening creates any file that may legitimately be absent, so a missing file means data loss.
   if (code === 'ENOENT' || damage.test(message)) return 'DATA_CORRUPT';
   if (/session is closed|batch is destroyed/i.test(message)) return 'STORE_FAILED';
   return 'DISK_IO';

@@ -5,7 +5,7 @@ import { atEndOfTurn } from './turn.ts';
 export type Values = (Uint8Array | undefined)[];
 
 interface Request {
-  /** Place of its first key among the keys of the turn. */
+  /** The offset of the request's first key among the keys of this event loop turn. */
   readonly at: number;
   readonly count: number;
   readonly resolve: (values: Values) => void;
@@ -17,15 +17,15 @@ interface Turn {
   readonly requests: Request[];
 }
 
-/** Keys below which a native call is not worth splitting: about half a millisecond of reading. */
+/** The minimum number of keys for which a native call is split: about half a millisecond of reading. */
 const splitKeysMin = 128;
-/** Native calls a turn is split into at most: the default number of pool threads. */
+/** The maximum number of native calls per turn, which is the default size of the thread pool. */
 const splitMax = 4;
 
 /**
- * Reads of single keys. A native call costs as much as reading several keys, so all requests of one
- * turn of the event loop on one view share a call. Many keys are split over the threads of the pool,
- * on one snapshot, so that nobody sees part of a batch.
+ * Batches point reads. A native call costs as much as reading several keys, so all requests for one view
+ * in one event loop turn share a call. Large batches are split across the thread pool and read from one
+ * snapshot, so no read sees a partial write batch.
  */
 export class Reader {
   readonly #live: NativeSession;
@@ -35,7 +35,7 @@ export class Reader {
     this.#live = live;
   }
 
-  /** Values in the order of the keys. `session` may be closed once `send(session)` ran. */
+  /** Returns the values in the order of the keys. `session` may be closed after `send(session)`. */
   read(session: NativeSession, keys: readonly Uint8Array[]): Promise<Values> {
     return new Promise((resolve, reject) => {
       const turn = this.#turn(session);
@@ -44,12 +44,12 @@ export class Reader {
     });
   }
 
-  /** Starts what waits for the end of the turn now. */
+  /** Sends the pending reads now instead of at the end of the turn. */
   send(session: NativeSession): void {
     const turn = this.#turns.get(session);
     if (turn === undefined) return;
     this.#turns.delete(session);
-    void this.#answer(session, turn);
+    void this.#result(session, turn);
   }
 
   #turn(session: NativeSession): Turn {
@@ -61,13 +61,13 @@ export class Reader {
     return turn;
   }
 
-  async #answer(session: NativeSession, { keys, requests }: Turn): Promise<void> {
+  async #result(session: NativeSession, { keys, requests }: Turn): Promise<void> {
     try {
       const results = await this.#readSplit(session, keys);
       const anyFailed = results.some((result) => result instanceof Error);
       for (const { at, count, resolve, reject } of requests) {
         const own = count === results.length ? results : results.slice(at, at + count);
-        // A damaged block is no business of those who asked for other keys in the same turn.
+        // A corrupt block fails only the requests that read from it, not the others in this turn.
         const failure = anyFailed && own.find((result) => result instanceof Error);
         if (failure) reject(fromNative(failure, 'reading'));
         else resolve(own as Values);

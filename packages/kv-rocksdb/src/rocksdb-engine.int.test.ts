@@ -5,7 +5,7 @@ import { runKvContract, type KvFixture } from '@themisdb/testing/kv-contract';
 import { describe } from 'vitest';
 import { openRocksDB } from './rocksdb-engine.ts';
 
-// Without a cache, with one that never suffices, and as people run it.
+// Without a cache, with a tiny one, and with the default.
 describe.each([0, 4_000, undefined])('%s bytes of cache', (cacheBytes) => {
   runKvContract('RocksDB', () => makeFixture(cacheBytes));
 });

@@ -18,30 +18,36 @@ import { Reader, type Values } from './reader.ts';
 import { Writer } from './writer.ts';
 
 export interface RocksDBOptions {
-  /** A folder of its own; made when absent, with its parents. */
+  /** A dedicated folder. It is created, with its parents, if it does not exist. */
   readonly path: string;
   /**
-   * Bytes of the read cache in this process, which answers without the native binding (see
-   * `withReadCache`). Default 128 MiB; 0: none.
+   * The size of the in-process read cache, which serves reads without a native call (see
+   * `withReadCache`). Default 128 MiB; 0 disables it.
    */
   readonly cacheBytes?: number;
   /** See `ReadCacheOptions`. */
   readonly regionPrefixBytes?: number;
-  /** Bytes collected in memory before they become a file. Default 64 MiB. */
+  /** The size of the memtable. Default 64 MiB. */
   readonly writeBufferBytes?: number;
-  /** Bytes of a data block. Default 8 KiB. */
+  /** The size of a data block. Default 8 KiB. */
   readonly blockBytes?: number;
   /** Threads for flush and compaction. Default 2. */
   readonly backgroundJobs?: number;
 }
 
 /**
- * Opens or creates a database. Rejects with `DATA_LOCKED` when another process (or this one) has it
- * open, `DATA_CORRUPT`, `DISK_FULL`, `DISK_IO`.
+ * Opens or creates a RocksDB database.
  *
- * Failures: what a read reports concerns that read. A failed write or flush stops the engine (every
- * later call: `STORE_FAILED`) unless the disk is full, since nobody knows what is on disk then:
- * reopen and replay the log.
+ * A failed read affects only that read. A failed write or flush stops the engine, unless the cause is a
+ * full disk, because the state on disk is then unknown. Every later call fails with STORE_FAILED: reopen
+ * the engine and replay the log.
+ *
+ * @throws DATA_LOCKED if this or another process has the database open.
+ * @throws DATA_CORRUPT, DISK_FULL or DISK_IO.
+ * @example
+ * const engine = await openRocksDB({ path: './data/state' });
+ * await engine.write([{ type: 'put', key, value }]);
+ * await engine.close();
  */
 export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
   const session = await native('opening the database', () =>
@@ -119,7 +125,7 @@ class Engine implements KvEngine {
     const session = this.#view(options);
     this.#scans++;
     const { limit = Infinity, batchEntries = 256 } = options;
-    // To the binding an empty bound is no bound.
+    // The binding treats an empty bound as no bound.
     if (limit <= 0 || range.lt?.length === 0) return;
     const cursor = new Cursor(session, {
       gte: range.gte,
@@ -137,7 +143,7 @@ class Engine implements KvEngine {
         const entries = await native('scanning', () => ahead ?? cursor.read(count));
         left -= entries.length;
         if (entries.length < count) left = 0;
-        // Read on while the consumer works, once it has come back for more.
+        // From the second batch on, read ahead while the consumer works.
         ahead = batches > 0 && left > 0 ? cursor.read(Math.min(left, batchEntries)) : undefined;
         ahead?.catch(() => {});
         if (entries.length > 0) yield entries;
@@ -166,7 +172,7 @@ class Engine implements KvEngine {
   forget(snapshot: Snapshot): void {
     if (!this.#snapshots.delete(snapshot)) return;
     this.#reader.send(snapshot.session);
-    // Native reads under way hold their own references.
+    // Native reads in flight hold their own references.
     void snapshot.session.close();
   }
 
@@ -215,7 +221,7 @@ class Engine implements KvEngine {
     return this.#closing;
   }
 
-  /** Lets writes and gets under way finish; cuts scans short. */
+  /** Waits for writes and gets in flight, and aborts scans. */
   async #close(): Promise<void> {
     this.#stopped ??= 'it is closed';
     this.#reader.send(this.#session);

@@ -1,5 +1,5 @@
 // Hand-written types of rocksdb-native 3.18.1, which ships none. Members that start with an
-// underscore are private to it; `binding.ts` says which ones we lean on and why.
+// underscore are private to it; `binding.ts` explains which ones we depend on and why.
 declare module 'rocksdb-native' {
   interface NativeOptions {
     columnFamily?: NativeColumnFamily;

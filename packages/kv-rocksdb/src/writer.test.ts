@@ -4,10 +4,10 @@ import { expect, test } from 'vitest';
 import type { NativeSession } from './binding.ts';
 import { Writer } from './writer.ts';
 
-/** Records the native batches and answers when told to. */
+/** Records the native batches and completes them on demand. */
 class FakeSession {
   readonly batches: string[][] = [];
-  readonly #answers: ((error?: Error) => void)[] = [];
+  readonly #results: ((error?: Error) => void)[] = [];
 
   write(): unknown {
     let batch: string[] = [];
@@ -20,14 +20,14 @@ class FakeSession {
         this.batches.push(batch);
         batch = [];
         return new Promise<void>((resolve, reject) =>
-          this.#answers.push((error) => (error === undefined ? resolve() : reject(error))),
+          this.#results.push((error) => (error === undefined ? resolve() : reject(error))),
         );
       },
     };
   }
 
-  async answer(error?: Error): Promise<void> {
-    this.#answers.shift()!(error);
+  async result(error?: Error): Promise<void> {
+    this.#results.shift()!(error);
     await turn();
   }
 }
@@ -47,7 +47,7 @@ function put(key: string): KvOperation {
   return { type: 'put', key: utf8Encode(key), value: new Uint8Array(0) };
 }
 
-test('one native batch is under way at a time, and takes what waits', async () => {
+test('one native batch is in flight at a time, and queued writes form the next', async () => {
   const { session, writer } = setUp();
   const writes = [writer.write([put('a'), put('b')]), writer.write([put('c')])];
   await turn();
@@ -55,12 +55,12 @@ test('one native batch is under way at a time, and takes what waits', async () =
   writes.push(writer.write([put('d')]), writer.write([put('e')]));
   await turn();
   expect(session.batches).toHaveLength(1);
-  await session.answer();
+  await session.result();
   expect(session.batches).toEqual([
     ['a', 'b', 'c'],
     ['d', 'e'],
   ]);
-  await session.answer();
+  await session.result();
   await Promise.all(writes);
   await writer.idle();
 });
@@ -70,8 +70,8 @@ test('a group stops growing at some thousand operations, but takes one batch of 
   const large = Array.from({ length: 5_000 }, (_, i) => put(String(i)));
   const writes = [large, [put('a')], [put('b')]].map((batch) => writer.write(batch));
   await turn();
-  await session.answer();
-  await session.answer();
+  await session.result();
+  await session.result();
   await Promise.all(writes);
   expect(session.batches.map((batch) => batch.length)).toEqual([5_000, 2]);
 });
@@ -80,13 +80,13 @@ test('a refused group rejects all its writes and is reported', async () => {
   const { session, writer, failures } = setUp();
   const writes = Promise.allSettled([writer.write([put('a')]), writer.write([put('b')])]);
   await turn();
-  await session.answer(new Error('No space left on device'));
+  await session.result(new Error('No space left on device'));
   for (const write of await writes) {
     expect(write).toMatchObject({ status: 'rejected', reason: { code: 'DISK_FULL' } });
   }
   expect(failures).toHaveLength(1);
   const next = writer.write([put('c')]);
   await turn();
-  await session.answer();
+  await session.result();
   await next;
 });

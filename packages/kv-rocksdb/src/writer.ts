@@ -10,12 +10,14 @@ interface Request {
   readonly reject: (error: unknown) => void;
 }
 
-/** Operations from which on no further batch joins a group: some milliseconds of work. */
+/**
+ * A group accepts no more batches once it has this many operations, which is a few milliseconds of work.
+ */
 const groupOperationsMax = 4096;
 
 /**
- * Writes in call order. One native batch is under way at a time, because the binding's pool threads
- * run several in any order; what is asked for meanwhile forms the next one.
+ * Applies writes in call order, using group commit. Only one native batch is in flight at a time,
+ * because the binding's threads could reorder several. Writes that arrive meanwhile form the next batch.
  */
 export class Writer {
   readonly #batches: BatchWriter;
@@ -35,12 +37,12 @@ export class Writer {
     });
   }
 
-  /** Resolves when nothing is waiting or under way. */
+  /** Resolves when no write is queued or in flight. */
   async idle(): Promise<void> {
     while (this.#running !== undefined) await this.#running;
   }
 
-  /** Waits until nothing is under way, and lets go of the database. */
+  /** Waits for all writes, then releases the native batch. */
   async close(): Promise<void> {
     await this.idle();
     this.#batches.close();

@@ -1,44 +1,43 @@
 /**
- * The ordered key-value contract every engine keeps (RocksDB, memory, later ones).
+ * The ordered key-value interface that every storage engine implements.
  *
  * - **Order**: keys are byte strings in bytewise order; a prefix sorts before its extensions.
- * - **Visibility**: once `write` resolved, every later `get`, `scan` and `snapshot` sees the whole
- *   batch; nobody ever sees part of one. Reads started before may or may not see it. A `scan` sees one
- *   state, that of its first `next`; a `multiGet` sees one state.
- * - **Durability**: none is promised by `write`. After a crash the engine comes back as a consistent
- *   prefix of the batches written, at least up to the last completed `flush`. Durability is the log's
- *   business (`@themisdb/wal`).
- * - **Ownership**: returned bytes never change and stay readable for as long as they are kept; nobody
- *   may change them, as an engine may hand out the same bytes again. They may be views of a larger
- *   block, which they keep in memory: copy what is kept for long. Bytes given to `write`, and keys and
- *   bounds given to reads, belong to the engine from then on: the caller must not change them.
- * - **Errors**: `DATA_CORRUPT` on a failed checksum, `DISK_FULL`, `DISK_IO`; every call after `close`
- *   or after a fatal error throws `STORE_FAILED`. A write that failed may be lost, never half done.
- * - **Close** lets gets and writes under way finish; scans under way end with `STORE_FAILED`.
+ * - **Visibility**: after `write` resolves, every later `get`, `scan` and `snapshot` sees the whole
+ * batch. No read sees part of a batch; reads that started earlier see all of it or none. A `multiGet`
+ * reads one consistent state, and a `scan` reads the state as of its first `next`.
+ * - **Durability**: `write` guarantees none. After a crash the engine recovers a prefix of the written
+ * batches that includes the last completed `flush`. The write-ahead log (`@themisdb/wal`) provides
+ * durability.
+ * - **Ownership**: returned bytes stay valid and must not be modified, because the engine may return them
+ * again. They may be views that keep a larger block in memory, so copy them for long-term use. Bytes
+ * passed to the engine, including keys and bounds, must not be modified afterwards.
+ * - **Errors**: `DATA_CORRUPT` on a checksum mismatch, `DISK_FULL` and `DISK_IO`. Every call after `close`
+ * or a fatal error throws `STORE_FAILED`. A failed write may be lost, but is never partially applied.
+ * - **Close** waits for gets and writes in flight. Scans in flight fail with `STORE_FAILED`.
  */
 export interface KvEngine {
   get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined>;
-  /** Same length and order as `keys`. Cheaper than as many gets. */
+  /** Returns one value per key, in the same order. Cheaper than separate gets. */
   multiGet(keys: readonly Uint8Array[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]>;
   /**
-   * Batches of entries in key order (descending when `reverse`); never an empty batch. Nothing is
-   * read, and nothing held, before the first `next`. Leaving early needs `return`, as `for await` does.
+   * Yields non-empty batches of entries in key order, descending if `reverse`. No resources are held
+   * before the first `next`. To stop early, call `return`, as `for await` does.
    */
   scan(range: KvRange, options?: ScanOptions): AsyncIterableIterator<KvEntry[]>;
-  /** All or nothing. Batches take effect in call order. */
+  /** Applies a batch atomically. Batches take effect in call order. */
   write(batch: KvBatch): Promise<void>;
-  /** A frozen view of all writes that resolved so far, perhaps of later ones. Must be released. */
+  /** Takes a snapshot that includes all resolved writes, and possibly later ones. It must be released. */
   snapshot(): KvSnapshot;
-  /** Makes all that was written durable. */
+  /** Makes all earlier writes durable. */
   flush(): Promise<void>;
   compact(range?: KvRange): Promise<void>;
-  /** Bytes on disk, roughly. */
+  /** Estimates the size of a range on disk, in bytes. */
   approximateSize(range: KvRange): Promise<number>;
   stats(): KvStats;
   close(): Promise<void>;
 }
 
-/** Both bounds optional: `gte` included, `lt` excluded. */
+/** A key range with optional bounds: `gte` is inclusive and `lt` is exclusive. */
 export interface KvRange {
   readonly gte?: Uint8Array | undefined;
   readonly lt?: Uint8Array | undefined;
@@ -50,11 +49,11 @@ export interface ReadOptions {
 
 export interface ScanOptions extends ReadOptions {
   readonly reverse?: boolean | undefined;
-  /** Entries in all; unlimited by default. */
+  /** The maximum total number of entries. Default: unlimited. */
   readonly limit?: number | undefined;
-  /** Entries of a batch at most: small for short scans, large for long ones. Default 256. */
+  /** The maximum number of entries per batch. Default 256. */
   readonly batchEntries?: number | undefined;
-  /** Values come back empty; cheaper where only keys matter. */
+  /** Returns empty values, which is cheaper when only the keys are needed. */
   readonly keysOnly?: boolean | undefined;
 }
 
@@ -64,7 +63,10 @@ export interface KvEntry {
 }
 
 export interface KvSnapshot {
-  /** Reads under way keep what they need; later ones are a programming error. Again: no effect. */
+  /**
+   * Releases the snapshot; repeated calls have no effect. Reads in flight complete, but starting a new
+   * one is a bug.
+   */
   release(): void;
 }
 
@@ -74,8 +76,8 @@ export type KvOperation =
   | { readonly type: 'deleteRange'; readonly gte: Uint8Array; readonly lt: Uint8Array };
 
 /**
- * Many puts in one piece, as bulk loads make them: an object for each would cost more than the put.
- * `places` holds four numbers a put: start and end of the key, start and end of the value in `bytes`.
+ * Many puts packed into one buffer, for bulk loads, where an object per put would cost more than the
+ * put. `places` has four offsets into `bytes` per put: the start and end of the key, then of the value.
  */
 export interface KvPuts {
   readonly type: 'puts';
@@ -95,17 +97,17 @@ export interface KvStats {
   readonly batches: number;
   readonly operations: number;
   readonly snapshotsOpen: number;
-  /** Only engines with a read cache have it. */
+  /** Present only if the engine has a read cache. */
   readonly cache?: KvCacheStats;
 }
 
 export interface KvCacheStats {
-  /** Keys looked up, and batches of scans, answered without the engine below. */
+  /** The number of lookups and scan batches served from the cache. */
   readonly hits: number;
-  /** Those of the hits that said that a key is absent. */
+  /** The number of hits for absent keys. */
   readonly negativeHits: number;
   readonly misses: number;
-  /** Keys and runs of keys that were given up for lack of room. */
+  /** The number of keys and runs evicted for lack of space. */
   readonly evictions: number;
   readonly bytes: number;
 }

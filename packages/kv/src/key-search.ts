@@ -1,12 +1,13 @@
 import { compareBytes } from '@themisdb/base';
 
-/** The head of a key is its first 16 bytes, filled up with zeros. */
+/** The head of a key is its first 16 bytes, padded with zeros. */
 const headWords = 4;
 const wanted = new Uint32Array(headWords);
 
 /**
- * Binary search in a sorted list that does not change. Once it is searched often, the heads of its keys are packed into one
- * array: in a large map, each key that is looked at in its own object costs several misses of the processor's cache.
+ * Binary search over an immutable sorted list. After many searches it packs the key heads into one
+ * array, because in a large map each comparison with a separate key object costs several CPU cache
+ * misses.
  */
 export class KeySearch<Item> {
   readonly #items: readonly Item[];

@@ -20,18 +20,18 @@ export interface MemoryEngineOptions {
 }
 
 /**
- * An engine in memory with the whole contract of `KvEngine`, and with the crash semantics of a real
- * one for simulation. Touches no clock, no disk, no random numbers of its own.
+ * An in-memory `KvEngine` that can simulate the crash behaviour of a real one. It is deterministic: it
+ * uses no clock, disk or randomness of its own.
  */
 export interface MemoryEngine extends KvEngine {
   /**
-   * The engine as it comes back after a crash now: all batches up to the last `flush`, and a prefix
-   * of the later ones whose length `prng` chooses. This engine is dead afterwards. Needs
-   * `crashable: true`.
+   * Simulates a crash and returns the recovered engine, which has all batches up to the last `flush` and
+   * a random prefix of the later ones. This engine is unusable afterwards. Requires `crashable: true`.
    */
   crash(prng: Prng): MemoryEngine;
 }
 
+/** Creates an empty in-memory engine. */
 export function makeMemoryEngine(options: MemoryEngineOptions = {}): MemoryEngine {
   return new Engine(new SortedMap(), options.crashable ?? false);
 }

@@ -1,19 +1,21 @@
 import type { KvBatch, KvOperation, KvPuts } from './engine.ts';
 
+/** The number of packed puts. */
 export function putCount({ places }: KvPuts): number {
   return places.length / 4;
 }
 
-/** Key of put number `i`; shares the bytes. */
+/** The key of put `i`, as a view of the shared buffer. */
 export function putKey({ bytes, places }: KvPuts, i: number): Uint8Array {
   return bytes.subarray(places[4 * i], places[4 * i + 1]);
 }
 
+/** The value of put `i`, as a view of the shared buffer. */
 export function putValue({ bytes, places }: KvPuts, i: number): Uint8Array {
   return bytes.subarray(places[4 * i + 2], places[4 * i + 3]);
 }
 
-/** A batch with each put on its own. */
+/** Iterates over the operations of a batch, unpacking packed puts. */
 export function* eachOperation(batch: KvBatch): Iterable<KvOperation> {
   for (const write of batch) {
     if (write.type !== 'puts') yield write;
@@ -23,7 +25,7 @@ export function* eachOperation(batch: KvBatch): Iterable<KvOperation> {
   }
 }
 
-/** Operations of a batch, each put counted. */
+/** Counts the operations of a batch, including each packed put. */
 export function operationCount(batch: KvBatch): number {
   let count = 0;
   for (const write of batch) count += write.type === 'puts' ? putCount(write) : 1;

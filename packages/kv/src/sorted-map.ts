@@ -9,8 +9,8 @@ export interface MapEntry<V> {
 }
 
 interface Chunk<V> {
-  /** The edition that may change this chunk in place; every other one copies it first. */
-  readonly owner: Edition;
+  /** The generation that may modify this chunk in place. Any other must copy it first. */
+  readonly owner: Generation;
   readonly entries: MapEntry<V>[];
   /** Dropped when the entries change. */
   search?: KeySearch<MapEntry<V>> | undefined;
@@ -19,10 +19,10 @@ interface Chunk<V> {
 const keyOf = (entry: MapEntry<unknown>): Uint8Array => entry.key;
 const lastKeyOf = <V>({ entries }: Chunk<V>): Uint8Array => entries[entries.length - 1]!.key;
 
-/** Identity of the one holder that may write in place. */
-type Edition = object;
+/** An identity token for copy-on-write ownership. */
+type Generation = object;
 
-/** A place in the map: entry `at` of chunk `chunk`. */
+/** A position in the map: entry `at` of chunk `chunk`. */
 interface Position {
   chunk: number;
   at: number;
@@ -36,7 +36,7 @@ interface Position {
  * Invariants: no chunk is empty; entries ascend strictly inside and across chunks.
  */
 export class SortedMap<V> {
-  #edition: Edition = {};
+  #generation: Generation = {};
   #ownsList = true;
   #chunks: Chunk<V>[] = [];
   /** Dropped when any chunk changes. */
@@ -47,7 +47,7 @@ export class SortedMap<V> {
     copy.#chunks = this.#chunks;
     copy.#ownsList = false;
     this.#ownsList = false;
-    this.#edition = {};
+    this.#generation = {};
     return copy;
   }
 
@@ -76,7 +76,7 @@ export class SortedMap<V> {
     const place = this.#seek(key);
     this.#ownList();
     if (this.#chunks.length === 0) {
-      this.#chunks.push({ owner: this.#edition, entries: [{ key, value }] });
+      this.#chunks.push({ owner: this.#generation, entries: [{ key, value }] });
       return;
     }
     if (place.chunk === this.#chunks.length) this.#toEndOfPrevious(place);
@@ -107,8 +107,8 @@ export class SortedMap<V> {
     const kept: Chunk<V>[] = [];
     const head = this.#chunks[from.chunk]!.entries.slice(0, from.at);
     const tail = this.#chunks[to.chunk]?.entries.slice(to.at) ?? [];
-    if (head.length > 0) kept.push({ owner: this.#edition, entries: head });
-    if (tail.length > 0) kept.push({ owner: this.#edition, entries: tail });
+    if (head.length > 0) kept.push({ owner: this.#generation, entries: head });
+    if (tail.length > 0) kept.push({ owner: this.#generation, entries: tail });
     this.#chunks.splice(from.chunk, to.chunk - from.chunk + 1, ...kept);
   }
 
@@ -157,7 +157,7 @@ export class SortedMap<V> {
     }
   }
 
-  /** Place of the first key not below `key`; one past the last chunk when there is none. */
+  /** The position of the first key at or above `key`, or one past the last chunk if there is none. */
   #seek(key: Uint8Array): Position {
     const chunks = this.#chunks;
     const chunk = (this.#search ??= new KeySearch(chunks, lastKeyOf)).lowerBound(key);
@@ -187,18 +187,18 @@ export class SortedMap<V> {
   #ownChunk(index: number): MapEntry<V>[] {
     const chunk = this.#chunks[index]!;
     chunk.search = undefined;
-    if (chunk.owner === this.#edition) return chunk.entries;
+    if (chunk.owner === this.#generation) return chunk.entries;
     const entries = chunk.entries.slice();
-    this.#chunks[index] = { owner: this.#edition, entries };
+    this.#chunks[index] = { owner: this.#generation, entries };
     return entries;
   }
 
   #split(index: number): void {
     const { entries } = this.#chunks[index]!;
-    // Appends are the common case: a full left half and a short right one waste no room on them.
+    // Appends are the common case, so split the last chunk unevenly and leave its left part full.
     const isLast = index === this.#chunks.length - 1;
     const keep = isLast ? chunkEntriesMax - 8 : entries.length >> 1;
     const right = entries.splice(keep);
-    this.#chunks.splice(index + 1, 0, { owner: this.#edition, entries: right });
+    this.#chunks.splice(index + 1, 0, { owner: this.#generation, entries: right });
   }
 }

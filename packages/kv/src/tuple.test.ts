@@ -31,7 +31,7 @@ test('one writer builds many keys around a common head', () => {
   expect(toHex(second)).toBe('0000000703' + '21');
 });
 
-test('keys stay as they were while the writer goes on', () => {
+test('finished keys do not change when the writer is reused', () => {
   const writer = new TupleWriter();
   const keys = Array.from({ length: 5_000 }, (_, i) => writer.value(i).value(`v${i}`).finish());
   keys.push(writer.value('long'.repeat(10_000)).finish());

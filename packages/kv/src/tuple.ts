@@ -42,6 +42,7 @@ const tag = {
   object: 0x60,
 } as const;
 
+/** Encodes values as a key whose byte order matches the AQL order of the values. */
 export function encodeTuple(values: readonly Value[]): Uint8Array {
   const writer = new TupleWriter();
   for (const value of values) writer.value(value);
@@ -49,8 +50,9 @@ export function encodeTuple(values: readonly Value[]): Uint8Array {
 }
 
 /**
- * Reads `count` values from `at`, or all up to the end of the bytes. Throws `DATA_CORRUPT` on bytes
- * that no encoder made.
+ * Decodes `count` values starting at offset `at`, or all remaining values.
+ *
+ * @throws DATA_CORRUPT if the bytes are not a valid encoding.
  */
 export function decodeTuple(
   bytes: Uint8Array,
@@ -75,38 +77,38 @@ const highWord = floatWords[1] === 0 ? 0 : 1;
 const lowWord = 1 - highWord;
 const integer = new BigUint64Array(1);
 const integerWords = new Uint32Array(integer.buffer);
-/** What a double of 53 bits may lack of an integer of 64. */
+/** A mask for the 11 low bits of a 64-bit integer that a double cannot represent. */
 const lowBits = 0x7ff;
 
-/** Whether the double with this high word is at least 2^53 and below 2^64, sign apart. */
+/** Whether the magnitude of the double with this high word is in [2^53, 2^64). */
 function isLarge(high: number): boolean {
   const magnitude = high & 0x7fff_ffff;
   return magnitude >= 0x4340_0000 && magnitude < 0x43f0_0000;
 }
 
 /**
- * Builds keys: raw integers and bytes around tuple values, into a growing buffer. Reusable: `finish`
- * hands out the key without copying and starts the next one behind it. Keys share slabs of 8 KiB, so
- * keeping one key for long keeps its slab.
+ * Builds keys from raw integers, raw bytes and tuple values. The writer is reusable: `finish` returns
+ * the key without copying, and the next key follows it in the buffer. Keys share 8 KiB slabs, so
+ * retaining a key retains its slab.
  */
 export class TupleWriter {
   #bytes = new Uint8Array(0);
   #start = 0;
   #at = 0;
 
-  /** Bytes of the key so far. */
+  /** The current length of the key, in bytes. */
   get length(): number {
     return this.#at - this.#start;
   }
 
-  /** Drops what was written after the first `length` bytes, to write another tail. */
+  /** Truncates the key to `length` bytes, so that a different suffix can be written. */
   truncate(length: number): this {
     assert(length >= 0 && length <= this.length, 'truncate() beyond what was written');
     this.#at = this.#start + length;
     return this;
   }
 
-  /** The key written so far, which is the caller's now. */
+  /** Returns the finished key, and starts a new one. */
   finish(): Uint8Array {
     const key = this.#bytes.subarray(this.#start, this.#at);
     this.#start = this.#at;
@@ -133,7 +135,7 @@ export class TupleWriter {
     return this;
   }
 
-  /** Appends bytes as they are, without a length or an end mark. */
+  /** Appends raw bytes, without a length or terminator. */
   bytes(bytes: Uint8Array): this {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#at);
@@ -141,7 +143,7 @@ export class TupleWriter {
     return this;
   }
 
-  /** `source[start, end)` as it is; `bytes` without a view of it. */
+  /** Appends `source[start, end)`, like `bytes` but without allocating a view. */
   slice(source: Uint8Array, start: number, end: number): this {
     this.#reserve(end - start);
     const bytes = this.#bytes;
@@ -151,7 +153,7 @@ export class TupleWriter {
     return this;
   }
 
-  /** The string whose UTF-8 is `source[start, end)`. */
+  /** Appends a string value, given as the UTF-8 bytes `source[start, end)`. */
   utf8(source: Uint8Array, start: number, end: number): this {
     this.#reserve(end - start + 2);
     const bytes = this.#bytes;
@@ -224,7 +226,7 @@ export class TupleWriter {
   }
 
   #string(text: string): this {
-    // Three bytes a UTF-16 unit at most, a tag and an end.
+    // At most three bytes per UTF-16 unit, plus a tag and a terminator.
     this.#reserve(3 * text.length + 2);
     this.#bytes[this.#at++] = tag.string;
     this.#shiftedUtf8(text);
@@ -253,7 +255,7 @@ export class TupleWriter {
     return this.u8(tag.end);
   }
 
-  /** The bytes of `text`, each plus one, and a zero. The room must be there. */
+  /** Writes each UTF-8 byte of `text` plus one, then a zero. The caller must have reserved the space. */
   #shiftedUtf8(text: string): void {
     const bytes = this.#bytes;
     let at = this.#at;
@@ -308,7 +310,7 @@ export class TupleWriter {
   }
 }
 
-/** Reads tuple values one after the other; `skip` steps over those nobody asks for. */
+/** Reads tuple values in sequence. `skip` passes over a value without decoding it. */
 export class TupleReader {
   readonly #bytes: Uint8Array;
   readonly #hasLowBits: boolean;
@@ -381,7 +383,7 @@ export class TupleReader {
     return this.#hasLowBits ? this.#large(isNegative) : fromDouble(float[0]!);
   }
 
-  /** Behind the double, which is in `float`. */
+  /** Reads the low bits of a large number, whose double has already been read into `float`. */
   #large(isNegative: boolean): Numeric {
     const at = this.position;
     this.position = at + 2;

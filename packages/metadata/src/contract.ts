@@ -1,17 +1,26 @@
+/** A value with the revision that a compare-and-swap must name. */
 export interface MetadataEntry {
   readonly value: string;
-  /** Opaque, and new with each write. A store that was emptied may use a revision again. */
+  /** An opaque value that changes with each write. A store that was wiped may reuse revisions. */
   readonly revision: string;
 }
 
 /**
- * Texts under keys. Both are well-formed Unicode without U+0000; keys are not empty, values stay below 1 MiB.
+ * A linearizable key-value store for strings. Keys and values are well-formed Unicode without U+0000.
+ * Keys are not
+ * empty, and values are smaller than 1 MiB.
  *
- * All calls are linearizable. A failure or timeout is METADATA_UNAVAILABLE. A `put` that failed so may have
- * taken effect, or may still take it while `expected` holds. A `put` that was refused has had no effect.
+ * Every call rejects with METADATA_UNAVAILABLE on a failure or timeout. A `put` that fails in this way
+ * may have taken
+ * effect, or may still do so while `expected` matches. A refused `put` has no effect.
+ *
+ * @example
+ * const entry = await store.get('shards');
+ * const revision = await store.put('shards', text, entry?.revision);
+ * if (revision === undefined) retry(); // Another writer won.
  */
 export interface MetadataStore {
-  /** For messages, such as `etcd at host:port`. It never holds a password. */
+  /** A description for messages, such as `etcd at host:port`. It never contains a password. */
   readonly description: string;
   get(key: string): Promise<MetadataEntry | undefined>;
   /**

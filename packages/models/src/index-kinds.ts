@@ -1,12 +1,12 @@
 import { geoIndex } from './geo/geo-index.ts';
-import type { PlannedIndexKind } from './index-planner.ts';
+import type { PlannedIndexKind } from './contract/index-planner.ts';
 import { textIndex } from './text/index/text-index.ts';
 import { vectorIndex } from './vector/vector-index.ts';
 import { persistentIndex } from '@themisdb/storage';
 
 /**
- * The kinds of index users can declare. To add one: a folder beside this file that exports its
- * `PlannedIndexKind`, and a line here.
+ * The index types that users can create. To add one, export a `PlannedIndexKind` from a new folder and
+ * list it here.
  */
 export const indexKinds: readonly PlannedIndexKind[] = [
   persistentIndex,

@@ -4,12 +4,13 @@ import { decryptKey, encryptKey, issue, keyText, makeAuthority, type Certified }
 import { nodeProfile, type Profile } from './profile.ts';
 
 /**
- * The authorities of a cluster: a root, and below it one for each kind of certificate. They all have the
- * same root, so TLS lets each in at every port: the issuer tells them apart.
+ * A cluster's certificate authorities: a root, and one intermediate for each kind of certificate. They
+ * share the root, so TLS accepts all their certificates on every port, and the kind must be checked by
+ * issuer.
  */
 export type Authorities = Readonly<Record<'root' | Identity['kind'], Certified>>;
 
-/** The name of each authority in the names of files. */
+/** The base name of each authority's files. */
 export const authorityNames = {
   root: 'root',
   node: 'nodes',
@@ -17,13 +18,20 @@ export const authorityNames = {
   user: 'users',
 } as const;
 
-/** Texts by the names of their files. Those that end in `.key` are secret. */
+/** File contents by file name. Files that end in `.key` are secret. */
 export type Files = Readonly<Record<string, string>>;
 
 const kinds = Object.keys(authorityNames) as (keyof Authorities)[];
-/** How long certificates of nodes and people are valid. */
+/** The validity period of node and client certificates. */
 const days = 365;
 
+/**
+ * Creates the certificate authorities of a new cluster, valid for ten years from `nowMs`.
+ *
+ * @example
+ * const authorities = makeAuthorities('shop', Date.now());
+ * const files = nodeFiles(authorities, { cluster: 'shop', node: 1, hosts: ['db1'], nowMs: Date.now() });
+ */
 export function makeAuthorities(cluster: string, nowMs: number): Authorities {
   const root = makeAuthority(`${cluster} root`, nowMs);
   const below = (kind: Identity['kind']): Certified =>
@@ -31,7 +39,7 @@ export function makeAuthorities(cluster: string, nowMs: number): Authorities {
   return { root, node: below('node'), operator: below('operator'), user: below('user') };
 }
 
-/** What a node needs: its certificate and key, and the certificates of all authorities. */
+/** Issues a node's files: its certificate and key, and the certificates of all authorities. */
 export function nodeFiles(
   authorities: Authorities,
   { cluster, node, hosts, nowMs, profile }: NodeCertificate,
@@ -51,13 +59,16 @@ export function nodeFiles(
 export interface NodeCertificate {
   readonly cluster: string;
   readonly node: number;
-  /** Host names and addresses by which others reach the node. */
+  /** The host names and IP addresses at which the node is reached. */
   readonly hosts: readonly string[];
   readonly nowMs: number;
   readonly profile?: Profile | undefined;
 }
 
-/** What an operator or a user needs: a certificate with its key, and the root to check servers by. */
+/**
+ * Issues an operator's or user's files: a certificate, its key, and the root certificate for verifying
+ * servers.
+ */
 export function clientFiles(authorities: Authorities, identity: Identity, nowMs: number): Files {
   const authority = authorities[identity.kind];
   const own = issue(authority, { identity, nowMs, days });
@@ -68,7 +79,7 @@ export function clientFiles(authorities: Authorities, identity: Identity, nowMs:
   };
 }
 
-/** The authorities themselves, their keys encrypted with the passphrase. */
+/** Serializes the authorities, encrypting their keys with the passphrase. */
 export function authorityFiles(authorities: Authorities, passphrase: string): Files {
   const keys = kinds.map((kind) => [
     `${authorityNames[kind]}.key`,
@@ -77,7 +88,7 @@ export function authorityFiles(authorities: Authorities, passphrase: string): Fi
   return { ...certificateFiles(authorities), ...Object.fromEntries(keys) };
 }
 
-/** Undefined when the passphrase is wrong. */
+/** Reads the files written by `authorityFiles`. Returns undefined if the passphrase is wrong. */
 export function openAuthorities(files: Files, passphrase: string): Authorities | undefined {
   const out: Partial<Record<keyof Authorities, Certified>> = {};
   for (const kind of kinds) {
@@ -97,7 +108,7 @@ function certificateFiles(authorities: Authorities): Files {
   return Object.fromEntries(entries) as Files;
 }
 
-/** TLS sends the authority along, as the other end knows only the root. */
+/** Appends the intermediate certificate, because the peer may know only the root. */
 function chain({ certificate }: Certified, authority: Certified): string {
   return certificate.toString() + authority.certificate.toString();
 }

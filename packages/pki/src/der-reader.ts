@@ -6,10 +6,10 @@ export interface DerElement {
   readonly whole: Buffer;
 }
 
-/** Thrown for bytes that are not DER, or not the structure that was expected. */
+/** Thrown for bytes that are not valid DER or do not have the expected structure. */
 export class MalformedDer extends Error {}
 
-/** Splits bytes into elements. Lengths that could be shorter, open lengths and trailing bytes are refused. */
+/** Splits bytes into elements. Rejects non-minimal lengths, indefinite lengths and trailing bytes. */
 export function readElements(bytes: Buffer): DerElement[] {
   const out: DerElement[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -17,7 +17,7 @@ export function readElements(bytes: Buffer): DerElement[] {
     if ((tag & 0x1f) === 0x1f) throw new MalformedDer('a tag has several bytes');
     const { start, length } = readLength(bytes, at + 1);
     const end = start + length;
-    if (end > bytes.length) throw new MalformedDer('an element is cut short');
+    if (end > bytes.length) throw new MalformedDer('an element is truncated');
     out.push({ tag, content: bytes.subarray(start, end), whole: bytes.subarray(at, end) });
     at = end;
   }
@@ -37,7 +37,7 @@ function readLength(bytes: Buffer, at: number): { start: number; length: number 
   return { start, length };
 }
 
-/** The content of the one element that the bytes have to be. */
+/** Returns the content of `bytes`, which must be exactly one element with this tag. */
 export function readContent(bytes: Buffer | undefined, tag: number): Buffer {
   const [first, ...others] = bytes === undefined ? [] : readElements(bytes);
   if (first?.tag === tag && others.length === 0) return first.content;
@@ -48,7 +48,7 @@ export function readSequence(bytes: Buffer | undefined): DerElement[] {
   return readElements(readContent(bytes, 0x30));
 }
 
-/** Undefined where `read` meets malformed bytes. */
+/** Runs `read`, and returns undefined if it throws `MalformedDer`. */
 export function unlessMalformed<Result>(read: () => Result): Result | undefined {
   try {
     return read();

@@ -17,12 +17,12 @@ export function set(...items: readonly Der[]): Der {
   return element(0x31, ...items);
 }
 
-/** A value in the place of a choice or an optional field, with its number. */
+/** A context-specific tag, as used for choices and optional fields. */
 export function tagged(number: number, ...content: readonly Uint8Array[]): Der {
   return element(0xa0 | number, ...content);
 }
 
-/** A positive integer, given by its bytes. */
+/** A non-negative integer from its big-endian bytes. */
 export function integer(bytes: Uint8Array): Der {
   const start = bytes.findIndex((byte) => byte !== 0);
   const digits = start === -1 ? Uint8Array.of(0) : bytes.subarray(start);
@@ -41,7 +41,7 @@ export function text(value: string): Der {
   return element(0x0c, Buffer.from(value));
 }
 
-/** `unused` is the number of bits at the end that do not count. */
+/** A bit string. `unused` is the number of padding bits in the last byte. */
 export function bits(value: Uint8Array, unused = 0): Der {
   return element(0x03, Uint8Array.of(unused), value);
 }
@@ -58,7 +58,7 @@ export function oid(dotted: string): Der {
   return element(0x06, Uint8Array.from(out));
 }
 
-/** RFC 5280 wants two digits for the year until 2049. */
+/** RFC 5280 requires UTCTime (two-digit years) through 2049, and GeneralizedTime after that. */
 export function time(ms: number): Der {
   const digits = new Date(ms).toISOString().replaceAll(/[-:T]|\.\d+/g, '');
   return digits < '2050'

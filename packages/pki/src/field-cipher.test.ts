@@ -3,7 +3,7 @@ import { FieldCipher } from './field-cipher.ts';
 import { RootKeys } from './root-keys.ts';
 import { decrypt, encrypt } from './xaes.ts';
 
-const place = { collection: 'shop/users', entity: 'a', field: 'email' };
+const location = { collection: 'shop/users', entity: 'a', field: 'email' };
 const text = Buffer.from('anna@example.org');
 const keys = [1, 2].map((n) => Buffer.alloc(32, n).toString('base64'));
 
@@ -11,7 +11,7 @@ function cipherOf(...lines: readonly string[]): FieldCipher {
   return new FieldCipher(lines.map((line) => Buffer.from(line, 'base64')));
 }
 
-test('XAES-256-GCM gives what C2SP says', () => {
+test('XAES-256-GCM matches the C2SP test vectors', () => {
   const nonce = Buffer.from('ABCDEFGHIJKLMNOPQRSTUVWX');
   const vectors = [
     [1, '', 'ce546ef63c9cc60765923609b33a9a1974e96e52daf2fcf7075e2271'],
@@ -26,32 +26,32 @@ test('XAES-256-GCM gives what C2SP says', () => {
   }
 });
 
-test('a value is read only where it was written, and only whole', () => {
+test('a value decrypts only unchanged and at its original location', () => {
   const cipher = cipherOf(keys[0]!);
-  const encrypted = cipher.encrypt(place, text);
-  expect(cipher.encrypt(place, text)).not.toBe(encrypted);
-  expect(Buffer.from(cipher.decrypt(place, encrypted)!).toString()).toBe('anna@example.org');
+  const encrypted = cipher.encrypt(location, text);
+  expect(cipher.encrypt(location, text)).not.toBe(encrypted);
+  expect(Buffer.from(cipher.decrypt(location, encrypted)!).toString()).toBe('anna@example.org');
   for (const elsewhere of [{ collection: 'shop/cards' }, { entity: 'b' }, { field: 'name' }]) {
-    expect(cipher.decrypt({ ...place, ...elsewhere }, encrypted)).toBeUndefined();
+    expect(cipher.decrypt({ ...location, ...elsewhere }, encrypted)).toBeUndefined();
   }
   const changed = (encrypted[40] === 'A' ? 'B' : 'A') + encrypted.slice(41);
-  expect(cipher.decrypt(place, encrypted.slice(0, 40) + changed)).toBeUndefined();
+  expect(cipher.decrypt(location, encrypted.slice(0, 40) + changed)).toBeUndefined();
   for (const cut of ['', 'AQ', encrypted.slice(0, 20), encrypted.slice(0, -2)]) {
-    expect(cipher.decrypt(place, cut)).toBeUndefined();
+    expect(cipher.decrypt(location, cut)).toBeUndefined();
   }
 });
 
 test('a new key encrypts, and the old one still decrypts; each has its own tokens', () => {
   const [old, both] = [cipherOf(keys[0]!), cipherOf(...keys)];
-  expect(both.decrypt(place, old.encrypt(place, text))).toEqual(text);
-  expect(old.decrypt(place, both.encrypt(place, text))).toBeUndefined();
-  expect(both.token(place, text, 2)).not.toBe(old.token(place, text));
-  expect(both.token(place, text)).toBe(old.token(place, text));
-  expect(both.token({ ...place, field: 'name' }, text)).not.toBe(old.token(place, text));
+  expect(both.decrypt(location, old.encrypt(location, text))).toEqual(text);
+  expect(old.decrypt(location, both.encrypt(location, text))).toBeUndefined();
+  expect(both.token(location, text, 2)).not.toBe(old.token(location, text));
+  expect(both.token(location, text)).toBe(old.token(location, text));
+  expect(both.token({ ...location, field: 'name' }, text)).not.toBe(old.token(location, text));
 });
 
-test('what is no key is named by its line', () => {
+test('an invalid key is reported with its line number', () => {
   expect(RootKeys.parse(' \n')).toMatch(/holds no key/);
-  expect(RootKeys.parse(`${keys[0]}\n\nsecret\n`)).toMatch(/line 3 is no key/);
-  expect(RootKeys.parse(Buffer.alloc(16).toString('base64'))).toMatch(/line 1 is no key/);
+  expect(RootKeys.parse(`${keys[0]}\n\nsecret\n`)).toMatch(/line 3 is not a key/);
+  expect(RootKeys.parse(Buffer.alloc(16).toString('base64'))).toMatch(/line 1 is not a key/);
 });

@@ -1,11 +1,14 @@
 import { createHmac, hkdfSync, randomBytes } from 'node:crypto';
 import { decrypt, encrypt, nonceBytes, tagBytes } from './xaes.ts';
 
-/** Where a value stands. What is encrypted for one place cannot be read at another. */
-export interface FieldPlace {
+/**
+ * The location of a value. It is authenticated with the ciphertext, which therefore cannot be decrypted
+ * elsewhere.
+ */
+export interface FieldLocation {
   /** `namespace/collection`. */
   readonly collection: string;
-  /** Names the entity within the collection. */
+  /** Identifies the entity within the collection. */
   readonly entity: string;
   readonly field: string;
 }
@@ -14,8 +17,13 @@ export const keyBytes = 32;
 export const keysMax = 255;
 
 /**
- * Encrypts the values of single attributes. The newest of the given keys encrypts;
- * older ones still decrypt. Each makes tokens of its own, by which values are found.
+ * Field-level encryption of attribute values. The newest (last) key encrypts, and older keys still
+ * decrypt. Each key also derives its own search tokens (a blind index) for equality lookups.
+ *
+ * @example
+ * const location = { collection: 'default/people', entity: 'anna', field: 'email' };
+ * const cipher = new FieldCipher([key]);
+ * cipher.decrypt(location, cipher.encrypt(location, plaintext));
  */
 export class FieldCipher {
   readonly #keys: readonly Uint8Array[];
@@ -25,38 +33,45 @@ export class FieldCipher {
     this.#keys = keys;
   }
 
-  /** Whether a text was encrypted with another key than the newest. */
+  /** Whether a ciphertext was encrypted with a key other than the newest. */
   isStale(encrypted: string): boolean {
     return Buffer.from(encrypted.slice(0, 4), 'base64url')[0] !== this.#keys.length;
   }
 
-  /** The encrypted text, as base64url: number of the key, nonce, ciphertext, tag. */
-  encrypt(place: FieldPlace, text: Uint8Array): string {
+  /** Returns the key version, nonce, ciphertext and authentication tag, encoded as base64url. */
+  encrypt(location: FieldLocation, text: Uint8Array): string {
     const version = this.#keys.length;
     const nonce = randomBytes(nonceBytes);
-    const key = this.#key(version, 'data', place.collection);
-    const sealed = encrypt(key, nonce, { text, context: contextOf(place) });
+    const key = this.#key(version, 'data', location.collection);
+    const sealed = encrypt(key, nonce, { text, context: contextOf(location) });
     return Buffer.concat([Uint8Array.of(version), nonce, sealed]).toString('base64url');
   }
 
-  /** Undefined if no key at hand decrypts it at this place. */
-  decrypt(place: FieldPlace, encrypted: string): Uint8Array | undefined {
+  /** Returns undefined if no available key decrypts the value for this location. */
+  decrypt(location: FieldLocation, encrypted: string): Uint8Array | undefined {
     const bytes = Buffer.from(encrypted, 'base64url');
     const version = bytes[0] ?? 0;
     if (bytes.length < 1 + nonceBytes + tagBytes || version < 1 || version > this.#keys.length)
       return undefined;
     const nonce = bytes.subarray(1, 1 + nonceBytes);
     const sealed = bytes.subarray(1 + nonceBytes);
-    const key = this.#key(version, 'data', place.collection);
+    const key = this.#key(version, 'data', location.collection);
     try {
-      return decrypt(key, nonce, { sealed, context: contextOf(place) });
+      return decrypt(key, nonce, { sealed, context: contextOf(location) });
     } catch {
       return undefined;
     }
   }
 
-  /** The same for equal values of one field, and says nothing else about them: 128 bits as base64url. */
-  token({ collection, field }: Omit<FieldPlace, 'entity'>, value: Uint8Array, version = 1): string {
+  /**
+   * Returns a 128-bit search token as base64url. It reveals only whether two values of one field are
+   * equal.
+   */
+  token(
+    { collection, field }: Omit<FieldLocation, 'entity'>,
+    value: Uint8Array,
+    version = 1,
+  ): string {
     const key = this.#key(version, 'token', collection);
     const mac = createHmac('sha256', key).update(`${field}\0`).update(value).digest();
     return mac.subarray(0, 16).toString('base64url');
@@ -73,7 +88,7 @@ export class FieldCipher {
   }
 }
 
-/** None of the parts can hold a zero byte, except the last. */
-function contextOf({ collection, entity, field }: FieldPlace): Uint8Array {
+/** The encoding is unambiguous because only the last part can contain a zero byte. */
+function contextOf({ collection, entity, field }: FieldLocation): Uint8Array {
   return Buffer.from(`${collection}\0${entity}\0${field}`);
 }

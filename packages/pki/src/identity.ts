@@ -1,26 +1,27 @@
 import type { X509Certificate } from 'node:crypto';
 import { readLeaf, type Profile } from './profile.ts';
 
-/** The holder of a certificate. The kind follows from the authority that may issue it. */
+/** The holder of a certificate. Each kind is issued by its own certificate authority. */
 export interface Identity extends Profile {
   readonly kind: 'node' | 'operator' | 'user';
   readonly cluster: string;
-  /** The number of a node, the name of a person or program. */
+  /** The node ID, or the name of a person or program. */
   readonly name: string;
 }
 
+/** Returns the URI that identifies the holder in a certificate's subject alternative name. */
 export function uriOf({ kind, cluster, name }: Identity): string {
   return `urn:themis:${kind}:${cluster}:${name}`;
 }
 
-/** Names that can stand in a certificate. */
+/** Whether a name is allowed in a certificate. */
 export function isIdentityName(name: string): boolean {
   return /^[A-Za-z0-9_][\w.@+-]{0,127}$/.test(name);
 }
 
 /**
- * Reads the identity from the one URI of a certificate. Undefined if there is none, several, or one of
- * another form, and for certificates that can issue others.
+ * Reads the identity from a certificate's URI. Returns undefined for a CA certificate, and for a
+ * certificate that does not have exactly one URI in a known format.
  */
 export function identityOf(certificate: X509Certificate): Identity | undefined {
   const leaf = readLeaf(certificate);
@@ -38,14 +39,17 @@ export function identityOf(certificate: X509Certificate): Identity | undefined {
     : undefined;
 }
 
-/** The second form is for authorities that issue SPIFFE ids only. The issuer vouches for its domain. The third names a node. */
+/**
+ * The second format supports authorities that issue only SPIFFE IDs; their trust domain is not checked.
+ * The third identifies a node.
+ */
 const uriForms = [
   /^urn:themis:(?<kind>node|operator|user):(?<cluster>[^:]+):(?<name>[^:]+)$/,
   /^spiffe:\/\/[a-z0-9._-]+\/(?<cluster>[^/]+)\/(?<kind>node|operator|user)\/(?<name>[^/]+)$/,
   /^urn:themis:shard:(?<cluster>[^:]+):0*(?<name>\d+)$/,
 ];
 
-/** Whether the authority signed the certificate. Dates are not looked at. */
+/** Whether the authority signed the certificate. Validity dates are not checked. */
 export function isIssuedBy(certificate: X509Certificate, authority: X509Certificate): boolean {
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }

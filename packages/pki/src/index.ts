@@ -8,7 +8,7 @@ export {
   type Authorities,
   type Files,
 } from './cluster-files.ts';
-export { FieldCipher, type FieldPlace } from './field-cipher.ts';
+export { FieldCipher, type FieldLocation } from './field-cipher.ts';
 export { identityOf, isIdentityName, isIssuedBy, uriOf, type Identity } from './identity.ts';
 export {
   decryptKey,
@@ -21,4 +21,4 @@ export {
 } from './issue.ts';
 export { RootKeys, splitKeys, withNewKey } from './root-keys.ts';
 export { normalSerial, readCertificates, readRevokedSerials } from './pem.ts';
-export { faultOfNode, nodeProfile, shardNumberOf, type Profile } from './profile.ts';
+export { nodeProfileError, nodeProfile, shardNumberOf, type Profile } from './profile.ts';

@@ -14,7 +14,7 @@ const identity: Identity = { kind: 'node', cluster: 'shop', name: '1' };
 const hosts = ['node1.example.org', '10.0.0.1', '::1', 'fe80::1:2'];
 const node = issue(nodes, { identity, hosts, nowMs, days: 365 });
 
-test('a certificate says whose it is, where it is reached, and who issued it', () => {
+test('a certificate names its holder, hosts and issuer', () => {
   expect(identityOf(node.certificate)).toEqual(identity);
   for (const host of hosts) {
     const found = host.includes('example')
@@ -28,7 +28,7 @@ test('a certificate says whose it is, where it is reached, and who issued it', (
   expect(isIssuedBy(nodes.certificate, root.certificate)).toBe(true);
 });
 
-test('an authority is nobody, and neither is a certificate with another URI', () => {
+test('CA certificates and certificates with a foreign URI have no identity', () => {
   expect(identityOf(root.certificate)).toBeUndefined();
   const odd = issue(nodes, { identity: { ...identity, name: '1:2' }, nowMs, days: 1 });
   expect(identityOf(odd.certificate)).toBeUndefined();

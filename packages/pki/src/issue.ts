@@ -13,14 +13,14 @@ import * as der from './der.ts';
 import { uriOf, type Identity } from './identity.ts';
 import { extension, profileExtensions } from './profile.ts';
 
-/** A certificate and the key that belongs to it. */
+/** A certificate with its private key. */
 export interface Certified {
   readonly certificate: X509Certificate;
   readonly key: KeyObject;
 }
 
 const dayMs = 86_400_000;
-/** Clocks of other machines may be a little behind. */
+/** Certificates are backdated by this much to tolerate clock skew. */
 const leewayMs = 5 * 60_000;
 const authorityDays = 3650;
 
@@ -28,13 +28,13 @@ const ecdsaWithSha256 = der.sequence(der.oid('1.2.840.10045.4.3.2'));
 
 export interface IssueOptions {
   readonly identity: Identity;
-  /** Host names and addresses at which a node is reached. */
+  /** The host names and IP addresses at which a node is reached. */
   readonly hosts?: readonly string[];
   readonly nowMs: number;
   readonly days: number;
 }
 
-/** Makes an authority, signed by `issuer` or, for a root, by itself. */
+/** Creates a certificate authority: an intermediate signed by `issuer`, or else a self-signed root. */
 export function makeAuthority(name: string, nowMs: number, issuer?: Certified): Certified {
   const key = makeKey();
   const signed = certify(issuer ?? { key, name }, {
@@ -43,7 +43,7 @@ export function makeAuthority(name: string, nowMs: number, issuer?: Certified): 
     nowMs,
     days: authorityDays,
     extensions: [
-      // A root may have authorities below it, which have none.
+      // A root may sign intermediates; an intermediate has a path length of zero.
       extension('2.5.29.19', der.sequence(der.boolean(true), ...(issuer ? [zero] : [])), true),
       // keyCertSign and cRLSign
       extension('2.5.29.15', der.bits(Uint8Array.of(0b0000_0110), 1), true),
@@ -52,7 +52,7 @@ export function makeAuthority(name: string, nowMs: number, issuer?: Certified): 
   return { certificate: signed, key };
 }
 
-/** Issues the certificate of a node, an operator or a user, with a new key. */
+/** Issues a certificate with a new P-256 key to a node, operator or user. */
 export function issue(issuer: Certified, options: IssueOptions): Certified {
   const { identity, hosts = [], nowMs, days } = options;
   const key = makeKey();
@@ -76,16 +76,17 @@ export function issue(issuer: Certified, options: IssueOptions): Certified {
   return { certificate, key };
 }
 
-/** The key of an authority as text, encrypted with a passphrase. */
+/** Exports a private key as PKCS #8 PEM, encrypted with a passphrase. */
 export function encryptKey(key: KeyObject, passphrase: string): string {
   return key.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase }).toString();
 }
 
+/** Exports a private key as unencrypted PKCS #8 PEM. */
 export function keyText(key: KeyObject): string {
   return key.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-/** Undefined when the passphrase is wrong. */
+/** Reads a key written by `encryptKey`. Returns undefined if the passphrase is wrong. */
 export function decryptKey(text: string, passphrase: string): KeyObject | undefined {
   try {
     return createPrivateKey({ key: text, passphrase });
@@ -137,7 +138,10 @@ function makeKey(): KeyObject {
   return generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 }
 
-/** 128 random bits, of which the first is set so that every number is as long. */
+/**
+ * Returns 16 random bytes. The top two bits are fixed, so that all serial numbers are positive and
+ * equally long.
+ */
 function serialNumber(): Uint8Array {
   const bytes = randomBytes(16);
   bytes[0] = 0x40 | (bytes[0]! & 0x3f);

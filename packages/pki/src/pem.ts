@@ -1,7 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import { readContent, readSequence, unlessMalformed } from './der-reader.ts';
 
-/** All certificates in a text. Undefined if there is none, or one is damaged or cut short. */
+/**
+ * Parses all certificates in a PEM text. Returns undefined if there are none, or if one is damaged or
+ * truncated.
+ */
 export function readCertificates(text: string): X509Certificate[] | undefined {
   try {
     return blocksOf(text, 'CERTIFICATE')?.map((bytes) => new X509Certificate(bytes));
@@ -11,8 +14,9 @@ export function readCertificates(text: string): X509Certificate[] | undefined {
 }
 
 /**
- * The serial numbers in revocation lists (RFC 5280), as `X509Certificate` writes them. Signatures and dates are not
- * looked at: the file is trusted like the authorities beside it, and one that expired must not stop a cluster.
+ * Returns the serial numbers in certificate revocation lists (RFC 5280), in the format of
+ * `X509Certificate`. Signatures and dates are not checked: the file is as trusted as the CA certificates
+ * in the same folder, and an expired list must not stop a cluster.
  */
 export function readRevokedSerials(text: string): string[] | undefined {
   return unlessMalformed(() =>
@@ -28,7 +32,7 @@ export function readRevokedSerials(text: string): string[] | undefined {
   );
 }
 
-/** A serial number in hexadecimal digits, without the colons and zero bytes that some programs print. */
+/** Normalizes a hexadecimal serial number: upper case, without colons and leading zero bytes. */
 export function normalSerial(digits: string): string {
   return digits
     .replaceAll(':', '')

@@ -2,12 +2,14 @@ import type { X509Certificate } from 'node:crypto';
 import * as der from './der.ts';
 import { MalformedDer, readContent, readSequence, unlessMalformed } from './der-reader.ts';
 
-/** What the extensions of ThemisDB say about the holder of a certificate. An absent one sets no limit. */
+/**
+ * The restrictions in ThemisDB's own certificate extensions. An absent extension imposes no restriction.
+ */
 export interface Profile {
   /** The shards that a node may hold. */
   readonly shards?: readonly string[] | undefined;
   readonly datacenter?: string | undefined;
-  /** The first and last token that a node may hold, as 16 hexadecimal digits. */
+  /** The first and last ring token that a node may hold, as 16 hexadecimal digits. */
   readonly tokenRangeStart?: string | undefined;
   readonly tokenRangeEnd?: string | undefined;
   readonly capabilities?: readonly string[] | undefined;
@@ -16,16 +18,19 @@ export interface Profile {
 
 export const nodeProfile = { role: 'node', capabilities: ['read', 'write', 'replicate'] } as const;
 
-/** Elections decide who is primary, so the last two mean the same as `node`. */
+/** `primary` and `replica` are synonyms of `node`, because elections decide which node leads. */
 const nodeRoles = ['node', 'router', 'manager', 'primary', 'replica'];
 
-/** The number in `shard-002` or `shard_002`; NaN for other texts. */
+/** Returns the number in `shard-002` or `shard_002`, or NaN for any other text. */
 export function shardNumberOf(name: string): number {
   return Number(/^shard[-_]0*([1-9]\d{0,3})$/.exec(name)?.[1]);
 }
 
-/** Why no node can work under this profile, if that is so. A limit that cannot be understood is not ignored. */
-export function faultOfNode(profile: Profile): string | undefined {
+/**
+ * Returns the reason why a node cannot run with this profile, if any. An unrecognized restriction is an
+ * error.
+ */
+export function nodeProfileError(profile: Profile): string | undefined {
   const {
     role = 'node',
     capabilities,
@@ -34,7 +39,7 @@ export function faultOfNode(profile: Profile): string | undefined {
     tokenRangeEnd: last,
   } = profile;
   if (!nodeRoles.includes(role)) return `its role is ${role}; allowed: ${nodeRoles.join(', ')}`;
-  // Any member may be elected, and then reads, writes and replicates.
+  // Any member may become the leader, so it needs to read, write and replicate.
   const needed = role === 'router' ? ['read'] : nodeProfile.capabilities;
   const missing = needed.find((one) => capabilities?.includes(one) === false);
   if (missing !== undefined)
@@ -45,7 +50,10 @@ export function faultOfNode(profile: Profile): string | undefined {
   return first && last && first > last ? 'its range of tokens ends before it begins' : undefined;
 }
 
-/** The enterprise number for examples (RFC 5612), until the project has its own. */
+/**
+ * The private enterprise number reserved for documentation (RFC 5612), used until the project has its
+ * own.
+ */
 const arc = '1.3.6.1.4.1.32473.7';
 
 interface Codec {
@@ -95,8 +103,8 @@ export function profileExtensions(profile: Profile): der.Der[] {
 }
 
 /**
- * Reads the URIs and the profile of a node's or person's certificate. Undefined if it can sign other
- * certificates, cannot sign at all, or has extensions that are malformed, doubled, or critical and unknown.
+ * Reads the URIs and profile of a leaf certificate. Returns undefined if it is a CA certificate, cannot
+ * sign, or has extensions that are malformed, duplicated, or critical and unknown.
  */
 export function readLeaf(
   certificate: X509Certificate,
@@ -130,7 +138,7 @@ function extensionsOf({ raw }: X509Certificate): Map<string, Buffer> {
     const parts = readSequence(whole);
     const id = parts[0]?.whole.toString('hex') ?? '';
     const isCritical = parts.length === 3 && parts[1]!.content[0] !== 0;
-    if (out.has(id)) throw new MalformedDer('an extension is doubled');
+    if (out.has(id)) throw new MalformedDer('an extension is duplicated');
     if (isCritical && !mayBeCritical.includes(id)) {
       throw new MalformedDer('a critical extension is unknown');
     }

@@ -1,13 +1,13 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 /**
- * XAES-256-GCM (C2SP): AES-256-GCM with nonces of 24 bytes, so that random ones never repeat, however much
- * is encrypted under one key.
+ * XAES-256-GCM (C2SP) is AES-256-GCM with 24-byte nonces, which are long enough to be chosen at random
+ * without collisions.
  */
 export const nonceBytes = 24;
 export const tagBytes = 16;
 
-/** The ciphertext, followed by the tag of 16 bytes. */
+/** Returns the ciphertext followed by the 16-byte authentication tag. */
 export function encrypt(
   key: Uint8Array,
   nonce: Uint8Array,
@@ -18,7 +18,7 @@ export function encrypt(
   return Buffer.concat([cipher.update(text), cipher.final(), cipher.getAuthTag()]);
 }
 
-/** Throws if key, nonce, context or a byte of `sealed` differ from those of `encrypt`. */
+/** Throws if the key, nonce, context or any byte of `sealed` differs from the call to `encrypt`. */
 export function decrypt(
   key: Uint8Array,
   nonce: Uint8Array,
@@ -37,7 +37,10 @@ export function decrypt(
   return Buffer.concat([cipher.update(sealed.subarray(0, end)), cipher.final()]);
 }
 
-/** The key for the first half of a nonce: two blocks of CMAC, as NIST SP 800-108r1 counts them. */
+/**
+ * Derives a key from the first half of the nonce, with two CMAC blocks in counter mode (NIST SP
+ * 800-108r1).
+ */
 function keyFor(key: Uint8Array, nonce: Uint8Array): Uint8Array {
   const aes = createCipheriv('aes-256-ecb', key, null).setAutoPadding(false);
   const mask = doubled(aes.update(new Uint8Array(16)));
@@ -50,7 +53,7 @@ function keyFor(key: Uint8Array, nonce: Uint8Array): Uint8Array {
   return aes.update(blocks);
 }
 
-/** Twice the number in GF(2^128). */
+/** Multiplies by two in GF(2^128). */
 function doubled(block: Uint8Array): Uint8Array {
   const out = new Uint8Array(16);
   let carry = 0;

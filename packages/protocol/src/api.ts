@@ -9,7 +9,7 @@ import type { Model } from './names.ts';
 /** Names an entity in a body: a URN, or `collection/key`. */
 export type EntityReference = string;
 
-/** RFC 9457 problem document: every answer of status 400 and above. */
+/** RFC 9457 problem document: the body of every response with status 400 or above. */
 export interface Problem {
   /** `urn:themis:error:CODE`. */
   readonly type: string;
@@ -31,7 +31,7 @@ export interface ErrorBody {
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** System attributes of the version a write made, or removed. */
+/** The system attributes of the version that a write created or removed. */
 export interface EntityMeta {
   readonly _key: string;
   readonly _id: string;
@@ -40,10 +40,10 @@ export interface EntityMeta {
 }
 
 /**
- * Answer to PUT, PATCH, DELETE and POST of one entity. `new` and `old` are there when the query
- * parameters `return_new`, `return_old` ask for them.
+ * The response to PUT, PATCH, DELETE and POST of one entity. `new` and `old` are present if the query
+ * parameters `return_new` and `return_old` request them.
  */
-export interface WriteAnswer extends EntityMeta {
+export interface WriteResponse extends EntityMeta {
   readonly _old_rev?: string;
   readonly new?: ValueObject;
   readonly old?: ValueObject;
@@ -57,27 +57,30 @@ export type BatchGetResult =
   | { readonly ref: EntityReference; readonly entity: ValueObject }
   | { readonly ref: EntityReference; readonly error: ErrorBody };
 
-/** In the order of the request. */
-export interface BatchGetAnswer {
+/** The results are in the order of the request. */
+export interface BatchGetResponse {
   readonly results: readonly BatchGetResult[];
   readonly found: number;
   readonly failed: number;
 }
 
 export interface BatchPutItem {
-  /** The entity to write; or `collection` alone, and the key is that of `entity`, or made. */
+  /** The entity to write. If only `collection` is given, the key is taken from `entity` or generated. */
   readonly ref?: EntityReference;
   readonly collection?: string;
   readonly entity: ValueObject;
-  /** put: create or replace (default); insert: KEY_EXISTS when there; replace, update: ENTITY_NOT_FOUND when not. */
+  /**
+   * `put` (default) creates or replaces. `insert` fails with KEY_EXISTS if the entity exists; `replace`
+   * and `update` fail with ENTITY_NOT_FOUND if it does not.
+   */
   readonly mode?: 'put' | 'insert' | 'replace' | 'update';
-  /** The current `_rev`, else PRECONDITION_FAILED. */
+  /** The expected `_rev`. The item fails with PRECONDITION_FAILED if the current one differs. */
   readonly if_match?: string;
 }
 
 export interface BatchPutRequest {
   readonly items: readonly BatchPutItem[];
-  /** True: one failure and nothing is written. False (default): what can be written is. */
+  /** If true, any failure rejects the whole batch. By default, the valid items are written. */
   readonly atomic?: boolean;
 }
 
@@ -88,13 +91,13 @@ export interface BatchDeleteRequest {
   readonly atomic?: boolean;
 }
 
-/** `created` is set where a write made a new entity. */
+/** `created` is set if the write created a new entity. */
 export type BatchWriteResult =
   | (EntityMeta & { readonly _old_rev?: string; readonly created?: boolean })
   | { readonly ref?: string; readonly error: ErrorBody };
 
-/** One transaction for all that did not fail; `results` in the order of the request. */
-export interface BatchWriteAnswer {
+/** All successful items are committed in one transaction. `results` is in the order of the request. */
+export interface BatchWriteResponse {
   readonly results: readonly BatchWriteResult[];
   readonly written: number;
   readonly failed: number;
@@ -102,7 +105,7 @@ export interface BatchWriteAnswer {
 
 export interface QueryRequestBody {
   readonly query: string;
-  /** Values of `@name` under `name`, collections of `@@name` under `@name`. */
+  /** Bind parameters: the key `name` binds `@name`, and the key `@name` binds the collection `@@name`. */
   readonly params?: Readonly<Record<string, Value>>;
   readonly options?: QueryOptionsBody;
 }
@@ -119,7 +122,7 @@ export interface QueryOptionsBody {
   readonly failOnWarning?: boolean;
   readonly maxWarningCount?: number;
   readonly profile?: boolean;
-  /** Keep the result, and use a kept one while nothing that it was computed from has changed. */
+  /** Cache the result, and reuse a cached result as long as its source data is unchanged. */
   readonly cache?: boolean;
   /** A version timestamp (16 hexadecimal digits), milliseconds since 1970, or an ISO 8601 date. */
   readonly asOf?: string | number;
@@ -129,8 +132,8 @@ export interface QueryOptionsBody {
   readonly optimizer?: { readonly rules?: readonly string[] };
 }
 
-/** Answer to POST /query/aql and POST /cursor/{id}. `cursor` is present while `has_more` is true. */
-export interface QueryAnswer {
+/** The response to POST /query/aql and POST /cursor/{id}. `cursor` is present while `has_more` is true. */
+export interface QueryResponse {
   readonly results: readonly Value[];
   readonly has_more: boolean;
   readonly cursor?: string;
@@ -153,7 +156,7 @@ export interface QueryStatsBody {
   readonly executionTimeMs: number;
   readonly peakMemoryUsage: number;
   readonly planCached: boolean;
-  /** Only where the option `cache` was given. `bypass`: this result cannot be kept. */
+  /** Present only if the option `cache` was set. `bypass` means that the result is not cacheable. */
   readonly resultCache?: 'hit' | 'miss' | 'bypass';
   readonly fullCount?: number;
 }
@@ -165,12 +168,12 @@ export interface QueryWarningBody {
 }
 
 /**
- * A line of an answer asked for with `Accept: application/x-ndjson`: any number of rows, then one
- * `end` or `error`. An answer without either was cut off.
+ * A line of a response to `Accept: application/x-ndjson`: any number of rows, then one
+ * `end` or `error`. A response that has neither is incomplete.
  */
 export type QueryStreamLine =
   | { readonly row: Value }
-  | { readonly end: Omit<QueryAnswer, 'results' | 'has_more' | 'cursor'> }
+  | { readonly end: Omit<QueryResponse, 'results' | 'has_more' | 'cursor'> }
   | { readonly error: Problem };
 
 export interface RunningQueryBody {
@@ -185,7 +188,7 @@ export interface RunningQueryBody {
   readonly state: 'running' | 'killed';
 }
 
-/** As declared: the body of POST /collections. */
+/** A collection definition: the body of POST /collections. */
 export interface CollectionSpecBody {
   readonly name: string;
   readonly model?: Model;
@@ -202,19 +205,19 @@ export interface CollectionSpecBody {
 
 export interface EncryptionBody {
   /**
-   * By the name of an attribute, how it can be searched by index: for equal values, beginnings or ranges. `*` stands for all
-   * attributes that are not named.
+   * The kinds of index search that each encrypted attribute supports: equality, prefix or range. `*`
+   * matches all other attributes.
    */
   readonly fields: Readonly<Record<string, readonly EncryptedSearch[]>>;
   /** With `client` the server has no key, and refuses plaintext. Default `server`. */
   readonly keys?: 'server' | 'client' | undefined;
 }
 
-/** What a collection of model `vector` holds. */
+/** The vector attribute of a collection with model `vector`. */
 export interface VectorSpecBody {
   /** The attribute with the vectors; default `embedding`. */
   readonly field?: string;
-  /** How many numbers each vector has. */
+  /** The length of each vector. */
   readonly dimension: number;
   /** `cosine` (default), `l2` or `innerProduct`. */
   readonly metric?: string;
@@ -246,7 +249,7 @@ export interface CollectionBody extends CollectionSpecBody {
   readonly model: Model;
   readonly type: 'document' | 'edge';
   readonly indexes: readonly IndexBody[];
-  /** Estimated, cheap; `?count=exact` on GET /collections/{name} counts. */
+  /** An estimate. GET /collections/{name}?count=exact returns the exact count. */
   readonly count: number;
   readonly schemaVersion: number;
 }
@@ -270,9 +273,9 @@ export interface GraphBody extends GraphSpecBody {
   readonly orphanCollections: readonly string[];
 }
 
-/** Where and how far a walk or search over a graph may go. */
-export interface GraphPlaceBody {
-  /** A named graph; without it the edge collections of `edges`, or all there are. */
+/** The edges that a traversal or path search may follow. */
+export interface GraphVisitBody {
+  /** A named graph. Default: the edge collections in `edges`, or else all edge collections. */
   readonly graph?: string;
   readonly edges?: readonly string[];
   /** An edge collection, or a value of the attribute `type` of edges: only such edges are followed. */
@@ -281,62 +284,68 @@ export interface GraphPlaceBody {
   readonly direction?: 'outbound' | 'inbound' | 'any';
 }
 
-export interface TraverseRequest extends GraphPlaceBody {
+export interface TraverseRequest extends GraphVisitBody {
   readonly start: EntityReference;
-  /** Edges from the start; default 3. */
+  /** Maximum number of edges from the start; default 3. */
   readonly max_depth?: number;
-  /** `entities`: the documents of the nodes; `paths`: a shortest way to each. */
+  /** `entities` adds the document of each node; `paths` adds a shortest path to each. */
   readonly include?: readonly ('entities' | 'paths')[];
-  /** Nodes in one answer; default 1000. */
+  /** Maximum number of nodes to return; default 1000. */
   readonly limit?: number;
 }
 
-/** Each node once, near ones first, without the start. `entities` and `paths` are in their order. */
-export interface TraverseAnswer {
+/** Lists each node once, nearest first, excluding the start. `entities` and `paths` have the same order. */
+export interface TraverseResponse {
   readonly nodes: readonly string[];
-  /** There are more nodes than `limit`. */
+  /** Whether `limit` cut off further nodes. */
   readonly has_more: boolean;
   readonly entities?: readonly ValueObject[];
   readonly paths?: readonly GraphPathBody[];
   readonly warnings: readonly QueryWarningBody[];
 }
 
-export interface ShortestPathRequest extends GraphPlaceBody {
+export interface ShortestPathRequest extends GraphVisitBody {
   readonly start: EntityReference;
   readonly target: EntityReference;
-  /** Attribute with the weight of an edge; without it every edge counts 1. */
+  /** The attribute that holds the weight of an edge. By default, every edge has weight 1. */
   readonly weight?: string;
-  /** Paths wanted at most, by rising weight; default 1. */
+  /** Maximum number of paths, in order of increasing weight; default 1. */
   readonly k?: number;
 }
 
-export interface ShortestPathAnswer {
+export interface ShortestPathResponse {
   readonly paths: readonly (GraphPathBody & { readonly weight: number })[];
   readonly warnings: readonly QueryWarningBody[];
 }
 
-/** URNs, from the start on. */
+/** A path as URNs, beginning at the start node. */
 export interface GraphPathBody {
   readonly nodes: readonly string[];
   readonly edges: readonly string[];
 }
 
-/** A search for the entities whose vectors are nearest to one. */
+/** A nearest-neighbor search. */
 export interface VectorSearchRequest {
   readonly embedding: readonly number[];
-  /** May be left out where only one vector index fits. */
+  /** Optional if only one vector index matches. */
   readonly collection?: string;
-  /** The attribute with the vectors; may be left out where only one vector index fits. */
+  /** The vector attribute. Optional if only one vector index matches. */
   readonly field?: string;
-  /** How many entities; default 10. */
+  /** Number of results; default 10. */
   readonly k?: number;
-  /** What entities must have: `{"lang": "de", "year": {"gte": 2020}}`, with eq, ne, gt, gte, lt, lte, in. */
+  /**
+   * Conditions on attributes, such as `{"lang": "de", "year": {"gte": 2020}}`. Operators: eq, ne, gt,
+   * gte, lt, lte, in.
+   */
   readonly filter?: ValueObject;
-  /** The share of the true nearest to be found on average; 1 compares all vectors. Default 0.95. */
+  /**
+   * Target recall: the average fraction of the true nearest neighbors to find. 1 compares all vectors.
+   * Default 0.95.
+   */
   readonly recall?: number;
 }
 
-export interface VectorSearchAnswer {
+export interface VectorSearchResponse {
   /** Nearest first. */
   readonly results: readonly VectorHitBody[];
   readonly warnings: readonly QueryWarningBody[];
@@ -344,37 +353,37 @@ export interface VectorSearchAnswer {
 
 export interface VectorHitBody {
   readonly urn: string;
-  /** Higher is nearer: the cosine, the inner product, or for l2 1 / (1 + distance). */
+  /** Higher is more similar: the cosine, the inner product or, for l2, 1 / (1 + distance). */
   readonly score: number;
   readonly entity: ValueObject;
 }
 
-/** An analyzer of texts with a name: `{"name": "bigram", "type": "ngram", "properties": {"min": 2, "max": 2}}`. */
+/** A named text analyzer: `{"name": "bigram", "type": "ngram", "properties": {"min": 2, "max": 2}}`. */
 export interface AnalyzerBody {
   readonly name: string;
   readonly type: string;
   readonly properties?: ValueObject;
 }
 
-/** A search for the entities whose texts fit some words best. */
+/** A full-text search. */
 export interface FulltextSearchRequest {
-  /** Words as people type them: `solar "flat roof" panel* -wind`. */
+  /** The search text, with optional phrases, prefixes and exclusions: `solar "flat roof" panel* -wind`. */
   readonly query: string;
-  /** May be left out where only one collection has text indexes. */
+  /** Optional if only one collection has text indexes. */
   readonly collection?: string;
   /** The attributes to search; default: those with a text index. */
   readonly fields?: readonly string[];
   /** Whether an attribute must have all words (default) or any of them. */
   readonly match?: 'all' | 'any';
-  /** How many entities; default 10. */
+  /** Maximum number of results; default 10. */
   readonly limit?: number;
-  /** What entities must have: `{"lang": "de", "year": {"gte": 2020}}`, with eq, ne, gt, gte, lt, lte, in. */
+  /** Conditions on attributes, as in `VectorSearchRequest`. */
   readonly filter?: ValueObject;
-  /** Whether hits show what was found between `<em>` and `</em>`; default true. */
+  /** Whether to highlight matches with `<em>` and `</em>`; default true. */
   readonly highlight?: boolean;
 }
 
-export interface FulltextSearchAnswer {
+export interface FulltextSearchResponse {
   /** Best first. */
   readonly results: readonly FulltextHitBody[];
   readonly warnings: readonly QueryWarningBody[];
@@ -385,34 +394,34 @@ export interface FulltextHitBody {
   /** BM25; higher is better. */
   readonly score: number;
   readonly entity: ValueObject;
-  /** For each attribute searched, the part of its text with the most marks. */
+  /** For each searched attribute, the excerpt with the most matches. */
   readonly highlights?: Readonly<Record<string, Value>>;
 }
 
-/** A search by words and by meaning at once. */
+/** A hybrid search, which combines full-text and vector search. */
 export interface HybridSearchRequest {
-  /** Words as people type them. */
+  /** The search text. */
   readonly query: string;
-  /** The vector of the same question. */
+  /** The embedding of the search text. */
   readonly embedding: readonly number[];
   readonly collection?: string;
-  /** The attributes with texts; default: those with a text index. */
+  /** The text attributes to search; default: those with a text index. */
   readonly fields?: readonly string[];
-  /** The attribute with the vectors; may be left out where only one vector index fits. */
+  /** The vector attribute. Optional if only one vector index matches. */
   readonly field?: string;
   /** Whether a text must have all words or any of them (default). */
   readonly match?: 'all' | 'any';
-  /** How many entities; default 10. */
+  /** Number of results; default 10. */
   readonly k?: number;
   /** As in `VectorSearchRequest`. */
   readonly filter?: ValueObject;
-  /** How rankings are joined: by ranks (default), or by scores scaled to 0…1. */
+  /** How the rankings are fused: by rank (default), or by scores normalized to 0…1. */
   readonly method?: 'rrf' | 'weighted';
-  /** How much words and vectors count; default [1, 1]. */
+  /** The weights of the text and vector rankings; default [1, 1]. */
   readonly weights?: readonly [words: number, vectors: number];
 }
 
-export interface HybridSearchAnswer {
+export interface HybridSearchResponse {
   /** Best first. */
   readonly results: readonly VectorHitBody[];
   readonly warnings: readonly QueryWarningBody[];
@@ -434,7 +443,7 @@ export interface IndexSpecBody {
   readonly geoJson?: boolean;
   /** Only for a text index: a name such as `text_de`, or a definition with `type` and `properties`. Default `text_en`. */
   readonly analyzer?: string | ValueObject;
-  /** Settings of one type. A vector index has `dimension`, and `metric`: `cosine`, `l2` or `innerProduct`. */
+  /** Type-specific settings. A vector index has `dimension`, and `metric`: `cosine`, `l2` or `innerProduct`. */
   readonly params?: ValueObject;
 }
 
@@ -446,17 +455,20 @@ export interface IndexBody extends IndexSpecBody {
   readonly entries: number;
   /** Distinct keys divided by entries; 1 is unique. */
   readonly selectivity: number;
-  /** How an index in memory (vector) stands at the node that answers. */
-  readonly resident?: ResidentIndexBody;
+  /** The state of an in-memory index on the responding node. */
+  readonly inMemory?: InMemoryIndexBody;
 }
 
-export interface ResidentIndexBody {
-  /** Searches wait ten seconds at most while it is `loading`, and end with INDEX_OVER_MEMORY when it is `over-memory`. */
+export interface InMemoryIndexBody {
+  /**
+   * Searches wait up to ten seconds while the index is `loading`, and fail with INDEX_MEMORY_EXCEEDED if
+   * it is `over-memory`.
+   */
   readonly state: 'loading' | 'ready' | 'over-memory';
   readonly entities: number;
-  /** How many there will be once it is loaded, roughly. */
+  /** The estimated number of entities once the index is fully loaded. */
   readonly expected: number;
-  /** Entities that searches compare one by one, until the index has taken them in. */
+  /** Entities that are not indexed yet, which searches compare by brute force. */
   readonly waiting: number;
   readonly bytes: number;
 }
@@ -464,13 +476,13 @@ export interface ResidentIndexBody {
 export interface TransactionBeginRequest {
   readonly isolation?: 'serializable' | 'snapshot';
   readonly read_only?: boolean;
-  /** Idle time after which it is rolled back. */
+  /** Idle time after which the transaction is rolled back. */
   readonly timeout_ms?: number;
-  /** Id of an attempt that ended in WRITE_CONFLICT: the new one gets right of way. */
+  /** Id of an attempt that failed with WRITE_CONFLICT. The new attempt gets retry priority. */
   readonly retry_of?: string;
 }
 
-export interface TransactionAnswer {
+export interface TransactionResponse {
   readonly id: string;
   /** `unknown`: a commit was started, and it is not known whether it succeeded. */
   readonly state: 'open' | 'committed' | 'rolled-back' | 'expired' | 'lost' | 'unknown';
@@ -483,11 +495,11 @@ export interface TransactionAnswer {
   readonly commit_timestamp?: string;
 }
 
-export interface ChangefeedAnswer {
+export interface ChangefeedResponse {
   readonly changes: readonly ChangeBody[];
   /** Pass it as `after` to continue, even if `changes` is empty. */
   readonly next: string;
-  /** True if more changes may follow `next` already; false if the answer is up to date. */
+  /** True if more changes may already follow `next`; false if the client has caught up. */
   readonly has_more: boolean;
 }
 
@@ -502,8 +514,8 @@ export interface ChangeBody {
   readonly previous_rev?: string;
 }
 
-/** Answer to POST /collections/{name}/import. */
-export interface ImportAnswer {
+/** The response to POST /collections/{name}/import. */
+export interface ImportResponse {
   readonly lines: number;
   readonly created: number;
   readonly updated: number;
@@ -538,9 +550,9 @@ export interface SeriesPutRequest {
   readonly points?: readonly PointBody[];
 }
 
-export interface SeriesPutAnswer {
+export interface SeriesPutResponse {
   readonly written: number;
-  /** Points older than the collection keeps them. `series` is absent where `points` were sent. */
+  /** Points that are older than the retention period. `series` is absent if the request used `points`. */
   readonly refused: readonly {
     readonly series?: number;
     readonly point: number;
@@ -548,24 +560,24 @@ export interface SeriesPutAnswer {
   }[];
 }
 
-/** Which points a request is about. */
+/** Selects the points that a request applies to. */
 export interface SeriesPlaceBody {
   readonly collection: string;
-  /** Series with these tags, whatever others they have; a list means any of its values. */
+  /** Selects the series that have at least these tags. A list matches any of its values. */
   readonly tags?: Readonly<Record<string, TagValue | readonly TagValue[]>>;
   readonly from?: TimeBody;
-  /** The first time after the range. */
+  /** The end of the range (exclusive). */
   readonly to?: TimeBody;
 }
 
 export interface SeriesQueryRequest extends SeriesPlaceBody {
-  /** Points of each series; default 1000. */
+  /** Maximum number of points per series; default 1000. */
   readonly limit?: number;
   /** Which points `limit` keeps. Default `first`. */
   readonly keep?: 'first' | 'last';
 }
 
-export interface SeriesQueryAnswer {
+export interface SeriesQueryResponse {
   readonly series: readonly {
     readonly tags: Readonly<Record<string, TagValue>>;
     readonly times: readonly number[];
@@ -580,14 +592,14 @@ export interface SeriesAggregateRequest extends SeriesPlaceBody {
   readonly every?: string | number;
   /** avg, min, max, sum, count, first, last, stddev, increase, rate, median, or p and a number, as in p99. */
   readonly functions: readonly string[];
-  /** Tags that make groups of series. Default: each series for itself. */
+  /** The tags by which series are grouped. Default: one group per series. */
   readonly by?: readonly string[];
-  /** What stands in buckets without points. Default `none`: they are left out. */
+  /** How to fill buckets without points. Default `none`: they are omitted. */
   readonly fill?: 'none' | 'null' | 'previous' | 'linear' | number;
 }
 
 /** For each group its tags, the starts of its buckets, and a column for each function. */
-export interface SeriesAggregateAnswer {
+export interface SeriesAggregateResponse {
   readonly series: readonly {
     readonly tags: Readonly<Record<string, TagValue>>;
     readonly times: readonly number[];
@@ -595,9 +607,9 @@ export interface SeriesAggregateAnswer {
   }[];
 }
 
-/** Which node leads the shard of each token. */
-export interface ShardMapAnswer {
-  /** Equal to the header X-Themis-Shard-Map for as long as the map holds. */
+/** The shard and leader of each ring token range. */
+export interface ShardMapResponse {
+  /** Equals the header X-Themis-Shard-Map as long as the map is current. */
   readonly version: string;
   /** In ascending order; a range ends where the next begins. */
   readonly ranges: readonly {

@@ -6,7 +6,7 @@ export const millisPerMinute = 60_000;
 export const millisPerHour = 3_600_000;
 export const millisPerDay = 86_400_000;
 
-/** 0000-01-01T00:00:00.000Z and 9999-12-31T23:59:59.999Z: what AQL takes for dates. */
+/** The range of AQL dates: 0000-01-01T00:00:00.000Z to 9999-12-31T23:59:59.999Z. */
 export const instantMin = -62_167_219_200_000;
 export const instantMax = 253_402_300_799_999;
 
@@ -25,7 +25,7 @@ export interface CivilTime {
   readonly millisecond: number;
 }
 
-/** Days since 1970-01-01. Days past the end of the month run on into the next. */
+/** Days since 1970-01-01. Days past the end of the month overflow into the next month. */
 export function daysFromCivil(date: CivilDate): number {
   // Years begin in March here, so that the leap day is the last of the year.
   const year = date.month <= 2 ? date.year - 1 : date.year;
@@ -117,7 +117,7 @@ export function isoWeek(instant: number): IsoWeek {
   return { week: Math.floor((thursday - first) / 7) + 1, year };
 }
 
-/** Moves by whole months; the day stays, and runs on where the month has no such day. */
+/** Adds whole months. The day is kept, and overflows into the next month if it does not exist. */
 export function addMonths(date: CivilDate, months: number): CivilDate {
   const index = date.year * 12 + (date.month - 1) + months;
   const year = Math.floor(index / 12);

@@ -14,8 +14,9 @@ const dateText =
   /^[ \t\r\n]*\+?(\d+)(?:-(\d{1,2})(?:-(\d{1,2}))?)?(?:[T ](\d{1,2}):(\d{1,2})(?::(\d{1,2})(?:\.(\d+))?)?)?(?:[zZ]|([+-])(\d{1,2}):(\d{1,2}))?[ \t\r\n]*$/;
 
 /**
- * Milliseconds since 1970 of an ISO 8601 date, or undefined. February 31st is taken, as March 2nd or
- * 3rd, because ArangoDB takes it.
+ * Parses an ISO 8601 date to milliseconds since 1970, or returns undefined. As in ArangoDB, February
+ * 31st is
+ * accepted and means March 2nd or 3rd.
  */
 export function tryParseDate(text: string): number | undefined {
   const match = dateText.exec(text);
@@ -43,7 +44,7 @@ export function tryParseDate(text: string): number | undefined {
 export interface IsoDuration {
   readonly months: number;
   readonly days: number;
-  /** Hours and all that is smaller: lengths of time, whatever the clocks do. */
+  /** Hours, minutes and seconds: elapsed time, unaffected by daylight saving changes. */
   readonly millis: number;
 }
 

@@ -7,13 +7,14 @@ export type Entity<T = Record<string, unknown>> = T & {
 };
 
 /**
- * A document as it is written to a collection of `T`: a whole `T`; `_key` names it, or one is made. A
- * collection without a type takes every object.
+ * A document to write to a collection of `T`: a complete `T` with an optional `_key`, which is generated
+ * if absent.
+ * An untyped collection accepts any object.
  */
 export type DocumentInput<T extends object = Record<string, unknown>> =
   (Readonly<T> & { readonly _key?: string | undefined }) | AnyObject<T>;
 
-/** What is merged into a document: any part of a `T`. */
+/** A patch to merge into a document: any part of a `T`. */
 export type PatchInput<T extends object = Record<string, unknown>> =
   Readonly<Partial<T>> | AnyObject<T>;
 

@@ -1,16 +1,17 @@
 /**
- * An encrypted value is stored as an object with the ciphertext, and a token for each way in which an index can
- * find it. Null is not encrypted.
+ * An encrypted value is stored as an object that holds the ciphertext and one search token for each
+ * supported kind
+ * of index search. Null is not encrypted.
  */
 export const ciphertextName = '$encrypted';
 export const tokenNames = { equality: '$eq', prefix: '$prefix', range: '$range' } as const;
 
 export type EncryptedSearch = keyof typeof tokenNames;
 
-/** In the place of a name: all attributes that are not named. */
+/** The wildcard for all attributes that are not listed by name. */
 export const otherAttributes = '*';
 
-/** They say where an entity is, or follow from that. */
+/** Never encrypted, because they locate the entity or are derived from its location. */
 const systemAttributes = ['_key', '_from', '_to', '_id', '_rev', '_urn'];
 
 /** How an attribute can be searched if it is encrypted; undefined if it is not. */

@@ -5,7 +5,10 @@ export interface EntityId {
   readonly key: string;
 }
 
-/** Undefined when `text` has no collection. Keys may hold slashes, names of collections do not. */
+/**
+ * Splits an `_id` at its first slash, since only keys may contain slashes. Returns undefined if `text`
+ * has no collection.
+ */
 export function splitEntityId(text: string): EntityId | undefined {
   const slash = text.indexOf('/');
   if (slash <= 0) return undefined;

@@ -31,13 +31,13 @@ test('a code this version does not know keeps its name and gets its kind from th
 });
 
 describe('the failure of one item among many', () => {
-  test('is not what a defect is passed off as', () => {
+  test('does not hide a bug', () => {
     expect(() => itemErrorToBody(new Error('x'))).toThrow('x');
     expect(() => itemErrorToBody(themisError('STORE_FAILED', { message: 'y' }))).toThrow('y');
     expect(itemErrorToBody(themisError('KEY_EXISTS', { message: 'z' })).code).toBe('KEY_EXISTS');
   });
 
-  test('says which item it is about where it refuses all', () => {
+  test('names the item that failed an atomic batch', () => {
     const error = atItem(themisError('KEY_EXISTS', { message: 'z' }), 3);
     expect(error).toMatchObject({ message: 'item 3: z', details: { index: 3 } });
   });

@@ -2,7 +2,7 @@ import { isThemisError, ThemisError, type ErrorKind } from '@themisdb/base';
 import type { ErrorBody, Problem } from './api.ts';
 import { errorSpec, isErrorCode, themisError } from './errors.ts';
 
-/** An error as it stands in answers: in a problem document, or as one item among many. */
+/** Converts an error to its JSON form, for a problem document or a batch item. */
 export function errorToBody(error: ThemisError): ErrorBody {
   return {
     code: error.code,
@@ -23,7 +23,7 @@ export function itemErrorToBody(error: unknown): ErrorBody {
   throw error;
 }
 
-/** The same error, telling which item of an all-or-nothing batch it is about. */
+/** Annotates an error with the index of the item that failed an atomic batch. */
 export function atItem(error: unknown, index: number): unknown {
   if (!isThemisError(error) || !isErrorCode(error.code)) return error;
   return themisError(error.code, {
@@ -35,8 +35,9 @@ export function atItem(error: unknown, index: number): unknown {
 }
 
 /**
- * The typed error of a body. A code that this version does not know keeps its name, and gets its kind
- * from the HTTP status.
+ * Converts the JSON form back to a typed error. A code that this version does not know is preserved, and
+ * its kind
+ * is derived from the HTTP status.
  */
 export function errorFromBody(body: ErrorBody, status = 400): ThemisError {
   return errorFromProblem({ error: body }, status);

@@ -1,86 +1,92 @@
 import { ThemisError, type ErrorKind, type TextPosition } from '@themisdb/base';
 
 /**
- * The error catalogue: every operating error a user can meet, once. HTTP answers, SDK error types and
- * the reference page are made from it. Codes are stable for ever; a message may change.
+ * An entry of the error catalog, which lists every operational error that a user can encounter. HTTP
+ * responses, the SDKs' error types and the reference page are generated from the catalog. Codes are stable;
+ * messages may change.
  */
 export interface ErrorSpec {
   readonly kind: ErrorKind;
-  /** HTTP status of the answer. */
+  /** HTTP status of the response. */
   readonly status: number;
-  /** The same request may succeed later, unchanged. */
+  /** Whether the same request may succeed if it is retried unchanged. */
   readonly retryable?: true;
-  /** The ArangoDB error number whose handling fits, for people who move over. */
+  /** The closest ArangoDB error number, for applications that migrate from ArangoDB. */
   readonly arango?: number;
-  /** One sentence: what it means and the way out. */
+  /** The text for the reference page: the cause and, if there is one, the remedy. */
   readonly meaning: string;
 }
 
-export const errorCatalogue = {
+export const errorCatalog = {
   // Requests
   BAD_REQUEST: {
     kind: 'invalid',
     status: 400,
     arango: 400,
-    meaning: 'The request is malformed; the message says where.',
+    meaning: 'The request is malformed. The message identifies the problem.',
   },
   BAD_JSON: {
     kind: 'invalid',
     status: 400,
     arango: 600,
-    meaning: 'The body is not valid JSON (RFC 8259); the position is given.',
+    meaning: 'The body is not valid JSON (RFC 8259). The error includes the position.',
   },
   BAD_UTF8: {
     kind: 'invalid',
     status: 400,
     arango: 600,
-    meaning: 'The text is not well-formed UTF-8, or holds a lone surrogate.',
+    meaning: 'The text is not well-formed UTF-8, or contains a lone surrogate.',
   },
   NUMBER_OUT_OF_RANGE: {
     kind: 'invalid',
     status: 400,
     arango: 1504,
     meaning:
-      'A number is past the doubles, or an integer beyond 64 bits that would lose digits; send it as a string.',
+      'A number exceeds the range of a double, or an integer needs more than 64 bits and would lose digits. Send it as a string.',
   },
   DUPLICATE_ATTRIBUTE: {
     kind: 'invalid',
     status: 400,
-    meaning: 'An object names the same attribute twice.',
+    meaning: 'An object contains the same attribute twice.',
   },
   UNKNOWN_FIELD: {
     kind: 'invalid',
     status: 400,
-    meaning: 'The request has a field the route does not know.',
+    meaning: 'The request contains a field that the route does not accept.',
   },
   INVALID_FIELD: {
     kind: 'invalid',
     status: 400,
     arango: 10,
-    meaning: 'A field has a value of the wrong type or outside its limits.',
+    meaning: 'A field has the wrong type, or its value is out of range.',
   },
   UNSUPPORTED_MEDIA_TYPE: {
     kind: 'invalid',
     status: 415,
-    meaning: 'The content type is not one the route reads.',
+    meaning: 'The route does not accept this content type.',
   },
   NOT_ACCEPTABLE: {
     kind: 'invalid',
     status: 406,
-    meaning: 'None of the formats asked for can be produced.',
+    meaning: 'The route cannot produce any of the formats in the Accept header.',
   },
-  BODY_TOO_LARGE: { kind: 'exhausted', status: 413, meaning: 'The body is larger than the limit.' },
+  BODY_TOO_LARGE: { kind: 'exhausted', status: 413, meaning: 'The body exceeds the size limit.' },
   LIMIT_EXCEEDED: {
     kind: 'invalid',
     status: 400,
-    meaning: 'A document or request goes beyond a limit named in the message.',
+    meaning: 'A document or request exceeds a limit. The message names the limit.',
   },
-  ROUTE_NOT_FOUND: { kind: 'not-found', status: 404, arango: 404, meaning: 'No such route.' },
+  ROUTE_NOT_FOUND: {
+    kind: 'not-found',
+    status: 404,
+    arango: 404,
+    meaning: 'No route matches the path.',
+  },
   METHOD_NOT_ALLOWED: {
     kind: 'invalid',
     status: 405,
     arango: 405,
-    meaning: 'The route does not take this method.',
+    meaning: 'The route does not support this HTTP method.',
   },
   REQUEST_TIMEOUT: {
     kind: 'timeout',
@@ -91,83 +97,84 @@ export const errorCatalogue = {
   REQUEST_CANCELLED: {
     kind: 'conflict',
     status: 410,
-    meaning: 'The caller gave the request up before it was finished.',
+    meaning: 'The client cancelled the request before it finished.',
   },
   TOO_MANY_REQUESTS: {
     kind: 'exhausted',
     status: 429,
     retryable: true,
-    meaning: 'Too much work at once; try again after the given time.',
+    meaning: 'The server is overloaded or a rate limit was reached. Retry after the given delay.',
   },
   HOST_NOT_ALLOWED: {
     kind: 'denied',
     status: 403,
-    meaning: 'The request came by a host name or origin this server does not answer to.',
+    meaning:
+      'The server does not allow the host name or origin of the request. See the settings `hosts` and `origins`.',
   },
   UNAUTHENTICATED: {
     kind: 'denied',
     status: 401,
     arango: 401,
-    meaning:
-      'The request has no valid credentials: log in again, or send an API key that exists and has not expired.',
+    meaning: 'The request has no valid credentials. Log in again, or send a valid API key.',
   },
   PERMISSION_DENIED: {
     kind: 'denied',
     status: 403,
     arango: 11,
-    meaning: 'The caller may not do this; the message names the permission that is missing.',
+    meaning: 'The caller lacks a required permission. The message names it.',
   },
   SIGNATURE_REQUIRED: {
     kind: 'denied',
     status: 403,
-    meaning: 'A secured cluster is changed only by requests that an operator has signed.',
+    meaning: 'A request that changes a secured cluster must be signed by an operator.',
   },
   SIGNATURE_INVALID: {
     kind: 'denied',
     status: 403,
     meaning:
-      'The signature does not fit the request, is too old, or its certificate does not count.',
+      'The signature does not match the request, has expired, or was made with an untrusted certificate.',
   },
   CAPABILITY_DENIED: {
     kind: 'denied',
     status: 403,
-    meaning: 'The certificate of the operator lacks a capability; the message names it.',
+    meaning: 'The operator certificate lacks a required capability. The message names it.',
   },
-  ORDER_REPEATED: {
+  REQUEST_REPLAYED: {
     kind: 'conflict',
     status: 409,
-    meaning: 'This signed order was accepted before, and is not carried out again.',
+    meaning: 'This signed request was already accepted and will not be executed again.',
   },
   USER_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1703,
-    meaning: 'No user or API key of this name.',
+    meaning: 'The user or API key does not exist.',
   },
   USER_EXISTS: {
     kind: 'conflict',
     status: 409,
     arango: 1702,
-    meaning: 'A user of this name exists.',
+    meaning: 'A user with this name already exists.',
   },
-  ROLE_NOT_FOUND: { kind: 'not-found', status: 404, meaning: 'No role of this name.' },
+  ROLE_NOT_FOUND: { kind: 'not-found', status: 404, meaning: 'The role does not exist.' },
   ROLE_IN_USE: {
     kind: 'conflict',
     status: 409,
-    meaning: 'A role cannot be removed while a user or an API key has it.',
+    meaning: 'A role cannot be removed while it is granted to a user or an API key.',
   },
   LAST_ADMIN: {
     kind: 'conflict',
     status: 409,
     meaning:
-      'Without this user nobody could manage users any more; make another administrator first.',
+      'The change would leave no user who can manage users. Create another administrator first.',
   },
 
   // Names and entities
   INVALID_URN: {
     kind: 'invalid',
     status: 400,
-    meaning: 'Not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}.',
+    meaning:
+      'The value is not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}.',
   },
   INVALID_NAME: {
     kind: 'invalid',
@@ -184,24 +191,24 @@ export const errorCatalogue = {
   MODEL_MISMATCH: {
     kind: 'invalid',
     status: 400,
-    meaning: 'The URN names another model than the collection has.',
+    meaning: 'The model in the URN differs from the model of the collection.',
   },
   NAMESPACE_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1228,
-    meaning: 'No such namespace.',
+    meaning: 'The namespace does not exist.',
   },
   NAMESPACE_MISMATCH: {
     kind: 'denied',
     status: 403,
-    meaning: 'The entity belongs to another namespace than the request.',
+    meaning: 'The entity is not in the namespace of the request.',
   },
   COLLECTION_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1203,
-    meaning: 'No such collection in the namespace.',
+    meaning: 'The collection does not exist in this namespace.',
   },
   INVALID_DOCUMENT: {
     kind: 'invalid',
@@ -213,101 +220,105 @@ export const errorCatalogue = {
     kind: 'invalid',
     status: 400,
     meaning:
-      'A point of a time series needs a time in milliseconds, a finite number as value, and tags that are strings, numbers or booleans.',
+      'A time series point needs a time in milliseconds, a finite numeric value, and tags that are strings, numbers or booleans.',
   },
   POINT_TOO_OLD: {
     kind: 'invalid',
     status: 400,
-    meaning: 'The point is older than the collection keeps points.',
+    meaning: 'The point is older than the retention period of the collection.',
   },
   COLLECTION_EXISTS: {
     kind: 'conflict',
     status: 409,
     arango: 1207,
-    meaning: 'A collection of that name exists already.',
+    meaning: 'A collection with this name already exists.',
   },
   GRAPH_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1924,
-    meaning: 'No such named graph in the namespace.',
+    meaning: 'The named graph does not exist in this namespace.',
   },
   GRAPH_EXISTS: {
     kind: 'conflict',
     status: 409,
     arango: 1925,
-    meaning: 'A graph of that name with another definition exists already.',
+    meaning: 'A graph with this name but a different definition already exists.',
   },
   INVALID_GRAPH: {
     kind: 'invalid',
     status: 400,
     arango: 1920,
-    meaning: 'The definition of the graph is wrong; the message says where.',
+    meaning: 'The graph definition is invalid. The message identifies the problem.',
   },
   INVALID_VECTOR: {
     kind: 'invalid',
     status: 400,
     arango: 10,
     meaning:
-      'A vector is not what it has to be: an array of finite numbers, as many as the index says, and for cosine not all zero.',
+      'A vector must be an array of finite numbers whose length is the dimension of the index. With the cosine metric, it must not be all zeros.',
   },
   INDEX_LOADING: {
     kind: 'unavailable',
     status: 503,
     retryable: true,
     meaning:
-      'An index is still being loaded into memory after a start, and the search has waited ten seconds for it. The details say how far it is.',
+      'An index is still being loaded into memory after startup, and the search gave up after ten seconds. The details report the progress.',
   },
-  INDEX_OVER_MEMORY: {
+  INDEX_MEMORY_EXCEEDED: {
     kind: 'exhausted',
     status: 507,
     arango: 32,
-    meaning:
-      'An index that lives in memory has no room for all entities, so it answers no searches.',
+    meaning: 'An in-memory index does not fit into its memory budget and cannot serve searches.',
   },
-  INDEX_NOT_FOUND: { kind: 'not-found', status: 404, arango: 1212, meaning: 'No such index.' },
+  INDEX_NOT_FOUND: {
+    kind: 'not-found',
+    status: 404,
+    arango: 1212,
+    meaning: 'The index does not exist.',
+  },
   INDEX_EXISTS: {
     kind: 'conflict',
     status: 409,
     arango: 1212,
-    meaning: 'An index of that name with another definition exists already.',
+    meaning: 'An index with this name but a different definition already exists.',
   },
   INVALID_INDEX: {
     kind: 'invalid',
     status: 400,
     arango: 10,
-    meaning: 'The index definition is wrong or of an unsupported kind.',
+    meaning: 'The index definition is invalid, or the index type is not supported.',
   },
   ANALYZER_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1202,
-    meaning: 'No such named analyzer in the namespace.',
+    meaning: 'The named analyzer does not exist in this namespace.',
   },
   ANALYZER_EXISTS: {
     kind: 'conflict',
     status: 409,
     arango: 10,
-    meaning: 'An analyzer of that name with another definition exists already.',
+    meaning: 'An analyzer with this name but a different definition already exists.',
   },
   INVALID_ANALYZER: {
     kind: 'invalid',
     status: 400,
     arango: 10,
     meaning:
-      'There is no such analyzer of texts, or its definition is wrong; the message says which there are.',
+      'The text analyzer is unknown, or its definition is invalid. The message lists the available analyzers.',
   },
   ENTITY_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1202,
-    meaning: 'No entity with that key.',
+    meaning: 'No entity has this key.',
   },
   KEY_EXISTS: {
     kind: 'conflict',
     status: 409,
     arango: 1210,
-    meaning: 'An entity with that _key exists already.',
+    meaning: 'An entity with this _key already exists.',
   },
   UNIQUE_VIOLATION: {
     kind: 'conflict',
@@ -319,7 +330,7 @@ export const errorCatalogue = {
     kind: 'conflict',
     status: 412,
     arango: 1200,
-    meaning: 'If-Match, If-None-Match or _rev does not fit the current version.',
+    meaning: 'The current version of the entity does not satisfy If-Match, If-None-Match or _rev.',
   },
   IMMUTABLE_ATTRIBUTE: {
     kind: 'invalid',
@@ -331,24 +342,25 @@ export const errorCatalogue = {
     status: 400,
     arango: 1233,
     meaning:
-      'An edge needs _from and _to of the form collection/key, in collections that its named graph connects.',
+      'An edge needs _from and _to of the form collection/key, and both collections must be allowed by its named graph.',
   },
   SCHEMA_VIOLATION: {
     kind: 'invalid',
     status: 400,
     arango: 1620,
-    meaning: 'The document does not follow the schema of its collection.',
+    meaning: 'The document does not conform to the schema of its collection.',
   },
   INVALID_SCHEMA: {
     kind: 'invalid',
     status: 400,
     arango: 1621,
-    meaning: 'The schema itself is wrong or uses an unsupported keyword.',
+    meaning: 'The schema is invalid or uses an unsupported keyword.',
   },
   FOREIGN_KEY_VIOLATION: {
     kind: 'conflict',
     status: 409,
-    meaning: 'A foreign key would point to nothing, or what is removed is still referenced.',
+    meaning:
+      'A foreign key refers to a row that does not exist, or the removed data is still referenced.',
   },
 
   // Transactions, idempotency, changes
@@ -357,13 +369,14 @@ export const errorCatalogue = {
     status: 409,
     retryable: true,
     arango: 1200,
-    meaning: 'Another transaction changed what this one read or wrote; run it again.',
+    meaning:
+      'A concurrent transaction changed data that this transaction read or wrote. Retry the transaction.',
   },
   TRANSACTION_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1655,
-    meaning: 'No such open transaction: it ended, expired or never was.',
+    meaning: 'The transaction has ended, has expired or never existed.',
   },
   TRANSACTION_ENDED: {
     kind: 'conflict',
@@ -377,95 +390,97 @@ export const errorCatalogue = {
     retryable: true,
     arango: 1654,
     meaning:
-      'The node that held the transaction is gone or leads no more: nothing of it was done; begin it again.',
+      'The node that held the transaction failed or lost its leadership. No changes were committed. Retry the transaction.',
   },
   TRANSACTION_TOO_LARGE: {
     kind: 'exhausted',
     status: 413,
     arango: 32,
-    meaning: 'The transaction holds more writes than allowed; split it.',
+    meaning: 'The writes of the transaction exceed the limit. Split it into smaller transactions.',
   },
   IDEMPOTENCY_MISMATCH: {
     kind: 'conflict',
     status: 409,
-    meaning: 'The idempotency key was used before with another request.',
+    meaning: 'The idempotency key was already used with a different request.',
   },
   SNAPSHOT_TOO_OLD: {
     kind: 'invalid',
     status: 400,
-    meaning: 'The moment asked for is before the start of retained history.',
+    meaning: 'The read timestamp is older than the retained history.',
   },
   SNAPSHOT_IN_FUTURE: {
     kind: 'invalid',
     status: 400,
-    meaning: 'The moment asked for has not happened yet.',
+    meaning: 'The read timestamp is in the future.',
   },
   CHANGES_TRIMMED: {
     kind: 'not-found',
     status: 410,
-    meaning: 'The changes after that token are no longer kept; read the data anew.',
+    meaning:
+      'The changes after this resume token are no longer retained. Reload the data and start a new feed.',
   },
   NOT_LEADER: {
     kind: 'unavailable',
     status: 503,
     retryable: true,
     meaning:
-      'The node does not lead the shard and the write was not done; try again, or ask the leader named.',
+      'This node is not the leader of the shard, and the write was not applied. Retry, or send the request to the leader named in the error.',
   },
   NO_LEADER: {
     kind: 'unavailable',
     status: 503,
     retryable: true,
     meaning:
-      'No leader of the shard could be reached in time; the request had no effect and may be repeated.',
+      'The leader of the shard could not be reached in time. The request had no effect and can be retried.',
   },
   METADATA_UNAVAILABLE: {
     kind: 'unavailable',
     status: 503,
     retryable: true,
     meaning:
-      'The metadata store failed or did not answer in time. Data is still served; changes of the topology have to wait.',
+      'The metadata store failed or timed out. Data is still served, but the topology cannot be changed.',
   },
   MEMBER_CHANGE_REFUSED: {
     kind: 'conflict',
     status: 409,
     meaning:
-      'The change of members would leave too few replicas, names an unknown one, or another is under way.',
+      'The membership change would leave too few replicas or names an unknown replica, or another change is in progress.',
   },
   MOVE_REFUSED: {
     kind: 'conflict',
     status: 409,
     meaning:
-      'Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a node is full or does not answer.',
+      'The token ranges cannot be moved: a shard is unknown, another move is in progress, or a node is full or unreachable.',
   },
   JOB_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
-    meaning: 'There is no job with this number; the last twenty are kept.',
+    meaning: 'No job has this number. Only the last twenty jobs are kept.',
   },
   METADATA_MISMATCH: {
     kind: 'conflict',
     status: 409,
     meaning:
-      'The metadata store was emptied or set back, or belongs to another cluster. Data is served, but the cluster cannot be changed.',
+      'The metadata store was emptied or rolled back, or belongs to another cluster. Data is still served, but the cluster cannot be changed.',
   },
-  REPLICA_FORGOTTEN: {
+  REPLICA_DATA_LOST: {
     kind: 'corruption',
     status: 500,
     meaning:
-      'The node lost its disk or was started on another one; remove it from the cluster and add it again.',
+      'The node lost its data or was started with a different disk. Remove it from the cluster and add it again.',
   },
   SNAPSHOT_GONE: {
     kind: 'unavailable',
     status: 503,
     retryable: true,
-    meaning: 'The state a replica wanted to fetch is not held any more; it asks for another.',
+    meaning:
+      'The snapshot that a replica requested is no longer available. The replica requests a new one.',
   },
   UNKNOWN_OUTCOME: {
     kind: 'unavailable',
     status: 503,
     meaning:
-      'The write may or may not have happened; read before writing again, or use an idempotency key.',
+      'The write may or may not have been committed. Check the data before retrying, or use an idempotency key.',
   },
 
   // AQL
@@ -473,20 +488,20 @@ export const errorCatalogue = {
     kind: 'invalid',
     status: 400,
     arango: 1501,
-    meaning: 'The query text is not AQL; the position is given.',
+    meaning: 'The query has a syntax error. The error includes the position.',
   },
   AQL_EMPTY: { kind: 'invalid', status: 400, arango: 1502, meaning: 'The query is empty.' },
   AQL_TOO_DEEP: {
     kind: 'invalid',
     status: 400,
     arango: 1524,
-    meaning: 'The query nests deeper or is longer than allowed.',
+    meaning: 'The query is too long or too deeply nested.',
   },
   AQL_NUMBER_OUT_OF_RANGE: {
     kind: 'invalid',
     status: 400,
     arango: 1504,
-    meaning: 'A number in the query, or a result, is past what numbers can be.',
+    meaning: 'A number in the query, or a computed result, is out of range.',
   },
   AQL_UNKNOWN_VARIABLE: {
     kind: 'invalid',
@@ -498,38 +513,37 @@ export const errorCatalogue = {
     kind: 'invalid',
     status: 400,
     arango: 1511,
-    meaning: 'A variable of that name is in scope already.',
+    meaning: 'A variable with this name is already in scope.',
   },
   AQL_COLLECTION_IN_EXPRESSION: {
     kind: 'invalid',
     status: 400,
     arango: 1568,
-    meaning: 'A collection stands where a value is needed.',
+    meaning: 'A collection is used where a value is expected.',
   },
   AQL_ARRAY_EXPECTED: {
     kind: 'invalid',
     status: 400,
     arango: 1563,
-    meaning:
-      'FOR was given something that is neither a collection nor an array, or a function no array.',
+    meaning: 'FOR expects a collection or an array, or a function expects an array.',
   },
   AQL_UNKNOWN_FUNCTION: {
     kind: 'invalid',
     status: 400,
     arango: 1540,
-    meaning: 'No such function.',
+    meaning: 'The function does not exist.',
   },
   AQL_FUNCTION_ARGUMENTS: {
     kind: 'invalid',
     status: 400,
     arango: 1541,
-    meaning: 'A function was called with a wrong number of arguments.',
+    meaning: 'A function was called with the wrong number of arguments.',
   },
   AQL_INVALID_AGGREGATE: {
     kind: 'invalid',
     status: 400,
     arango: 1574,
-    meaning: 'AGGREGATE was given something that is no aggregate function.',
+    meaning: 'An AGGREGATE expression is not a call of an aggregate function.',
   },
   AQL_BIND_MISSING: {
     kind: 'invalid',
@@ -541,43 +555,43 @@ export const errorCatalogue = {
     kind: 'invalid',
     status: 400,
     arango: 1552,
-    meaning: 'A value was given for a bind parameter the query does not have.',
+    meaning: 'A value was supplied for a bind parameter that the query does not use.',
   },
   AQL_BIND_TYPE: {
     kind: 'invalid',
     status: 400,
     arango: 1553,
-    meaning: 'A bind parameter has a value of the wrong type for its place.',
+    meaning: 'The value of a bind parameter has the wrong type.',
   },
   AQL_INVALID_ARGUMENT: {
     kind: 'invalid',
     status: 400,
     arango: 1542,
-    meaning: 'A clause, option or function got a value it cannot work with.',
+    meaning: 'A clause, option or function received an invalid value.',
   },
   AQL_INVALID_OPTION: {
     kind: 'invalid',
     status: 400,
     arango: 1575,
-    meaning: 'A clause has an option it does not know or of the wrong type.',
+    meaning: 'An option of a clause is unknown or has the wrong type.',
   },
   AQL_ACCESS_AFTER_MODIFICATION: {
     kind: 'invalid',
     status: 400,
     arango: 1579,
-    meaning: 'A query reads a collection after having modified it; split the query.',
+    meaning: 'The query reads a collection after modifying it. Split it into separate queries.',
   },
   AQL_COLLECTION_TYPE: {
     kind: 'invalid',
     status: 400,
     arango: 1218,
-    meaning: 'A collection is of the wrong type for this use.',
+    meaning: 'The collection has the wrong type for this operation.',
   },
   AQL_INDEX_HINT: {
     kind: 'invalid',
     status: 400,
     arango: 1577,
-    meaning: 'The index forced by a hint cannot be used here.',
+    meaning: 'The index that a hint forces cannot be used for this query.',
   },
   AQL_WARNING: {
     kind: 'invalid',
@@ -601,37 +615,38 @@ export const errorCatalogue = {
     kind: 'invalid',
     status: 400,
     arango: 1542,
-    meaning: 'A function got an argument of a type or value it cannot work with.',
+    meaning: 'A function argument has an invalid type or value.',
   },
   AQL_INVALID_ARITHMETIC: {
     kind: 'invalid',
     status: 400,
     arango: 1561,
-    meaning: 'A calculation met a value that is no number.',
+    meaning: 'An arithmetic operation encountered a value that is not a number.',
   },
   AQL_INVALID_DATE: {
     kind: 'invalid',
     status: 400,
     arango: 1572,
-    meaning: 'Not a date: an ISO 8601 string or milliseconds, in the years 0000 to 9999.',
+    meaning:
+      'A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999.',
   },
   AQL_USER_WARNING: {
     kind: 'invalid',
     status: 400,
     arango: 1594,
-    meaning: 'The query called WARN() with a condition that did not hold.',
+    meaning: 'The condition of a WARN() call was false.',
   },
   AQL_FAIL: {
     kind: 'invalid',
     status: 400,
     arango: 1569,
-    meaning: 'The query called FAIL() or an ASSERT() did not hold.',
+    meaning: 'The query called FAIL(), or the condition of an ASSERT() call was false.',
   },
   NOT_IMPLEMENTED: {
     kind: 'unsupported',
     status: 501,
     arango: 9,
-    meaning: 'Understood, but not supported by this version.',
+    meaning: 'This version does not support the requested feature.',
   },
   QUERY_TIMEOUT: {
     kind: 'timeout',
@@ -656,20 +671,20 @@ export const errorCatalogue = {
     kind: 'not-found',
     status: 404,
     arango: 1591,
-    meaning: 'No running query with that id.',
+    meaning: 'No running query has this id.',
   },
   CURSOR_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
     arango: 1600,
-    meaning: 'No such cursor: it was read to the end, expired or never was.',
+    meaning: 'The cursor is exhausted, has expired or never existed.',
   },
   CURSOR_LOST: {
     kind: 'conflict',
     status: 410,
     retryable: true,
     arango: 1600,
-    meaning: 'The node that held the cursor is gone or was started anew; run the query again.',
+    meaning: 'The node that held the cursor failed or was restarted. Run the query again.',
   },
   CURSOR_BUSY: {
     kind: 'conflict',
@@ -683,13 +698,13 @@ export const errorCatalogue = {
   FILE_NOT_FOUND: {
     kind: 'not-found',
     status: 404,
-    meaning: 'A file named by the caller does not exist.',
+    meaning: 'The file does not exist.',
   },
   DISK_FULL: {
     kind: 'exhausted',
     status: 507,
     retryable: true,
-    meaning: 'No space left on the device: writes are refused, reads go on.',
+    meaning: 'The disk is full. Writes are rejected, but reads still work.',
   },
   DISK_IO: {
     kind: 'internal',
@@ -699,7 +714,8 @@ export const errorCatalogue = {
   LOG_CORRUPT: {
     kind: 'corruption',
     status: 500,
-    meaning: 'The write-ahead log is damaged before its end; file and offset are given.',
+    meaning:
+      'The write-ahead log is corrupt before its last record. The error includes the file and offset.',
   },
   DATA_CORRUPT: {
     kind: 'corruption',
@@ -710,12 +726,13 @@ export const errorCatalogue = {
     kind: 'unavailable',
     status: 503,
     meaning:
-      'Attributes are encrypted, and this server has no key for them: see the setting `encryptionKeys`.',
+      'This server does not have the key for the encrypted attributes. See the setting `encryptionKeys`.',
   },
   ENCRYPTION_KEY_DESTROYED: {
     kind: 'not-found',
     status: 410,
-    meaning: 'The keys of the namespace were destroyed, so its encrypted attributes are lost.',
+    meaning:
+      'The keys of the namespace were destroyed, so its encrypted attributes can no longer be decrypted.',
   },
   FORMAT_UNKNOWN: {
     kind: 'unsupported',
@@ -736,28 +753,28 @@ export const errorCatalogue = {
     kind: 'unavailable',
     status: 503,
     retryable: true,
-    meaning: 'The server is stopping; try another or later.',
+    meaning: 'The server is shutting down. Retry later or on another node.',
   },
   FOLDER_NOT_EMPTY: {
     kind: 'invalid',
     status: 400,
-    meaning: 'A folder that has to be empty is not; nothing was written.',
+    meaning: 'The target folder must be empty. Nothing was written.',
   },
-  BACKUP_DAMAGED: {
+  BACKUP_CORRUPT: {
     kind: 'corruption',
     status: 500,
-    meaning: 'A part of a backup is not what was written: restore from another copy.',
+    meaning: 'Part of the backup is corrupt. Restore from another copy.',
   },
   CONFIG_INVALID: {
     kind: 'invalid',
     status: 400,
-    meaning: 'A configuration value is wrong; its source is named.',
+    meaning: 'A setting has an invalid value. The message says where it was set.',
   },
   UNSAFE_BIND: {
     kind: 'denied',
     status: 403,
     meaning:
-      'Without certificates the server listens on loopback only; `themisdb secure` makes them.',
+      'Without certificates, the server listens only on loopback addresses. Create certificates with `themisdb secure`.',
   },
   CONNECTION_FAILED: {
     kind: 'unavailable',
@@ -769,27 +786,30 @@ export const errorCatalogue = {
     kind: 'unavailable',
     status: 503,
     meaning:
-      'Two nodes do not understand each other (version, cluster or damaged frames): details.reason says which.',
+      'Two nodes cannot communicate because of incompatible versions, different clusters or corrupt frames. See details.reason.',
   },
   INTERNAL: {
     kind: 'internal',
     status: 500,
-    meaning: 'A defect in the server; the log holds the request id.',
+    meaning: 'The request hit a bug in the server. Search the server log for the request id.',
   },
 } as const;
 
-export type ErrorCode = keyof typeof errorCatalogue;
+export type ErrorCode = keyof typeof errorCatalog;
 
 export function isErrorCode(code: string): code is ErrorCode {
-  return Object.hasOwn(errorCatalogue, code);
+  return Object.hasOwn(errorCatalog, code);
 }
 
 export function errorSpec(code: ErrorCode): ErrorSpec {
-  return errorCatalogue[code];
+  return errorCatalog[code];
 }
 
 export interface ErrorFacts {
-  /** Names what was given, where, and what is allowed. Never row values, keys or secrets. */
+  /**
+   * States the invalid input, its location and the allowed values. Must not contain row values, keys or
+   * secrets.
+   */
   readonly message: string;
   readonly details?: Readonly<Record<string, unknown>>;
   readonly position?: TextPosition;
@@ -797,7 +817,12 @@ export interface ErrorFacts {
   readonly cause?: unknown;
 }
 
-/** The one way to make an operating error: kind and retryability come from the catalogue. */
+/**
+ * Creates an operational error. Its kind and retryability come from the catalog.
+ *
+ * @example
+ * throw themisError('COLLECTION_NOT_FOUND', { message: `collection ${name} does not exist` });
+ */
 export function themisError(code: ErrorCode, facts: ErrorFacts): ThemisError {
   const spec = errorSpec(code);
   const details =

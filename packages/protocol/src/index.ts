@@ -15,7 +15,7 @@ export * from './ndjson.ts';
 export * from './request-frame.ts';
 export * from './search-tokens.ts';
 export { sha1 } from './sha1.ts';
-export * from './signed-order.ts';
+export * from './signed-request.ts';
 export * from './urn.ts';
 export * from './uuid.ts';
 export { version } from './version.ts';

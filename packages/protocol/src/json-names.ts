@@ -1,11 +1,13 @@
 /**
- * Attribute names in the order objects show them. Documents of one collection mostly have the same
- * names in the same order, so the parser guesses the next one and compares it in place: no slice, no
- * interning, and no search for duplicates, since a path through the trie holds no name twice.
+ * A node in a trie of attribute name sequences. Documents of one collection mostly have the same names
+ * in the same
+ * order, so the parser predicts the next name and compares it in place. That avoids slicing, interning
+ * and the
+ * duplicate check, since no path through the trie contains a name twice.
  */
 export interface NameNode {
   readonly name: string;
-  /** The name as it stands in the text behind its opening quote, closing quote included. */
+  /** The name as it appears in the text, without the opening quote but with the closing one. */
   readonly quoted: string;
   /** The child that was added or looked up last. */
   likely: NameNode | undefined;
@@ -20,7 +22,10 @@ export class NameTrie {
   #root: NameNode = makeNode('');
   #nodes = 1;
 
-  /** Where an object starts. A full trie starts afresh here, so that odd data cannot clog it. */
+  /**
+   * The node at which an object starts. A full trie is reset here, so that unusual data cannot fill it
+   * permanently.
+   */
   get root(): NameNode {
     if (this.#nodes >= nodesMax) {
       this.#root = makeNode('');
@@ -29,7 +34,7 @@ export class NameTrie {
     return this.#root;
   }
 
-  /** The node of `name` below `node`, if there is one; it becomes the likely one. */
+  /** Looks up the child of `node` for `name`, and makes it the prediction for the next lookup. */
   child(node: NameNode | undefined, name: string): NameNode | undefined {
     const found = node?.children?.get(name);
     if (found !== undefined) node!.likely = found;
@@ -37,8 +42,9 @@ export class NameTrie {
   }
 
   /**
-   * Adds `name`, which must be none of those on the path to `node`. Undefined when the name has no
-   * place: written with escapes, long, or the trie is full; the rest of the object then bypasses the trie.
+   * Adds `name`, which must not occur on the path to `node`. Returns undefined if the name has escapes
+   * or is too long,
+   * or if the trie is full. The rest of the object then bypasses the trie.
    */
   grow(node: NameNode | undefined, name: string): NameNode | undefined {
     if (node === undefined || this.#nodes >= nodesMax) return undefined;
@@ -56,8 +62,7 @@ export class NameTrie {
 const needsEscape = /["\\\u0000-\u001f]/;
 
 function makeNode(text: string): NameNode {
-  // The engine keeps one copy of each attribute name; setting an attribute by that copy is faster than
-  // by an equal slice of the text.
+  // Intern the name: V8 sets a property faster with an interned string than with a slice of the text.
   const [name] = Object.keys({ [text]: 0 }) as [string];
   return { name, quoted: `${name}"`, likely: undefined, children: undefined };
 }

@@ -30,7 +30,7 @@ export function firstLoneSurrogate(text: string): number | undefined {
   return at === -1 ? undefined : at;
 }
 
-// ES2024, in Node from version 20 on; the search below serves where it is missing.
+// `isWellFormed` is ES2024 (Node 20 and later). The search below is the fallback.
 type WellFormedText = string & { isWellFormed?(): boolean };
 
 const loneSurrogate = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;

@@ -1,13 +1,15 @@
 import { fromDouble } from '@themisdb/base';
 
-// JSON.stringify is fastest and refuses a bigint by throwing, which costs more than the text. Where one
-// value holds large integers the next ones do, too, so some are then written here from the start.
+// JSON.stringify is fastest, but throws on a bigint, and the exception costs more than serializing.
+// Values with large
+// integers tend to come in runs, so after one such value, this many skip JSON.stringify.
 const rememberedValues = 100;
 let expected = 0;
 
 /**
- * The text JSON.stringify gives, with all digits of large integers. The sign of -0 is lost, as in every
- * JSON written by JavaScript. RangeError when the text would be longer than a string can be.
+ * Like JSON.stringify, but also writes bigints, with all their digits. As in JSON.stringify, -0 becomes 0.
+ *
+ * @throws RangeError if the text would exceed the maximum length of a string.
  */
 export function stringifyJson(value: unknown): string {
   if (expected === 0) {
@@ -22,8 +24,10 @@ export function stringifyJson(value: unknown): string {
 }
 
 /**
- * The same, also where a `number` is a large integer: all digits of the double, not only the shortest.
- * With `indent` on several lines, as JSON.stringify does.
+ * Like `stringifyJson`, but also writes every digit of a `number` that is a large integer, instead of
+ * its shortest form.
+ *
+ * @param indent Pretty-prints with this indentation, as in JSON.stringify.
  */
 export function stringifyExactly(value: unknown, indent = ''): string {
   return write(value, { indent, line: indent === '' ? '' : '\n' }) ?? 'null';
@@ -31,11 +35,11 @@ export function stringifyExactly(value: unknown, indent = ''): string {
 
 interface Layout {
   readonly indent: string;
-  /** What begins a line at this depth; empty when all stands on one. */
+  /** The prefix of a line at this depth. Empty for single-line output. */
   readonly line: string;
 }
 
-/** Undefined for what JSON leaves out. */
+/** Returns undefined for values that JSON omits. */
 function write(value: unknown, layout: Layout): string | undefined {
   switch (typeof value) {
     case 'bigint':

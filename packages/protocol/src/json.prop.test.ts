@@ -107,7 +107,7 @@ for (const seed of [1, 2, 3]) {
         );
       } else {
         expect(isThemisError(ours.error), text).toBe(true);
-        // Where JSON.parse is content, ours must have one of the reasons it has and JSON.parse lacks.
+        // If JSON.parse accepts the text, our error must come from one of the stricter checks.
         const code = (ours.error as { code: string }).code;
         if (theirs.ok) expect(code, text).toMatch(/DUPLICATE|NUMBER|UTF8|LIMIT/);
       }

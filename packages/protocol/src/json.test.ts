@@ -57,7 +57,7 @@ describe('values', () => {
     );
   });
 
-  test('what doubles of 2^53 and more are written as reads back as the same number', () => {
+  test('doubles of 2^53 and above survive a round trip', () => {
     for (const value of [2 ** 60, -(2 ** 63), 1e17, 2 ** 64, 1.2345e25]) {
       const held = fromDouble(value);
       expect(parseJson(stringifyJson(held))).toBe(held);
@@ -174,7 +174,7 @@ describe('faults', () => {
     expect(caught).toMatchObject({ code: 'BAD_UTF8', details: { offset } });
   });
 
-  test('the message tells the place, not the data', () => {
+  test('the message reports the position but no data', () => {
     expect(() => parseJson('{"password":"hunter2" "x"}')).toThrow(
       'JSON at line 1, column 23: expected "," or "}"',
     );

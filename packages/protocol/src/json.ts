@@ -15,9 +15,9 @@ import { firstLoneSurrogate, firstInvalidUtf8 } from './json-text.ts';
 
 /** Both bounds are stated in the error text when they are hit. */
 export interface JsonLimits {
-  /** Arrays and objects inside each other; at most 1,000. */
+  /** Maximum nesting depth of arrays and objects; at most 1,000. */
   readonly depthMax: number;
-  /** Attributes of one object. */
+  /** Maximum number of attributes in one object. */
   readonly attributesMax: number;
 }
 
@@ -25,17 +25,20 @@ export const jsonLimits: JsonLimits = { depthMax: 128, attributesMax: 10_000 };
 const depthCeiling = 1000;
 
 /**
- * Strict JSON (RFC 8259) to engine values, in one pass. Stricter than JSON.parse where that loses
- * something in silence, and each fault has its code and position:
+ * Parses strict JSON (RFC 8259) into engine values in one pass. Unlike JSON.parse, it rejects input that
+ * would silently
+ * lose information. `__proto__` is an ordinary name. Errors report a position but never quote the
+ * surrounding text.
  *
- * - BAD_JSON: not the grammar. BAD_UTF8: ill-formed bytes, or a lone surrogate, escaped ones included.
- * - NUMBER_OUT_OF_RANGE: past the double range (1e400, and 1e-400, which would become 0), or an
- *   integer beyond 64 bits of which a double would lose digits. Decimal fractions take the nearest
- *   double, as everywhere.
- * - DUPLICATE_ATTRIBUTE: the same name twice in one object.
- * - LIMIT_EXCEEDED: nesting or number of attributes.
- *
- * Every name is ordinary, `__proto__` too. Messages name positions, never the text around them.
+ * @throws BAD_JSON for a syntax error.
+ * @throws BAD_UTF8 for ill-formed bytes or a lone surrogate, even an escaped one.
+ * @throws NUMBER_OUT_OF_RANGE for a number outside the range of a double (1e400, or 1e-400, which would
+ * become 0), or an
+ * integer beyond 64 bits that would lose digits. Decimal fractions are rounded to the nearest double.
+ * @throws DUPLICATE_ATTRIBUTE if an object has the same name twice.
+ * @throws LIMIT_EXCEEDED if the nesting depth or the number of attributes exceeds `limits`.
+ * @example
+ * parseJson('{"id": 9007199254740993}'); // { id: 9007199254740993n }
  */
 export function parseJson(input: string | Uint8Array, limits?: Partial<JsonLimits>): Value {
   const text = typeof input === 'string' ? input : decodeUtf8(input);
@@ -47,7 +50,8 @@ export function parseJson(input: string | Uint8Array, limits?: Partial<JsonLimit
 export const longJsonText: number = 256 * 1024;
 
 /**
- * As `parseJson`, with a pause wherever it yields, so that a text of many megabytes keeps nobody waiting.
+ * Like `parseJson`, but yields periodically, so that the caller can let the event loop run while a large
+ * text is parsed.
  */
 export function* parseJsonInSteps(
   input: string | Uint8Array,
@@ -57,13 +61,15 @@ export function* parseJsonInSteps(
   const text = typeof input === 'string' ? input : decodeUtf8(input);
   if (typeof input === 'string') checkSurrogates(input);
   yield;
-  // Others parse during the pauses, with the shared parser.
+  // Use a separate parser, because the shared one may be used while this generator is suspended.
   return yield* new JsonParser(limits).parseInSteps(text);
 }
 
 const parsers = new WeakMap<Partial<JsonLimits>, JsonParser>();
 
-/** Parsing is synchronous, so all who give the same object of limits share one parser and its names. */
+/**
+ * Parsing is synchronous, so callers with the same limits object can share one parser and its name trie.
+ */
 function parserFor(limits: Partial<JsonLimits> = jsonLimits): JsonParser {
   let parser = parsers.get(limits);
   if (parser === undefined) parsers.set(limits, (parser = new JsonParser(limits)));
@@ -108,8 +114,8 @@ function positionOf(text: string, start: number, offset: number): TextPosition {
 }
 
 /**
- * Reusable: keeps the attribute names it has seen, so that many documents of one shape parse faster.
- * The text must be well-formed Unicode (`decodeUtf8` guarantees it). Not reentrant, and has no need to be.
+ * A reusable parser that caches attribute names, so that many documents of one shape parse faster.
+ * The text must be well-formed Unicode (`decodeUtf8` guarantees it). Not reentrant.
  */
 export class JsonParser {
   readonly #depthMax: number;
@@ -119,7 +125,7 @@ export class JsonParser {
   #start = 0;
   #end = 0;
   #at = 0;
-  /** Where the object read last stands in the trie; undefined once a name has no place there. */
+  /** The trie position of the current object. Undefined once a name could not be added to the trie. */
   #node: NameNode | undefined;
 
   constructor(limits?: Partial<JsonLimits>) {
@@ -144,8 +150,9 @@ export class JsonParser {
   }
 
   /**
-   * As `parse`, of a whole text. Nothing else may be parsed until it is done. The arrays and objects that are
-   * open stand in a list instead of on the stack, so that there can be a pause between any two values.
+   * Parses a whole text incrementally. The parser must not be used for anything else until it finishes.
+   * Open arrays and
+   * objects are kept on an explicit stack, so that parsing can pause between any two values.
    */
   *parseInSteps(text: string): Generator<void, Value, void> {
     this.#text = text;
@@ -158,7 +165,7 @@ export class JsonParser {
         stepEnd = this.#at + stepUnits;
       }
       let value = this.#open(code, open);
-      // A value that is complete may be the last one of those around it.
+      // Completing a value may also complete the enclosing arrays and objects.
       while (value !== undefined) {
         const around = open.at(-1);
         if (around === undefined) {
@@ -172,7 +179,7 @@ export class JsonParser {
     }
   }
 
-  /** Reads a value; of an array or object that is not empty only the beginning, and adds it to `open`. */
+  /** Reads a value. For a non-empty array or object, reads only its start and pushes it onto `open`. */
   #open(code: number, open: OpenValue[]): Value | undefined {
     if (code !== 0x5b && code !== 0x7b) return this.#value(code, open.length + 1);
     if (open.length >= this.#depthMax) this.#tooDeep();
@@ -190,7 +197,7 @@ export class JsonParser {
     return undefined;
   }
 
-  /** Adds a value to the array or object around it. False when that is complete. */
+  /** Adds a value to the enclosing array or object. Returns false if that container is now complete. */
   #add(value: Value, around: OpenValue): boolean {
     const code = this.#next();
     if (Array.isArray(around.value)) {
@@ -212,7 +219,7 @@ export class JsonParser {
     object.node = this.#node;
   }
 
-  /** The code of the next character that is not white space, without taking it; NaN at the end. */
+  /** Peeks at the code of the next non-whitespace character. Returns NaN at the end of the text. */
   #next(): number {
     let code = this.#at < this.#end ? this.#text.charCodeAt(this.#at) : NaN;
     while (code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09) {
@@ -297,13 +304,13 @@ export class JsonParser {
     return out;
   }
 
-  /** Reads the name of the `count`th attribute of `object`, and the colon. Moves `#node` on. */
+  /** Reads the name of the `count`th attribute of `object` and the colon, and advances `#node`. */
   #name(code: number, object: MutableObject, count: number): string {
     if (code !== 0x22) this.#fault('expected an attribute name in double quotes');
     const nameAt = this.#at;
     this.#at++;
-    // Two ways to a name: the one that came next last time, compared in place; or read anew.
-    // A name in the trie was compared with those before it when it was put there.
+    // Compare the predicted name in place, and read the name only if that fails. Names in the trie were
+    // checked for duplicates on insertion.
     const node = this.#node;
     const guess = node === undefined ? undefined : node.likely;
     let name: string;
@@ -371,7 +378,7 @@ export class JsonParser {
     return out;
   }
 
-  /** At the backslash; leaves `#at` behind the escape. */
+  /** Reads the escape sequence at `#at` and advances past it. */
   #escape(): string {
     const at = this.#at;
     const letter = at + 1 < this.#end ? this.#text[at + 1]! : '';
@@ -511,13 +518,13 @@ export class JsonParser {
 /** An array or object whose end is still to be read. */
 interface OpenValue {
   readonly value: Value[] | MutableObject;
-  /** The attribute whose value comes next, its place in the trie, and how many there are; used by objects. */
+  /** For objects: the name of the next value, its trie node, and the number of attributes so far. */
   name: string;
   node: NameNode | undefined;
   count: number;
 }
 
-/** An array that grew has room for 17 elements; most never have more than a few. */
+/** Trims spare capacity. V8 grows an array to 17 slots, but most arrays hold only a few elements. */
 function withoutRoom(list: Value[]): Value[] {
   return list.length <= 8 ? list.slice() : list;
 }

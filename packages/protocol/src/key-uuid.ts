@@ -33,15 +33,15 @@ function uuidOfName(uuidNamespace: Uint8Array, key: string): Uuid {
 
 const made = new Uint8Array(16);
 
-/** Each layer that a write passes asks for the uuid of its key. */
+/** Caches the last result, because each layer of the write path computes the UUID of the same key. */
 let last: { uuidNamespace: Uint8Array; key: string; uuid: Uuid } | undefined;
 
 /** Namespace, a key of at most 254 bytes, and the padding of the hash. */
 const scratch = new Uint8Array(16 + 256 + 72);
 
 /**
- * `uuidOfKey` for a key of at most 254 bytes that is at hand as UTF-8, `source[start, end)`: writes the
- * 16 bytes of the uuid to `target`.
+ * Like `uuidOfKey` for the UTF-8 key in `source[start, end)`, at most 254 bytes long. Writes the 16
+ * bytes of the UUID to `target`.
  */
 export function writeUuidOfKey(
   uuidNamespace: Uint8Array,

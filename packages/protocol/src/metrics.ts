@@ -1,10 +1,10 @@
-/** What a request for data is counted as. */
+/** The category under which a data request is counted. */
 export type RequestKind = 'reads' | 'writes' | 'queries';
 
-/** Milliseconds; a kind of which there was no request is absent. */
+/** Latencies in milliseconds. Kinds without any requests are absent. */
 export type Latencies = Readonly<Partial<Record<RequestKind, number>>>;
 
-/** What a node did in the step of time that ends `at`. Rates are per second. */
+/** A node's metrics for the interval that ends at `at`. Rates are per second. */
 export interface MetricsPoint {
   /** Milliseconds since 1970. */
   readonly at: number;

@@ -16,7 +16,7 @@ export function isName(text: string): boolean {
   return namePattern.test(text);
 }
 
-/** Returns `name`, or throws INVALID_NAME saying what the name is for and what is allowed. */
+/** Validates a name and returns it. @throws INVALID_NAME with the kind of name and the naming rules. */
 export function mustName(
   name: string,
   what: 'collection' | 'namespace' | 'index' | 'graph' | 'analyzer',

@@ -2,12 +2,12 @@ import type { Value } from '@themisdb/base';
 import { themisError } from './errors.ts';
 import { decodeUtf8, JsonParser, type JsonLimits } from './json.ts';
 
-/** One line: its value, or the ThemisError that says why it has none. Blank lines are not reported. */
+/** A parsed line: its value or its error. Blank lines are not reported. */
 export type NdjsonLine =
   | { readonly line: number; readonly value: Value }
   | { readonly line: number; readonly error: unknown };
 
-/** Takes lines in order. */
+/** Receives lines in order. */
 export interface NdjsonSink {
   /** Called before a line is parsed; return true to handle it yourself. `bytes` belongs to the reader. */
   take?(line: number, bytes: Uint8Array, start: number, end: number): boolean;
@@ -15,11 +15,14 @@ export interface NdjsonSink {
 }
 
 /**
- * Newline-delimited JSON from chunks of bytes, however they are cut. `push` returns the lines a chunk
- * completed, `finish` what stands behind the last newline. Lines count from 1. A bad line is reported
- * and skipped; positions in its error count from its start. A line that is not complete after `lineBytesMax`
- * bytes is such a line too (LIMIT_EXCEEDED): what is left of it is dropped as it comes. Chunks are not kept
- * beyond the call that completes them, but may be kept until then.
+ * Parses newline-delimited JSON from arbitrarily split chunks. `push` returns the lines that a chunk
+ * completes, and
+ * `finish` returns any line after the last newline. Line numbers start at 1.
+ *
+ * An invalid line is reported and skipped, with an error position relative to the start of the line. So
+ * is a line that
+ * is still incomplete after `lineBytesMax` bytes (LIMIT_EXCEEDED). The reader may hold on to a chunk
+ * until its last line is complete.
  */
 export class NdjsonReader {
   readonly #parser: JsonParser;
@@ -48,7 +51,7 @@ export class NdjsonReader {
     return out;
   }
 
-  /** `push` for a sink. */
+  /** Like `push`, but passes the lines to `sink`. */
   pushTo(sink: NdjsonSink, chunk: Uint8Array): void {
     const rest = this.#isTooLong ? this.#skip(sink, chunk) : chunk;
     const last = rest.lastIndexOf(newline);

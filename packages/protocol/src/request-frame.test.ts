@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { decodeAnswer, decodeRequest, encodeAnswer, encodeRequest } from './request-frame.ts';
+import { decodeResponse, decodeRequest, encodeResponse, encodeRequest } from './request-frame.ts';
 
 const body = new Uint8Array([1, 2, 3]);
 
-test('requests and answers come back as they were', () => {
+test('requests and responses survive a round trip', () => {
   const request = {
     method: 'PUT',
     path: '/entity/things%2Fa?x=1',
@@ -11,8 +11,8 @@ test('requests and answers come back as they were', () => {
     body,
   };
   expect(decodeRequest(encodeRequest(request)!)).toEqual(request);
-  const answer = encodeAnswer(404, ['x-request-id', 'r-1', 'x-other', ''], body);
-  expect(decodeAnswer(answer)).toEqual({
+  const response = encodeResponse(404, ['x-request-id', 'r-1', 'x-other', ''], body);
+  expect(decodeResponse(response)).toEqual({
     status: 404,
     headers: { 'x-request-id': 'r-1', 'x-other': '' },
     body,

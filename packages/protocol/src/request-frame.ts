@@ -1,15 +1,16 @@
 import { ByteReader, ByteWriter, pooledBytes, ShortBytes } from '@themisdb/base';
 import { themisError } from './errors.ts';
 
-// HTTP requests and answers inside the frames between clients and servers. docs/internals/frames.md describes
-// the layout; the routes stay the only definition of what can be asked.
+// Encodes HTTP requests and responses for the frame protocol between clients and servers. The layout is
+// specified in
+// docs/internals/frames.md. Frames use the same routes as HTTP.
 
-/** The protocol that a client asks for in `Upgrade`. */
+/** The protocol name that a client sends in `Upgrade`. */
 export const framesProtocol = 'themis-frames';
-/** Where it asks for it. */
+/** The path of the upgrade request. */
 export const framesPath = '/frames';
 
-/** Their places in these lists are sent: names are added at the end and never removed. */
+/** Positions in these lists are part of the wire format: append new names, and never remove one. */
 const methods = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD'] as const;
 const headerNames: readonly string[] = [
   'accept',
@@ -23,7 +24,7 @@ const headerNames: readonly string[] = [
   'x-themis-consistency',
   'x-themis-leader',
   'x-themis-namespace',
-  'x-themis-token',
+  'x-themis-commit-token',
   'x-themis-transaction',
   'etag',
   'location',
@@ -40,13 +41,13 @@ export interface FramedRequest {
   readonly body: Uint8Array;
 }
 
-export interface FramedAnswer {
+export interface FramedResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
 }
 
-/** Undefined if the request has no form here, such as a header with a character beyond Latin-1. */
+/** Returns undefined if the request cannot be encoded, for example because a header is not Latin-1. */
 export function encodeRequest(request: FramedRequest): Uint8Array | undefined {
   const method = methods.indexOf(request.method as (typeof methods)[number]);
   if (method === -1) return undefined;
@@ -61,7 +62,7 @@ export function encodeRequest(request: FramedRequest): Uint8Array | undefined {
   return out.subarray();
 }
 
-/** PROTOCOL_ERROR. */
+/** @throws PROTOCOL_ERROR if the bytes are malformed. */
 export function decodeRequest(bytes: Uint8Array): FramedRequest {
   return decode(bytes, (input) => {
     const method = methods[input.u8()];
@@ -73,7 +74,7 @@ export function decodeRequest(bytes: Uint8Array): FramedRequest {
 }
 
 /** `head` alternates names and values of headers. */
-export function encodeAnswer(
+export function encodeResponse(
   status: number,
   head: readonly string[],
   body: Uint8Array,
@@ -86,8 +87,8 @@ export function encodeAnswer(
   return out.subarray();
 }
 
-/** PROTOCOL_ERROR. */
-export function decodeAnswer(bytes: Uint8Array): FramedAnswer {
+/** @throws PROTOCOL_ERROR if the bytes are malformed. */
+export function decodeResponse(bytes: Uint8Array): FramedResponse {
   return decode(bytes, (input) => {
     const status = input.u8() * 256 + input.u8();
     return { status, headers: readHeaders(input), body: input.raw(input.left) };
@@ -114,7 +115,8 @@ function readHeaders(input: ByteReader): Record<string, string> {
   for (let count = input.u8(); count > 0; count--) {
     const number = input.u8();
     const name = number === 0 ? readText(input) : headerNames[number - 1];
-    // A name of a newer version could change what the request means.
+    // Reject unknown header numbers: ignoring a header from a newer version could change the meaning of
+    // the request.
     if (name === undefined || (number === 0 && !/^[a-z0-9-]+$/.test(name))) throw new ShortBytes();
     const value = readText(input);
     // eslint-disable-next-line no-control-regex

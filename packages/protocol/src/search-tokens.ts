@@ -1,16 +1,24 @@
 import { utf8Encode, type Value } from '@themisdb/base';
 
 /**
- * Tokens for beginnings and ranges. A value is written as a row of symbols, and its token has one keyed piece for
- * each beginning of that row. Two tokens therefore begin alike as far as their rows do, and their order says nothing.
- * All values that begin with some symbols are one stretch of an index, and an entity needs only one entry.
+ * Search tokens for prefix and range queries on encrypted values. A value is encoded as a string of
+ * symbols, and its
+ * token concatenates a truncated MAC of each prefix of that string. Two tokens therefore share a prefix
+ * as far as their
+ * symbol strings do, but their sort order reveals nothing. All values with a given prefix form one
+ * contiguous index
+ * range, so each entity needs only one index entry.
  *
- * Rows and pieces are short, so an index finds more than was asked for. The query tries its filter on each of them.
+ * Symbol strings and MACs are truncated, so an index scan returns false positives. The query rechecks
+ * its filter on each hit.
  */
 export type Mac = (text: string) => string;
 
 const prefixLengthMax = 12;
-/** The prefix token of all that is no text. LIKE makes texts of such values, so every search looks at them. */
+/**
+ * The prefix token of every non-string value. LIKE converts such values to strings, so every search must
+ * scan them.
+ */
 const noText = '!';
 
 export function prefixToken(mac: Mac, value: Value): string {
@@ -18,7 +26,10 @@ export function prefixToken(mac: Mac, value: Value): string {
   return chain(mac, Array.from(value.slice(0, 2 * prefixLengthMax)).slice(0, prefixLengthMax), 3);
 }
 
-/** The beginnings of the tokens of all that fits a prefix or a LIKE pattern. Undefined if anything may fit. */
+/**
+ * The token prefixes that cover all values matching a prefix or LIKE pattern. Undefined if any value may
+ * match.
+ */
 export function prefixCover(mac: Mac, pattern: Value): readonly string[] | undefined {
   const literal = typeof pattern === 'string' ? /^[^%_\\]*/.exec(pattern)![0] : '';
   return literal === '' ? undefined : [prefixToken(mac, literal), noText];
@@ -28,7 +39,7 @@ export function rangeToken(mac: Mac, value: Value): string {
   return rangeChain(mac, digitsOf(value));
 }
 
-/** The beginnings of the tokens of all values from `lower` to `upper`. None of them begins another. */
+/** The token prefixes that cover all values from `lower` to `upper`. None is a prefix of another. */
 export function rangeCover(mac: Mac, lower: Value, upper: Value | undefined): readonly string[] {
   const known = new Map<string, string>();
   const once: Mac = (text) => known.get(text) ?? known.set(text, mac(text)).get(text)!;
@@ -40,7 +51,10 @@ export function rangeCover(mac: Mac, lower: Value, upper: Value | undefined): re
   return out;
 }
 
-/** The fewest rows below `row` that cover the rests `lower` to `upper`. An empty rest is no bound. */
+/**
+ * The smallest set of extensions of `row` that covers the suffixes `lower` to `upper`. An empty suffix
+ * is unbounded.
+ */
 function between(row: string, lower: string, upper: string): string[] {
   if (row !== '' && /^0*$/.test(lower) && /^3*$/.test(upper)) return [row];
   const rest = (bound: string, digit: string): string => (bound[0] === digit ? bound.slice(1) : '');
@@ -49,11 +63,14 @@ function between(row: string, lower: string, upper: string): string[] {
     .flatMap((digit) => between(row + digit, rest(lower, digit), rest(upper, digit)));
 }
 
-/** These tell numbers apart to about eleven decimal digits, and dates in ISO 8601 to the day. */
+/** These lengths distinguish numbers to about eleven decimal digits, and ISO 8601 dates to the day. */
 const numberBytes = 6;
 const textBytes = 10;
 
-/** Digits from 0 to 3 that never sort against the order of AQL. The first is the type. */
+/**
+ * Encodes a value as base-4 digits that preserve AQL's order, possibly with ties. The first digit is the
+ * type.
+ */
 function digitsOf(value: Value): string {
   if (value === null || typeof value === 'boolean') return '0';
   if (typeof value === 'object') return '3';

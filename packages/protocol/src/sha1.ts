@@ -1,5 +1,6 @@
-// SHA-1 (RFC 3174), for UUIDv5 and checksums. Written out because browsers offer it only asynchronously.
-// Bulk imports compute one per key: scratch memory is made once, and there are no views of small
+// SHA-1 (RFC 3174), for UUIDv5 and checksums. Implemented here because browsers offer it only
+// asynchronously.
+// Bulk imports compute one hash per key, so the code reuses scratch memory and avoids views of small
 // arrays, which cost more than the hash.
 const words = new Int32Array(80);
 const state = new Int32Array(5);
@@ -13,8 +14,9 @@ export function sha1(message: Uint8Array): Uint8Array {
 }
 
 /**
- * For messages made in place: pads the first `length` bytes of `message` where they stand, which takes
- * up to 72 bytes more, and writes the first 16 bytes of the hash to `target`.
+ * Hashes the first `length` bytes of `message` and writes the first 16 bytes of the hash to `target`.
+ * The message
+ * is padded in place, so it needs 72 spare bytes.
  */
 export function sha1InPlace(
   message: Uint8Array,

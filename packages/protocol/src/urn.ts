@@ -16,7 +16,13 @@ export function formatUrn(urn: Urn): string {
 
 const form = 'urn:themis:{model}:{namespace}:{collection}:{uuid}';
 
-/** Throws INVALID_URN with the offset of the fault and what is allowed there. */
+/**
+ * Parses the URN of an entity.
+ *
+ * @throws INVALID_URN with the offset of the error and the expected syntax.
+ * @example
+ * parseUrn('urn:themis:document:default:users:550e8400-e29b-41d4-a716-446655440000').collection; // 'users'
+ */
 export function parseUrn(text: string): Urn {
   const parts = text.split(':');
   const offsetOf = (index: number): number =>

@@ -10,7 +10,7 @@ export function isUuid(text: string): text is Uuid {
   return text.length === 36 && uuidPattern.test(text);
 }
 
-/** Lower-cases on the way in; undefined when `text` is no UUID. */
+/** Returns the UUID in lower case, or undefined if `text` is not a UUID. */
 export function tryUuid(text: string): Uuid | undefined {
   if (text.length !== 36) return undefined;
   const lower = text.toLowerCase();
@@ -54,11 +54,6 @@ export function uuidV5(namespace: Uint8Array, name: string): Uuid {
   return stamp(sha1(input), 5);
 }
 
-/** RFC 9562 §5.4: random. */
-export function uuidV4(random: Uint8Array): Uuid {
-  return stamp(random, 4);
-}
-
 function stamp(bytes: Uint8Array, version: number): Uuid {
   const out = bytes.slice(0, 16);
   out[6] = (out[6]! & 0x0f) | (version << 4);
@@ -66,7 +61,10 @@ function stamp(bytes: Uint8Array, version: number): Uuid {
   return uuidFromBytes(out);
 }
 
-/** From 36 bytes of text; false, with `target` in disorder, when they are no uuid. */
+/**
+ * Parses 36 bytes of UUID text into `target`. Returns false if the text is invalid, in which case
+ * `target` may be partly overwritten.
+ */
 export function tryWriteUuid(
   source: Uint8Array,
   start: number,

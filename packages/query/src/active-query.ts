@@ -3,7 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import {
   retryOnConflict,
   waitUntil,
-  type Beginner,
+  type TransactionSource,
   type Store,
   type Timestamp,
   type Transaction,
@@ -12,28 +12,28 @@ import { openResults } from './exec/chain.ts';
 import { Profiler, profileOf } from './exec/profile.ts';
 import { Execution } from './exec/run.ts';
 import { HeldMemory, type MemoryPool } from './exec/memory.ts';
-import type { Turns } from './exec/turns.ts';
-import { valueBytes } from './expression/value-bytes.ts';
+import type { QueryScheduler } from './exec/query-scheduler.ts';
+import { valueBytes } from './runtime/value-bytes.ts';
 import { finalRevisions } from './final-revisions.ts';
-import { explanationValue } from './plan/explain.ts';
+import { explanationValue } from './optimizer/explain.ts';
 import type { Prepared } from './planner.ts';
 import type {
   Explanation,
-  QueryName,
+  QueryIdentity,
   QueryProfile,
   QueryRequest,
   QueryRun,
   QueryStats,
   QueryWarning,
   RunningQuery,
-} from './query-engine.ts';
+} from './contract/query-engine.ts';
 import type { CachedRun } from './results/cached-run.ts';
 
-/** The options of a request, checked and joined with the engine's limits. */
+/** A request's options, validated and capped by the engine's limits. */
 export interface QuerySettings {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
-  readonly turns: Turns;
-  readonly name: QueryName;
+  readonly scheduler: QueryScheduler;
+  readonly name: QueryIdentity;
   readonly pool: MemoryPool;
   readonly memoryLimit: number;
   readonly maxRuntimeMs: number;
@@ -46,29 +46,29 @@ export interface QuerySettings {
   readonly conflictRetriesMax: number;
 }
 
-export interface ActiveQueryParts {
+export interface ActiveQueryDeps {
   readonly request: QueryRequest;
   readonly prepared: Prepared;
   readonly settings: QuerySettings;
-  readonly store: Beginner;
-  /** Begins a transaction, by `begin` where it is given, or joins the one of the request. */
+  readonly store: TransactionSource;
+  /** Joins the request's transaction, or begins a new one (with `begin`, if given). */
   begin(prepared: Prepared, begin: Store['begin'] | undefined): Transaction;
-  /** Plans anew for another attempt: the schema may have changed meanwhile. */
+  /** Replans before a retry, because the schema may have changed. */
   prepareAgain(): Prepared;
   explain(prepared: Prepared): Explanation;
-  /** Given where the result cache was asked for and may be of use. */
+  /** Set if the result cache was requested and the query is cacheable. */
   readonly cached: CachedRun | undefined;
   onEnd(query: ActiveQuery): void;
   readonly planMs: number;
-  /** Monotonic. */
+  /** The start time on the monotonic clock. */
   readonly startMs: number;
 }
 
-/** A query from its start to its end: see the contract `QueryRun`. */
+/** Implements `QueryRun`: manages a query's transaction, batches, conflict retries and cancellation. */
 export class ActiveQuery implements QueryRun {
   readonly id: string;
   readonly modifies: boolean;
-  readonly #parts: ActiveQueryParts;
+  readonly #deps: ActiveQueryDeps;
   readonly #startedWallMs: number;
   readonly #onAbort: () => void = () => this.kill();
   #prepared: Prepared;
@@ -85,16 +85,16 @@ export class ActiveQuery implements QueryRun {
   #endMs: number | undefined;
   #commitTimestamp: Timestamp | undefined;
 
-  constructor(parts: ActiveQueryParts) {
-    this.id = parts.settings.name.id;
-    this.#prepared = parts.prepared;
-    this.modifies = parts.prepared.plan.modifies;
-    this.#parts = parts;
-    this.#startedWallMs = parts.settings.env.clock.nowMs();
-    parts.request.signal?.addEventListener('abort', this.#onAbort);
+  constructor(deps: ActiveQueryDeps) {
+    this.id = deps.settings.name.id;
+    this.#prepared = deps.prepared;
+    this.modifies = deps.prepared.plan.modifies;
+    this.#deps = deps;
+    this.#startedWallMs = deps.settings.env.clock.nowMs();
+    deps.request.signal?.addEventListener('abort', this.#onAbort);
   }
 
-  /** Begins a query that reads, runs one that modifies to its end. */
+  /** Starts a read-only query, or runs a modifying query to completion. */
   async start(): Promise<void> {
     const { ast } = this.#prepared;
     try {
@@ -112,7 +112,9 @@ export class ActiveQuery implements QueryRun {
   batches(): AsyncIterableIterator<Value[]> {
     const stream = this.#stream;
     if (stream === undefined) {
-      throw themisError('BAD_REQUEST', { message: 'The batches of a query can be read once.' });
+      throw themisError('BAD_REQUEST', {
+        message: 'The batches of a query can only be read once.',
+      });
     }
     this.#stream = undefined;
     return stream;
@@ -131,7 +133,7 @@ export class ActiveQuery implements QueryRun {
   get stats(): QueryStats {
     const execution = this.#execution;
     const counters = execution?.counters;
-    const { request, cached } = this.#parts;
+    const { request, cached } = this.#deps;
     const stats = {
       scannedFull: counters?.scannedFull ?? 0,
       scannedIndex: counters?.scannedIndex ?? 0,
@@ -143,7 +145,7 @@ export class ActiveQuery implements QueryRun {
       rowsReturned: this.#rows,
       executionTimeMs: this.#runtimeMs(),
       peakMemoryUsage: execution?.memory.peak ?? 0,
-      planCached: this.#parts.prepared.cached,
+      planCached: this.#deps.prepared.cached,
     };
     return request.options?.cache === true
       ? { ...stats, resultCache: cached?.use ?? 'bypass' }
@@ -162,9 +164,9 @@ export class ActiveQuery implements QueryRun {
 
   get profile(): QueryProfile | undefined {
     if (this.#profiler === undefined || this.#state !== 'finished') return undefined;
-    const { planMs } = this.#parts;
+    const { planMs } = this.#deps;
     const executeMs = this.#runtimeMs() - planMs;
-    return profileOf(this.#parts.explain(this.#prepared), this.#profiler, { planMs, executeMs });
+    return profileOf(this.#deps.explain(this.#prepared), this.#profiler, { planMs, executeMs });
   }
 
   get commitTimestamp(): Timestamp | undefined {
@@ -176,7 +178,7 @@ export class ActiveQuery implements QueryRun {
     this.#killed = true;
     this.#execution?.kill();
     this.#waiting?.abort(killed());
-    // Nobody is reading: there is no step at which it could fail by itself.
+    // No read is in progress, so the query would not reach a checkpoint that notices the kill.
     if (!this.#busy) this.#end('failed');
   }
 
@@ -188,7 +190,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   describe(): RunningQuery {
-    const { request } = this.#parts;
+    const { request } = this.#deps;
     return {
       id: this.id,
       namespace: request.namespace,
@@ -204,14 +206,14 @@ export class ActiveQuery implements QueryRun {
   }
 
   #runtimeMs(): number {
-    const { settings, startMs } = this.#parts;
+    const { settings, startMs } = this.#deps;
     return (this.#endMs ?? settings.env.clock.monotonicMs()) - startMs;
   }
 
   #newExecution(begin?: Store['begin']): Execution {
-    const { settings, request } = this.#parts;
+    const { settings, request } = this.#deps;
     const prepared = this.#prepared;
-    const transaction = this.#parts.begin(prepared, begin);
+    const transaction = this.#deps.begin(prepared, begin);
     this.#execution?.memory.close();
     const { clock } = settings.env;
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;
@@ -219,7 +221,7 @@ export class ActiveQuery implements QueryRun {
     this.#profiler = profiled ? new Profiler(clock) : undefined;
     const execution = new Execution({
       ...settings,
-      transaction: this.#parts.cached?.watch(transaction) ?? transaction,
+      transaction: this.#deps.cached?.watch(transaction) ?? transaction,
       namespace: request.namespace,
       user: request.user,
       profiler: this.#profiler,
@@ -230,7 +232,7 @@ export class ActiveQuery implements QueryRun {
     return execution;
   }
 
-  /** The values of the query's result, in batches as the operators make them. */
+  /** Streams the result values in the batches that the operators produce. */
   #values(execution: Execution): AsyncGenerator<Value[], void> {
     const { program, params } = this.#prepared;
     const row = program.layout.emptyRow();
@@ -239,20 +241,20 @@ export class ActiveQuery implements QueryRun {
   }
 
   async #runModification(): Promise<readonly Value[]> {
-    const { request, settings } = this.#parts;
+    const { request, settings } = this.#deps;
     this.#busy = true;
     try {
-      // The transaction of the caller is the caller's to run again.
+      // Retrying a caller's transaction is the caller's responsibility.
       if (request.transaction !== undefined) return await this.#modifyOnce();
       const options = {
         attemptsMax: settings.conflictRetriesMax + 1,
-        signal: () => this.#patience(),
-        sinceMs: request.arrivedMs ?? this.#parts.startMs,
+        signal: () => this.#timeout(),
+        sinceMs: request.arrivedMs ?? this.#deps.startMs,
       };
-      return await retryOnConflict(this.#parts.store, options, (begin, attempt) => {
+      return await retryOnConflict(this.#deps.store, options, (begin, attempt) => {
         if (attempt > 1) {
           this.#conflictRetries = attempt - 1;
-          this.#prepared = this.#parts.prepareAgain();
+          this.#prepared = this.#deps.prepareAgain();
         }
         return this.#modifyOnce(begin);
       });
@@ -262,14 +264,14 @@ export class ActiveQuery implements QueryRun {
     }
   }
 
-  /** Ends waiting for other transactions when the query is killed or its time is over. */
-  #patience(): AbortSignal {
+  /** Returns a signal that aborts waits for other transactions when the query is killed or times out. */
+  #timeout(): AbortSignal {
     if (this.#waiting === undefined) {
-      const { env, deadlineMs, maxRuntimeMs } = this.#parts.settings;
+      const { env, deadlineMs, maxRuntimeMs } = this.#deps.settings;
       const leftMs = deadlineMs - env.clock.monotonicMs();
       this.#waiting = new Cancellation().after(env.timers, leftMs, () =>
         themisError('QUERY_TIMEOUT', {
-          message: `The query waited for other transactions until its ${maxRuntimeMs} ms were over.`,
+          message: `The query timed out after ${maxRuntimeMs} ms while waiting for other transactions.`,
           details: { maxRuntimeMs },
         }),
       );
@@ -279,14 +281,14 @@ export class ActiveQuery implements QueryRun {
   }
 
   async #waitFor(other: Promise<void>): Promise<void> {
-    const { turns, name } = this.#parts.settings;
-    turns.end();
+    const { scheduler, name } = this.#deps.settings;
+    scheduler.end();
     try {
-      await waitUntil(() => this.#patience())(other);
+      await waitUntil(() => this.#timeout())(other);
     } finally {
       this.#waiting?.end();
     }
-    turns.begin(name);
+    scheduler.begin(name);
   }
 
   async #modifyOnce(begin?: Store['begin']): Promise<readonly Value[]> {
@@ -301,27 +303,27 @@ export class ActiveQuery implements QueryRun {
       execution.memory.charge(bytes);
       this.#checkRows(values.length);
     }
-    if (this.#parts.request.transaction !== undefined) return values;
+    if (this.#deps.request.transaction !== undefined) return values;
     execution.checkpoint();
     const transaction = this.#transaction!;
     const { provisionalVersion } = transaction;
     const committing = transaction.commit();
-    this.#parts.settings.turns.end();
+    this.#deps.settings.scheduler.end();
     this.#commitTimestamp = await committing;
-    // Whoever killed it meanwhile came too late: what was written stays, and is told.
+    // A kill during the commit came too late: the writes are committed, so the query reports success.
     this.#killed = false;
     return finalRevisions(values, provisionalVersion, this.#commitTimestamp);
   }
 
   async *#deliver(execution: Execution): AsyncIterableIterator<Value[]> {
-    const { batchSize } = this.#parts.settings;
+    const { batchSize } = this.#deps.settings;
     let pending: Value[] = [];
-    // Whoever reads has a batch until it asks for the next one.
+    // A batch stays charged until the consumer requests the next one.
     const held = new HeldMemory(execution.memory);
     this.#busy = true;
     try {
       const computed = this.#values(execution);
-      const cached = this.#parts.cached?.batches(execution, computed, (flight) =>
+      const cached = this.#deps.cached?.batches(execution, computed, (flight) =>
         this.#waitFor(flight),
       );
       for await (const batch of cached ?? computed) {
@@ -351,7 +353,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   async *#deliverValues(values: readonly Value[]): AsyncIterableIterator<Value[]> {
-    const { batchSize } = this.#parts.settings;
+    const { batchSize } = this.#deps.settings;
     try {
       for (let i = 0; i < values.length; i += batchSize) {
         yield this.#handOver(values.slice(i, i + batchSize));
@@ -363,29 +365,29 @@ export class ActiveQuery implements QueryRun {
   }
 
   async *#deliverExplanation(): AsyncIterableIterator<Value[]> {
-    yield this.#handOver([explanationValue(this.#parts.explain(this.#prepared))]);
+    yield this.#handOver([explanationValue(this.#deps.explain(this.#prepared))]);
     this.#resume();
     this.#end('finished');
   }
 
-  /** While the consumer has a batch nobody works on the query, so that `kill` must end it itself. */
+  /** Marks the query as idle while the consumer holds a batch, so that `kill` ends it directly. */
   #handOver(batch: Value[]): Value[] {
     this.#rows += batch.length;
     this.#busy = false;
-    this.#parts.settings.turns.end();
+    this.#deps.settings.scheduler.end();
     return batch;
   }
 
-  /** The consumer asks for the next batch. */
+  /** Called when the consumer requests the next batch. */
   #resume(): void {
-    const { turns, name } = this.#parts.settings;
-    turns.begin(name);
+    const { scheduler, name } = this.#deps.settings;
+    scheduler.begin(name);
     this.#busy = true;
     if (this.#killed) throw killed();
   }
 
   #checkRows(rows: number): void {
-    const { rowsMax } = this.#parts.settings;
+    const { rowsMax } = this.#deps.settings;
     if (rows <= rowsMax) return;
     throw themisError('QUERY_ROWS', {
       message: `The query has more than the ${rowsMax} rows allowed: filter more, limit, or raise maxRows.`,
@@ -396,12 +398,12 @@ export class ActiveQuery implements QueryRun {
   #end(state: 'finished' | 'failed'): void {
     if (this.#state !== 'running') return;
     this.#state = state;
-    this.#endMs = this.#parts.settings.env.clock.monotonicMs();
-    this.#parts.settings.turns.end();
+    this.#endMs = this.#deps.settings.env.clock.monotonicMs();
+    this.#deps.settings.scheduler.end();
     this.#execution?.memory.close();
-    if (this.#parts.request.transaction === undefined) this.#transaction?.rollback();
-    this.#parts.request.signal?.removeEventListener('abort', this.#onAbort);
-    this.#parts.onEnd(this);
+    if (this.#deps.request.transaction === undefined) this.#transaction?.rollback();
+    this.#deps.request.signal?.removeEventListener('abort', this.#onAbort);
+    this.#deps.onEnd(this);
   }
 }
 

@@ -15,7 +15,7 @@ async function withPeople(body: (database: TestDatabase) => Promise<void>): Prom
 }
 
 describe('a run', () => {
-  test('delivers batches of the size asked for', async () => {
+  test('delivers batches of the requested size', async () => {
     await withPeople(async (database) => {
       const run = await database.start('FOR i IN 1..2500 RETURN i', {}, { batchSize: 400 });
       const sizes: number[] = [];
@@ -26,7 +26,7 @@ describe('a run', () => {
     });
   });
 
-  test('can be read once, and given up early', async () => {
+  test('can be read only once, and closed early', async () => {
     await withPeople(async (database) => {
       const run = await database.start('FOR p IN people RETURN p.name', {}, { batchSize: 1 });
       const batches = run.batches();
@@ -60,7 +60,7 @@ describe('a run', () => {
     });
   });
 
-  test('with EXPLAIN in front delivers the plan and touches nothing', async () => {
+  test('with EXPLAIN returns the plan without executing it', async () => {
     await withPeople(async (database) => {
       const [plan] = (await database.query('EXPLAIN FOR p IN people REMOVE p IN people')) as [
         { planText: string; modifies: boolean },
@@ -71,7 +71,7 @@ describe('a run', () => {
     });
   });
 
-  test('with PROFILE in front measures every operator, those of subqueries too', async () => {
+  test('with PROFILE measures every operator, including subqueries', async () => {
     await withPeople(async (database) => {
       const run = await database.start(
         'PROFILE FOR p IN people LET s = (FOR i IN 1..p.age RETURN i) RETURN SUM(s)',
@@ -87,7 +87,7 @@ describe('a run', () => {
     });
   });
 
-  test('with PROFILE in front tells what a traversal read of its graph', async () => {
+  test('with PROFILE reports the reads of a traversal', async () => {
     await withPeople(async (database) => {
       const edges = ['bob', 'cid'].map((to) => ({ _from: 'people/ann', _to: `people/${to}` }));
       await database.load('knows', edges, [], 'edge');
@@ -130,7 +130,7 @@ describe('modifications', () => {
     });
   });
 
-  test('run again after a conflict, and lose no update', async () => {
+  test('are retried after a conflict, and lose no update', async () => {
     await withPeople(async (database) => {
       const text =
         'FOR p IN people FILTER p._key == "ann" UPDATE p WITH { age: p.age + 1 } IN people RETURN NEW.age';
@@ -152,7 +152,7 @@ describe('modifications', () => {
   });
 });
 
-describe('the past', () => {
+describe('a past snapshot', () => {
   test('is read with asOf, without indexes', async () => {
     await withPeople(async (database) => {
       const asOf = database.store.lastCommit;
@@ -173,7 +173,7 @@ describe('the past', () => {
   });
 });
 
-describe('plans are kept', () => {
+describe('plans are cached', () => {
   const text = 'FOR p IN people FILTER p.age > @min SORT p.age LIMIT @n RETURN p.name';
 
   test('for other values of the same types', async () => {

@@ -14,9 +14,9 @@ import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline } from './exec/run.ts';
 import { MemoryPool } from './exec/memory.ts';
-import { Turns } from './exec/turns.ts';
-import { explainPlan } from './plan/explain.ts';
-import { parsedQuery, SyntaxTrees } from './parsed-query.ts';
+import { QueryScheduler } from './exec/query-scheduler.ts';
+import { explainPlan } from './optimizer/explain.ts';
+import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
 import { Planner, type Prepared } from './planner.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
 import type {
@@ -26,17 +26,19 @@ import type {
   QueryEngine,
   QueryEngineOptions,
   QueryLimits,
-  QueryName,
+  QueryIdentity,
   QueryOptions,
   QueryRequest,
   QueryRun,
   ResultCacheStats,
   RunningQuery,
-} from './query-engine.ts';
+} from './contract/query-engine.ts';
 import { CachedRun } from './results/cached-run.ts';
 import { ResultCache } from './results/result-cache.ts';
-import { catalogKey, requestKey } from './results/result-key.ts';
+import { requestKey } from './result-cache-key.ts';
+import { catalogKey } from './results/catalog-key.ts';
 
+/** The limits that apply unless `QueryEngineOptions.limits` overrides them. */
 export const defaultQueryLimits: QueryLimits = {
   memoryBytesMax: 512 * 1024 * 1024,
   memoryBytesTotalMax: 1024 * 1024 * 1024,
@@ -48,10 +50,21 @@ export const defaultQueryLimits: QueryLimits = {
   resultCacheBytes: 64 * 1024 * 1024,
 };
 
-/** How long planning may take before others have their turn. */
-const planTurnMs = 5;
+/** How long planning may run before it yields to the event loop. */
+const planSliceMs = 5;
 
-/** A query engine over one store. */
+/**
+ * Creates a query engine for one store.
+ *
+ * @example
+ * const engine = makeQueryEngine({ store, env });
+ * const run = await engine.execute({
+ *   namespace: 'default',
+ *   text: 'FOR p IN people FILTER p.age >= @age RETURN p.name',
+ *   params: { age: 18 },
+ * });
+ * const names = await run.all();
+ */
 export function makeQueryEngine(options: QueryEngineOptions): QueryEngine {
   return new Engine(options);
 }
@@ -59,10 +72,10 @@ export function makeQueryEngine(options: QueryEngineOptions): QueryEngine {
 class Engine implements QueryEngine {
   readonly #options: QueryEngineOptions;
   readonly #limits: QueryLimits;
-  readonly #trees: SyntaxTrees;
+  readonly #trees: SyntaxTreeCache;
   readonly #planner: Planner;
   readonly #running = new ShortLivedMap<string, ActiveQuery>();
-  readonly #turns: Turns;
+  readonly #scheduler: QueryScheduler;
   readonly #pool: MemoryPool;
   readonly #results: ResultCache;
   #lastId = 0;
@@ -70,10 +83,10 @@ class Engine implements QueryEngine {
   constructor(options: QueryEngineOptions) {
     this.#options = options;
     this.#limits = { ...defaultQueryLimits, ...options.limits };
-    this.#turns = new Turns(options.env.timers, options.onTurn);
+    this.#scheduler = new QueryScheduler(options.env.timers, options.onTimeSlice);
     this.#pool = new MemoryPool(this.#limits.memoryBytesTotalMax);
     this.#results = new ResultCache(this.#limits.resultCacheBytes);
-    this.#trees = new SyntaxTrees(this.#limits.textLengthMax);
+    this.#trees = new SyntaxTreeCache(this.#limits.textLengthMax);
     this.#planner = new Planner(
       options.store,
       this.#limits,
@@ -85,12 +98,12 @@ class Engine implements QueryEngine {
       fragments.runner = (transaction, fragment) => this.#runFragment(transaction, fragment);
   }
 
-  /** A part of a query that another node was asked, or this one. */
+  /** Runs a query fragment on behalf of the coordinating node, which may be this node. */
   #runFragment(transaction: Transaction, fragment: Value): AsyncGenerator<Value, void> {
     const { namespace, text } = fragment as unknown as Fragment;
     return runFragment(transaction, fragment, {
       env: this.#options.env,
-      turns: this.#turns,
+      scheduler: this.#scheduler,
       pool: this.#pool,
       name: { id: String(++this.#lastId), namespace, text },
       indexKinds: this.#planner.indexKinds,
@@ -109,8 +122,8 @@ class Engine implements QueryEngine {
     if (moment !== undefined) await moment;
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
-    const prepared = this.#planner.known(request) ?? (await this.#prepare(request, settings));
-    // The signal may have aborted during the waits above, and ActiveQuery hears only later aborts.
+    const prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
+    // The signal may have aborted during the waits above, and ActiveQuery only observes later aborts.
     throwIfAborted(request.signal);
     const query = new ActiveQuery({
       request,
@@ -137,7 +150,10 @@ class Engine implements QueryEngine {
     return query;
   }
 
-  read({ text, namespace }: Pick<QueryRequest, 'text' | 'namespace'>): Promise<void> | undefined {
+  preparse({
+    text,
+    namespace,
+  }: Pick<QueryRequest, 'text' | 'namespace'>): Promise<void> | undefined {
     if (this.#trees.isQuick(text)) return undefined;
     const name = { id: String(++this.#lastId), namespace, text };
     return this.#withPauses(this.#trees.read(text), name, () => undefined).then(() => undefined);
@@ -167,7 +183,7 @@ class Engine implements QueryEngine {
     const query = this.#running.get(id);
     if (query !== undefined) return query.kill();
     throw themisError('QUERY_NOT_FOUND', {
-      message: `No query with id ${id.slice(0, 40)} is under way.`,
+      message: `No query with id ${id.slice(0, 40)} is running.`,
     });
   }
 
@@ -175,13 +191,13 @@ class Engine implements QueryEngine {
     return this.#results.stats;
   }
 
-  /** Call this right before planning, to note the catalog that is planned with. */
+  /** Must be called right before planning, because it records the catalog that the plan is based on. */
   #caching(
     request: QueryRequest,
     { memoryLimit }: QuerySettings,
   ): (prepared: Prepared) => CachedRun | undefined {
     const { store, env } = this.#options;
-    const catalog = catalogKey(request.see?.(store.catalog()) ?? store.catalog());
+    const catalog = catalogKey(request.visibleCatalog?.(store.catalog()) ?? store.catalog());
     const parts = { cache: this.#results, clock: env.clock, catalog, memoryLimit };
     return (prepared) => {
       const key = this.#limits.resultCacheBytes > 0 ? requestKey(request, prepared) : undefined;
@@ -193,7 +209,7 @@ class Engine implements QueryEngine {
 
   #prepareAtOnce(request: QueryRequest): Prepared {
     try {
-      const known = this.#planner.known(request);
+      const known = this.#planner.findCached(request);
       if (known !== undefined) return known;
       const planning = this.#planner.prepare(request);
       for (;;) {
@@ -205,7 +221,7 @@ class Engine implements QueryEngine {
     }
   }
 
-  /** Plans with pauses: nearly all queries need none, but a text may be megabytes long. */
+  /** Plans in time slices. Few queries need more than one, but a query text can be megabytes long. */
   async #prepare(request: QueryRequest, settings: QuerySettings): Promise<Prepared> {
     const { clock } = this.#options.env;
     const check = (): void => {
@@ -219,27 +235,27 @@ class Engine implements QueryEngine {
     }
   }
 
-  /** Runs the steps to their end, in turns of `planTurnMs`. Each turn starts with `check`, which may throw. */
+  /** Runs `steps` to completion in slices of `planSliceMs`. Each slice starts with `check`, which may throw. */
   async #withPauses<T>(
     steps: Generator<void, T, void>,
-    name: QueryName,
+    name: QueryIdentity,
     check: () => void,
   ): Promise<T> {
     const { clock } = this.#options.env;
-    let turnEndMs = clock.monotonicMs() + planTurnMs;
-    this.#turns.begin(name);
+    let sliceEndMs = clock.monotonicMs() + planSliceMs;
+    this.#scheduler.begin(name);
     try {
       for (;;) {
         const next = steps.next();
         if (next.done === true) return next.value;
-        if (clock.monotonicMs() < turnEndMs) continue;
-        await this.#turns.next();
+        if (clock.monotonicMs() < sliceEndMs) continue;
+        await this.#scheduler.next();
         check();
-        this.#turns.begin(name);
-        turnEndMs = clock.monotonicMs() + planTurnMs;
+        this.#scheduler.begin(name);
+        sliceEndMs = clock.monotonicMs() + planSliceMs;
       }
     } catch (error) {
-      this.#turns.end();
+      this.#scheduler.end();
       throw error;
     }
   }
@@ -259,12 +275,12 @@ class Engine implements QueryEngine {
     }
     if (asOf !== undefined && plan.modifies) {
       throw themisError('BAD_REQUEST', {
-        message: 'A query that reads an earlier moment (asOf) cannot modify data.',
+        message: 'A query that reads a past snapshot (asOf) cannot modify data.',
       });
     }
     const options = { isolation, asOf, readOnly: !plan.modifies };
     const begun = begin === undefined ? this.#options.store.begin(options) : begin(options);
-    return request.gate === undefined ? begun : request.gate(begun);
+    return request.authorize === undefined ? begun : request.authorize(begun);
   }
 
   #settings(request: QueryRequest, startMs: number): QuerySettings {
@@ -277,7 +293,7 @@ class Engine implements QueryEngine {
     const maxRuntimeMs = Math.min(runtimeMs(options), this.#limits.runtimeMsMax);
     return {
       env: this.#options.env,
-      turns: this.#turns,
+      scheduler: this.#scheduler,
       name: { id: String(++this.#lastId), namespace: request.namespace, text: request.text },
       pool: this.#pool,
       memoryLimit: Math.min(
@@ -304,17 +320,17 @@ function runtimeMs(options: QueryOptions): number {
   return positiveOr(options.maxRuntime, 'maxRuntime', Infinity) * 1000;
 }
 
-/** An option that limits something: 0 and absent mean the default. */
+/** Validates a limit option. Both 0 and `undefined` select the default. */
 function positiveOr(value: number | undefined, name: string, otherwise: number): number {
   if (value === undefined || value === 0) return otherwise;
   if (value > 0) return value;
   throw themisError('INVALID_FIELD', {
-    message: `Option ${name} must be a number that is not negative.`,
+    message: `Option ${name} must be a non-negative number.`,
     details: { option: name },
   });
 }
 
-/** Adds the position to errors of the expression compiler, which knows spans only. */
+/** Adds line and column to errors from the expression compiler, which only knows spans. */
 function withPosition(error: unknown, text: string): unknown {
   if (!isThemisError(error) || error.position !== undefined) return error;
   const span = error.details['span'] as Span | undefined;

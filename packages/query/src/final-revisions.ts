@@ -1,10 +1,7 @@
 import { isObject, makeObject, type Value } from '@themisdb/base';
 import { formatTimestamp, type Timestamp } from '@themisdb/storage';
 
-/**
- * Results of a query that modified data, with the revisions its writes got by its commit in place of
- * the provisional ones they showed before.
- */
+/** Replaces the provisional revisions in the results of a modifying query with the committed ones. */
 export function finalRevisions(
   values: readonly Value[],
   provisional: Timestamp,

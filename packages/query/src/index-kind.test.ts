@@ -5,7 +5,7 @@ import { valueAt } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { TestDatabase } from './testing/test-database.ts';
 
-// Two kinds of index, each in full. Nothing else in the program knows them.
+// Two complete index kinds that no other code knows about.
 
 const define: PlannedIndexKind['define'] = ({ fields }) => {
   const plain = { unique: false, sparse: false, deduplicate: true };
@@ -34,7 +34,7 @@ const byLength: PlannedIndexKind = {
   },
 };
 
-/** A resident index for `SORT LENGTH(d.word) DESC LIMIT n`. */
+/** An in-memory index for `SORT LENGTH(d.word) DESC LIMIT n`. */
 const longest: PlannedIndexKind = {
   type: 'longest',
   define,

@@ -1,3 +1,3 @@
-export * from './query-engine.ts';
+export * from './contract/query-engine.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
 export { aggregateTable, functionFamilies, functionTable } from './functions/index.ts';

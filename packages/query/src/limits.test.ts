@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { makeQueryEngine } from './engine.ts';
-import type { QueryEngine } from './query-engine.ts';
+import type { QueryEngine } from './contract/query-engine.ts';
 import { TestDatabase } from './testing/test-database.ts';
 
 const endless = 'FOR i IN 1..1000000000 FILTER i < 0 RETURN i';
 const rows = Array.from({ length: 2000 }, (_, i) => ({ n: i, text: 'x'.repeat(100) }));
 
-/** Simulated time stands still while a query computes; here each look at the clock takes a while. */
+/** Simulated time does not advance during computation, so this engine advances it on each clock read. */
 function slowEngine({ env, store }: TestDatabase): QueryEngine {
   let ms = 0;
   const clock = { nowMs: () => 0, monotonicMs: () => ms++ };
@@ -21,7 +21,7 @@ async function codeOf(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-describe('one expression does not keep everybody else waiting', () => {
+describe('one expression does not block the event loop', () => {
   test.each([
     'RETURN LEVENSHTEIN_DISTANCE(REPEAT("ab", 500000), REPEAT("ba", 500000))',
     'RETURN NGRAM_POSITIONAL_SIMILARITY(REPEAT("ab", 500000), REPEAT("ba", 500000), 1000)',
@@ -44,7 +44,7 @@ describe('one expression does not keep everybody else waiting', () => {
       await database.load('points', [], [], 'timeseries');
       const run = await database.start(text);
       const reading = codeOf(run.all());
-      // Others get their turn, and can end the query in the middle of the expression.
+      // Other work runs, and can kill the query in the middle of the expression.
       for (let turn = 0; turn < 20; turn++) await database.env.timers.yield();
       expect(run.state).toBe('running');
       run.kill();
@@ -54,7 +54,7 @@ describe('one expression does not keep everybody else waiting', () => {
   });
 });
 
-test('a text of a megabyte is parsed and planned in turns', async () => {
+test('a one-megabyte query is parsed and planned in time slices', async () => {
   await TestDatabase.with(async ({ env, store }) => {
     let turns = 0;
     let ms = 0;
@@ -62,22 +62,26 @@ test('a text of a megabyte is parsed and planned in turns', async () => {
     const engine = makeQueryEngine({
       store,
       env: { clock, timers: env.timers, random: env.random },
-      onTurn: (query) => (turns += query === undefined ? 0 : 1),
+      onTimeSlice: (query) => (turns += query === undefined ? 0 : 1),
     });
     const text = `RETURN LENGTH([${Array.from({ length: 130_000 }, (_, i) => i).join()}])`;
     const request = { text, namespace: 'default' };
-    await engine.read(request);
+    await engine.preparse(request);
     expect(turns).toBeGreaterThan(50);
-    expect(engine.read(request)).toBeUndefined();
+    expect(engine.preparse(request)).toBeUndefined();
     expect(await (await engine.execute(request)).all()).toEqual([130_000]);
   });
 });
 
-test('a long list made by the query is made and indexed once, although that takes several turns', async () => {
+test('a long computed array is built and indexed once, even across time slices', async () => {
   await TestDatabase.with(async (database) => {
     let turns = 0;
     const { env, store } = database;
-    const engine = makeQueryEngine({ store, env, onTurn: (query) => (turns += query ? 1 : 0) });
+    const engine = makeQueryEngine({
+      store,
+      env,
+      onTimeSlice: (query) => (turns += query ? 1 : 0),
+    });
     const text =
       'LET known = (FOR i IN 1..20000 RETURN { n: i }) FOR x IN 1..2000 FILTER x IN known[*].n RETURN 1';
     const run = await engine.execute({ text, namespace: 'default' });
@@ -131,7 +135,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
     });
   });
 
-  test('by the memory of all queries together, and the one that asks last', async () => {
+  test('by the shared memory limit, which fails the query that exceeds it', async () => {
     await TestDatabase.with(
       async (database) => {
         const text = 'FOR i IN 1..10 RETURN (1..20000)[* RETURN [CURRENT]]';
@@ -149,7 +153,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
     );
   });
 
-  test('by what unfinished expressions of all queries hold together', async () => {
+  test('by the total memory of suspended expressions', async () => {
     await TestDatabase.with(
       async (database) => {
         const text = 'RETURN LENGTH((1..100000)[* RETURN [CURRENT]])';
@@ -223,7 +227,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
     });
   });
 
-  test('but not once its commit was begun: what was written is told', async () => {
+  test('but not once its commit has begun, which is reported as a success', async () => {
     await TestDatabase.with(async (database) => {
       await database.load('docs', []);
       const { env, store } = database;
@@ -257,7 +261,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
     );
   });
 
-  test('options that are no numbers are refused', async () => {
+  test('non-numeric options are rejected', async () => {
     await TestDatabase.with(async (database) => {
       for (const options of [{ memoryLimit: -1 }, { maxRuntime: NaN }, { batchSize: -5 }]) {
         expect(await codeOf(database.query('RETURN 1', {}, options))).toBe('INVALID_FIELD');

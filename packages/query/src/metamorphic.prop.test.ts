@@ -3,7 +3,7 @@ import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { indexKinds } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
-import { rulesFor } from './plan/rules/index.ts';
+import { rulesFor } from './optimizer/rules/index.ts';
 import { evaluateNaively } from './testing/naive.ts';
 import { randomDocuments, randomQuery } from './testing/random-query.ts';
 import { TestDatabase } from './testing/test-database.ts';
@@ -11,8 +11,8 @@ import { TestDatabase } from './testing/test-database.ts';
 const rules = rulesFor(indexKinds);
 
 /**
- * A query means what the naive evaluator says, and gives the same rows whatever the optimizer may do, whatever indexes there are, and
- * however rows are batched. One database has indexes of every kind, the other none.
+ * A query returns the same rows as the naive evaluator, regardless of optimizer rules, indexes and batch size. One
+ * database has indexes of every kind, and the other has none.
  */
 const indexes = [
   { fields: ['a'] },
@@ -32,7 +32,7 @@ const indexes = [
 const queriesPerSeed = 60;
 
 for (const seed of [1, 2, 3, 4]) {
-  test(`rules, indexes and batches change no answer (seed ${seed})`, async () => {
+  test(`rules, indexes and batches do not change results (seed ${seed})`, async () => {
     const prng = new Prng(seed);
     const left = randomDocuments(prng, 40);
     const right = randomDocuments(prng, 25);

@@ -1,8 +1,8 @@
 import { isObject, makeObject, type Value } from '@themisdb/base';
 
 /**
- * Values from outside as engine values: objects without inherited members, so that `constructor` and
- * the like are ordinary attribute names. Scalars and engine objects cost nothing.
+ * Converts an external value to an engine value, whose objects have no inherited members, so that names such as
+ * `constructor` are ordinary attributes. Scalars and engine objects are returned without copying.
  */
 export function engineValue(value: Value): Value {
   if (Array.isArray(value)) {

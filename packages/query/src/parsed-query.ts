@@ -1,9 +1,9 @@
-import { parse, parseInPieces, visit, type Query } from '@themisdb/aql';
-import { ClockCache } from './clock-cache.ts';
+import { LRUCache } from 'lru-cache';
+import { parse, parseIncrementally, visit, type Query } from '@themisdb/aql';
 import { queryAccess } from './query-access.ts';
-import type { ParsedQuery } from './query-engine.ts';
+import type { ParsedQuery } from './contract/query-engine.ts';
 
-/** What a tree says before any name is looked up. */
+/** Lists the collections and bind parameters of a syntax tree, without consulting the catalog. */
 export function parsedQuery(ast: Query): ParsedQuery {
   const bindParameters = new Set<string>();
   visit(ast, {
@@ -17,42 +17,43 @@ export function parsedQuery(ast: Query): ParsedQuery {
   return { ast, collections, bindParameters: [...bindParameters].sort() };
 }
 
-/** The trees of the texts asked for last, so that all who look at one query parse it once. */
-export class SyntaxTrees {
+/** An LRU cache of syntax trees, so that routing, planning and execution parse a query only once. */
+export class SyntaxTreeCache {
   readonly #textLengthMax: number;
-  readonly #trees = new ClockCache<Query>(keptLengthMax);
+  readonly #trees = new LRUCache<string, Query>({ maxSize: keptLengthMax });
 
   constructor(textLengthMax: number) {
     this.#textLengthMax = textLengthMax;
   }
 
-  /** Errors: those of `parse`. */
+  /** Returns the syntax tree of `text`. Throws the errors of `parse`. */
   of(text: string): Query {
     return (
       this.#trees.get(text) ?? this.#keep(text, parse(text, { textLengthMax: this.#textLengthMax }))
     );
   }
 
-  /** Whether `of` is quick. */
+  /** Whether `of` returns quickly, because the text is short or cached. */
   isQuick(text: string): boolean {
     return text.length < longTextMin || this.#trees.get(text) !== undefined;
   }
 
-  /** As `of`; others may have their turn whenever it yields. */
+  /** Like `of`, but yields periodically while parsing a long text. */
   *read(text: string): Generator<void, Query, void> {
     if (this.isQuick(text)) return this.of(text);
-    const tree = yield* parseInPieces(text, { textLengthMax: this.#textLengthMax });
+    const tree = yield* parseIncrementally(text, { textLengthMax: this.#textLengthMax });
     return this.#keep(text, tree);
   }
 
   #keep(text: string, tree: Query): Query {
-    this.#trees.set(text, tree, text.length);
+    // The size is capped so that a text larger than the whole cache still stays until the next insertion.
+    this.#trees.set(text, tree, { size: Math.min(Math.max(text.length, 1), keptLengthMax) });
     return tree;
   }
 }
 
-/** Parsing less takes a few milliseconds at most. */
+/** Shorter texts parse within a few milliseconds. */
 const longTextMin = 16 * 1024;
 
-/** The length of all texts whose trees are kept; a tree takes some fifty times the memory of its text. */
+/** The total length of the cached texts. A tree takes about fifty times the memory of its text. */
 const keptLengthMax = 256 * 1024;

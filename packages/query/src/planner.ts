@@ -1,22 +1,22 @@
+import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, typeRank, type Value } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import type { Catalog, Store } from '@themisdb/storage';
-import { ClockCache } from './clock-cache.ts';
 import { lowerPlan, type Program } from './exec/lower.ts';
 import { engineValue } from './params.ts';
-import type { SyntaxTrees } from './parsed-query.ts';
-import { bindQuery, type BoundQuery } from './plan/bind.ts';
-import { checkCopies } from './plan/copies.ts';
+import type { SyntaxTreeCache } from './parsed-query.ts';
+import { bindQuery, type BoundQuery } from './aql/bind.ts';
+import { checkCopies } from './aql/copies.ts';
 import { withFullCount } from './plan/full-count.ts';
 import type { Plan } from './plan/node.ts';
-import { optimise } from './plan/optimise.ts';
-import type { Rule, Statistics } from './plan/rule.ts';
-import { rulesFor } from './plan/rules/index.ts';
-import type { QueryLimits, QueryRequest } from './query-engine.ts';
+import { optimize } from './optimizer/optimize.ts';
+import type { Rule, Statistics } from './optimizer/rule.ts';
+import { rulesFor } from './optimizer/rules/index.ts';
+import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
 
-/** A query ready to run with the parameters given. */
+/** A compiled query together with its parameter values. */
 export interface Prepared {
   readonly ast: Query;
   readonly plan: Plan;
@@ -28,41 +28,41 @@ export interface Prepared {
 
 type Params = Readonly<Record<string, Value>>;
 
-/** A plan and all that must be as it was for the plan to be right again. */
+/** A cached plan and the assumptions under which it can be reused. */
 interface CachedPlan {
   readonly ast: Query;
   readonly plan: Plan;
   readonly applied: readonly string[];
   readonly program: Program;
   readonly catalogVersion: number;
-  /** Parameters whose value went into the plan. */
+  /** Parameters whose values are embedded in the plan. */
   readonly structural: ReadonlyMap<string, Value>;
-  /** Ranks of type of the others: index choices may depend on them. */
+  /** Type ranks of the other parameters, because index selection may depend on them. */
   readonly types: ReadonlyMap<string, number>;
-  /** Long literals, by the name the plan has for them. */
+  /** Long literals, keyed by their parameter names in the plan. */
   readonly literals: Params | undefined;
-  /** Sizes of collections the choice was made for. */
+  /** Collection sizes at planning time. */
   readonly counts: readonly {
     readonly collection: Plan['reads'][number];
     readonly count: number;
   }[];
 }
 
-/** From text to programs, keeping those of queries that come again. */
+/** Compiles query text to executable programs, and caches the plans. */
 export class Planner {
   readonly statistics: Statistics;
   readonly indexKinds: readonly PlannedIndexKind[];
   readonly #rules: readonly Rule[];
   readonly #store: Store;
   readonly #limits: QueryLimits;
-  readonly #trees: SyntaxTrees;
-  /** By text and options. */
-  readonly #cache: ClockCache<CachedPlan[]>;
+  readonly #trees: SyntaxTreeCache;
+  /** Keyed by `planKey`. */
+  readonly #cache: LRUCache<string, CachedPlan[]>;
 
   constructor(
     store: Store,
     limits: QueryLimits,
-    trees: SyntaxTrees,
+    trees: SyntaxTreeCache,
     indexKinds: readonly PlannedIndexKind[],
   ) {
     this.indexKinds = indexKinds;
@@ -70,7 +70,7 @@ export class Planner {
     this.#store = store;
     this.#limits = limits;
     this.#trees = trees;
-    this.#cache = new ClockCache(limits.cachedPlansMax);
+    this.#cache = new LRUCache({ max: Math.max(limits.cachedPlansMax, 1) });
     this.statistics = {
       shards: store.fragments?.shards ?? 1,
       approximateCount: (collection) => store.approximateCount(collection),
@@ -80,8 +80,8 @@ export class Planner {
     };
   }
 
-  /** The plan that was kept for this query, if there is one that still fits. */
-  known(request: QueryRequest): Prepared | undefined {
+  /** Returns a cached plan for this request, if one is still valid. */
+  findCached(request: QueryRequest): Prepared | undefined {
     const catalog = this.#catalogOf(request);
     const variants = catalog.isPartial === true ? undefined : this.#cache.get(planKey(request));
     if (variants === undefined) return undefined;
@@ -90,7 +90,7 @@ export class Planner {
     return hit && { ...hit, params: withLiterals(params, hit), cached: true };
   }
 
-  /** Makes a new plan and keeps it. Others may have their turn whenever it yields. */
+  /** Builds and caches a new plan. Yields between phases so that the caller can release the event loop. */
   *prepare(request: QueryRequest): Generator<void, Prepared, void> {
     const params = engineParams(request.params);
     const catalog = this.#catalogOf(request);
@@ -101,9 +101,9 @@ export class Planner {
     return { ...made, params: withLiterals(params, made), cached: false };
   }
 
-  #catalogOf({ transaction, see }: QueryRequest): Catalog {
+  #catalogOf({ transaction, visibleCatalog }: QueryRequest): Catalog {
     const all = this.#store.catalog();
-    return transaction?.catalog ?? see?.(all) ?? all;
+    return transaction?.catalog ?? visibleCatalog?.(all) ?? all;
   }
 
   *#plan(
@@ -127,7 +127,7 @@ export class Planner {
     };
     const start = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
     yield;
-    const { plan, applied } = yield* optimise(start, this.#rules, options?.optimizer?.rules ?? [], {
+    const { plan, applied } = yield* optimize(start, this.#rules, options?.optimizer?.rules ?? [], {
       id: () => bound.context.id(),
       param: valueOf,
       indexesReadable: indexesReadable(request),
@@ -175,7 +175,7 @@ export class Planner {
     const others = (this.#cache.get(key) ?? []).filter(
       (other) => other.catalogVersion === entry.catalogVersion,
     );
-    this.#cache.set(key, [entry, ...others].slice(0, variantsMax), 1);
+    this.#cache.set(key, [entry, ...others].slice(0, variantsMax));
   }
 }
 
@@ -183,7 +183,7 @@ function withLiterals(params: Params, { literals }: CachedPlan): Params {
   return literals === undefined ? params : { ...params, ...literals };
 }
 
-/** Plans kept of one text, for different parameters. */
+/** The maximum number of plans cached per query text, for different parameters. */
 const variantsMax = 4;
 
 export function planKey(request: QueryRequest): string {
@@ -195,12 +195,12 @@ export function planKey(request: QueryRequest): string {
   return `${namespace}\u0000${flags}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
 }
 
-/** An open transaction has writes of its own, and an earlier moment is read in another way. */
+/** Fragments cannot be pushed down for an open transaction, which has buffered writes, or for an `asOf` read. */
 function canRunOnShards({ options, transaction }: QueryRequest): boolean {
   return transaction === undefined && options?.asOf === undefined;
 }
 
-/** A moment in the past has no index entries. */
+/** Indexes have no entries for past snapshots. */
 function indexesReadable({ options, transaction }: QueryRequest): boolean {
   return options?.asOf === undefined && transaction?.indexesReadable !== false;
 }
@@ -213,13 +213,13 @@ function keyOf(bound: BoundQuery, params: Params): Pick<CachedPlan, 'structural'
   };
 }
 
-/** Equal and of the same form: `{a: null}` and `{}` are equal but make different documents. */
+/** Stricter than AQL equality: `{a: null}` and `{}` are equal, but produce different documents. */
 function sameValue(a: Value, b: Value): boolean {
   if (typeof a !== 'object' || a === null) return a === b;
   return equalValues(a, b) && stringifyJson(a) === stringifyJson(b);
 }
 
-/** Whether a plan chosen for `before` rows is still a good one. */
+/** Whether a plan chosen for `before` rows is still suitable for `now` rows. */
 function isSimilar(now: number, before: number): boolean {
   return now <= before * 4 + 100 && before <= now * 4 + 100;
 }

@@ -10,10 +10,10 @@ import {
   type Node,
   type Query,
 } from '@themisdb/aql';
-import type { QueryAccess, QueryRequest } from './query-engine.ts';
+import type { QueryAccess, QueryRequest } from './contract/query-engine.ts';
 
-/** One place where a query reads or writes; `undefined` is what its text does not tell. */
-interface Touch {
+/** One read or write in a query. A field is `undefined` if the query text does not determine it. */
+interface DataAccess {
   readonly collection: string | undefined;
   readonly key: string | undefined;
   readonly writes: boolean;
@@ -23,14 +23,14 @@ interface Names {
   readonly params: NonNullable<QueryRequest['params']>;
   /** How often each variable is declared. */
   readonly variables: ReadonlyMap<string, number>;
-  /** The key of the one document a loop variable can stand for. */
+  /** For each loop variable that is restricted to one document, that document's key. */
   readonly keys: Map<string, string>;
 }
 
-/** See the contract `QueryAccess`. */
+/** Implements `QueryEngine.access`. */
 export function queryAccess(ast: Query, params: QueryRequest['params'] = {}): QueryAccess {
   const names: Names = { params, variables: countVariables(ast), keys: new Map() };
-  const touches: Touch[] = [];
+  const touches: DataAccess[] = [];
   visit(ast, {
     enter(node) {
       for (const touch of touchesOf(node, names)) touches.push(touch);
@@ -56,7 +56,7 @@ const modifying: ReadonlySet<Node['type']> = new Set([
 ]);
 const known = new WeakMap<Query, boolean>();
 
-/** Whether the query has a clause that writes. This is asked before every run, so the answer is kept. */
+/** Whether the query has a modifying clause. Cached, because it is called before every execution. */
 export function modifiesData(ast: Query): boolean {
   let modifies = known.get(ast);
   if (modifies === undefined) {
@@ -85,7 +85,7 @@ function sortedNames(names: readonly (string | undefined)[]): readonly string[] 
   return [...new Set(names.filter((name) => name !== undefined))].sort();
 }
 
-function commonEntity(touches: readonly Touch[]): QueryAccess['entity'] {
+function commonEntity(touches: readonly DataAccess[]): QueryAccess['entity'] {
   const [first] = touches;
   if (first?.collection === undefined || first.key === undefined) return undefined;
   const { collection, key } = first;
@@ -93,7 +93,7 @@ function commonEntity(touches: readonly Touch[]): QueryAccess['entity'] {
   return same ? { collection, key } : undefined;
 }
 
-function touchesOf(node: Node, names: Names): readonly Touch[] {
+function touchesOf(node: Node, names: Names): readonly DataAccess[] {
   switch (node.type) {
     case 'Query':
     case 'Subquery':
@@ -118,10 +118,10 @@ function touchesOf(node: Node, names: Names): readonly Touch[] {
   }
 }
 
-const unknownRead: Touch = { collection: undefined, key: undefined, writes: false };
+const unknownRead: DataAccess = { collection: undefined, key: undefined, writes: false };
 
-/** A FOR over a collection, and the `_key` that the FILTERs right after it ask for. */
-function touchesOfLoop(loop: For, after: readonly Clause[], names: Names): readonly Touch[] {
+/** The accesses of a FOR over a collection, including the `_key` that directly following FILTERs require. */
+function touchesOfLoop(loop: For, after: readonly Clause[], names: Names): readonly DataAccess[] {
   const collection = collectionOf(loop.source, names);
   if (collection === undefined) return [];
   if (loop.target.type === 'Pattern') return [{ collection, key: undefined, writes: false }];
@@ -141,7 +141,7 @@ function conjuncts(condition: Expression): readonly Expression[] {
   return [...conjuncts(condition.left), ...conjuncts(condition.right)];
 }
 
-/** The text in `variable._key == text`. */
+/** Extracts `text` from `variable._key == text`. */
 function keyAskedFor(condition: Expression, variable: string, names: Names): string | undefined {
   if (condition.type !== 'Binary' || condition.operator !== '==') return undefined;
   const isKey = (side: Expression): boolean =>
@@ -154,9 +154,9 @@ function keyAskedFor(condition: Expression, variable: string, names: Names): str
   return other && textOf(other, names);
 }
 
-function touchesOfModification(clause: Modification, names: Names): readonly Touch[] {
+function touchesOfModification(clause: Modification, names: Names): readonly DataAccess[] {
   const collection = nameOf(clause.collection, names.params);
-  const touch = (key: string | undefined): Touch => ({ collection, key, writes: true });
+  const touch = (key: string | undefined): DataAccess => ({ collection, key, writes: true });
   switch (clause.type) {
     case 'Insert':
       return [touch(keyOf(clause.document, names))];
@@ -169,7 +169,7 @@ function touchesOfModification(clause: Modification, names: Names): readonly Tou
   }
 }
 
-/** The `_key` meant by a text, by a document that holds it, or by a loop variable. */
+/** Extracts the `_key` from a string, an object literal or a loop variable. */
 function keyOf(expression: Expression, names: Names): string | undefined {
   switch (expression.type) {
     case 'Reference':
@@ -177,7 +177,7 @@ function keyOf(expression: Expression, names: Names): string | undefined {
     case 'Member':
       return expression.name === '_key' ? keyOf(expression.object, names) : undefined;
     case 'Object': {
-      // When an attribute is named twice, the last counts; a computed name could be _key.
+      // For a duplicate attribute the last value wins, and a computed name could be _key.
       const last = expression.properties.findLast(
         (property) => property.type !== 'NamedProperty' || property.name === '_key',
       );
@@ -197,13 +197,13 @@ function textOf(expression: Expression, names: Names): string | undefined {
   return expression.type === 'BindParameter' ? plainKey(names.params[expression.name]) : undefined;
 }
 
-/** Texts with a colon or a slash may be URNs and ids, which name an entity in another way. */
+/** Rejects strings with a colon or slash, which may be URNs or ids rather than keys. */
 function plainKey(value: Value | undefined): string | undefined {
   return typeof value === 'string' && !/[:/]/.test(value) ? value : undefined;
 }
 
-/** Functions that read documents, or count or list collections. */
-function touchesOfCall(call: FunctionCall, names: Names): readonly Touch[] {
+/** The accesses of functions that read documents, or count or list collections. */
+function touchesOfCall(call: FunctionCall, names: Names): readonly DataAccess[] {
   const [first, second] = call.arguments;
   switch (call.name) {
     case 'DOCUMENT': {
@@ -232,7 +232,7 @@ function countedByName(
   return name === 'COLLECTION_COUNT' ? textOf(first!, names) : undefined;
 }
 
-/** The ids an argument of DOCUMENT() holds; one that is `undefined` is computed. */
+/** The ids in an argument of DOCUMENT(). A computed id is `undefined`. */
 function idsOf(argument: Expression, names: Names): readonly (string | undefined)[] {
   if (argument.type === 'String') return [argument.value];
   if (argument.type !== 'BindParameter') return [undefined];
@@ -240,12 +240,12 @@ function idsOf(argument: Expression, names: Names): readonly (string | undefined
   return (isArray(value) ? value : [value]).map((id) => (typeof id === 'string' ? id : undefined));
 }
 
-function touchOfId(id: string | undefined): Touch {
+function touchOfId(id: string | undefined): DataAccess {
   const [, collection, key] = /^([^:/]+)\/([^:/]+)$/.exec(id ?? '') ?? [];
   return { collection, key, writes: false };
 }
 
-/** The collection an expression names where one may stand; a variable of that name wins. */
+/** The collection that an expression names, unless a variable shadows the name. */
 function collectionOf(source: Expression, names: Names): string | undefined {
   if (source.type === 'CollectionParameter') return nameOf(source, names.params);
   if (source.type !== 'Reference' || pseudoVariables.has(source.name)) return undefined;

@@ -9,7 +9,7 @@ import {
   type ScriptCommand,
 } from '@themisdb/testing';
 import { expect, test } from 'vitest';
-import type { QueryOptions } from './query-engine.ts';
+import type { QueryOptions } from './contract/query-engine.ts';
 import { TestDatabase } from './testing/test-database.ts';
 
 /**
@@ -66,7 +66,7 @@ for (const { file, shards } of cases) {
   });
 }
 
-/** A commit on several shards takes other moments, which are what versions are made of. */
+/** Removes revisions, because a multi-shard commit gets different timestamps. */
 function withoutVersions(text: string): string {
   return text.replaceAll(/\b0[0-9a-f]{15}\b/g, 'version');
 }

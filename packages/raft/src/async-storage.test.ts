@@ -9,7 +9,7 @@ import {
   LOCAL_APPLY_THREAD,
   type Message,
   MessageType,
-} from './types.ts';
+} from './contract/types.ts';
 
 const ASYNC: MemberOptions = { asyncStorageWrites: true };
 
@@ -28,7 +28,7 @@ function append(to: Member, fields: Partial<Message>): void {
 const typesOf = (messages: readonly Message[]): MessageType[] => messages.map(({ type }) => type);
 
 describe('what a node orders', () => {
-  test('a write carries entries, hard state and the answers that wait for it', () => {
+  test('a write carries entries, hard state and the responses that wait for it', () => {
     const member = follower();
     append(member, { from: 1, term: 1, entries: entriesFrom(1, 1), commit: 1 });
     const [order] = member.writes;
@@ -48,7 +48,7 @@ describe('what a node orders', () => {
     expect(member.outbox).toEqual([]);
   });
 
-  test('answers leave when the write is done', () => {
+  test('responses leave when the write is done', () => {
     const member = follower();
     append(member, { from: 1, term: 1, entries: entriesFrom(1, 1) });
     member.finishWrite();
@@ -82,7 +82,7 @@ describe('what a node orders', () => {
     expect(member.role).toBe('leader');
   });
 
-  test('a vote for somebody else waits for the disk', () => {
+  test('a vote for another node waits for the disk', () => {
     const member = follower();
     member.node.step(makeMessage(MessageType.Vote, { from: 1, to: 2, term: 1 }));
     member.work();
@@ -127,7 +127,7 @@ describe('what a node orders', () => {
   });
 });
 
-describe('several writes under way', () => {
+describe('several writes in flight', () => {
   test('each holds only what is new', () => {
     const member = follower();
     append(member, { from: 1, term: 1, entries: entriesFrom(1, 1) });
@@ -148,7 +148,7 @@ describe('several writes under way', () => {
     expect(member.logTerms).toEqual([1, 2]);
   });
 
-  test('an answer of the disk from an earlier term releases nothing, the next one does', () => {
+  test('a response of the disk from an earlier term releases nothing, the next one does', () => {
     const member = follower();
     append(member, { from: 1, term: 1, entries: entriesFrom(1, 1) });
     member.node.step(makeMessage(MessageType.Heartbeat, { from: 3, to: 2, term: 2, commit: 1 }));
@@ -246,7 +246,7 @@ describe('a snapshot', () => {
     );
     member.work();
     member.finishWrite();
-    // The old order is done after the snapshot: its answer must not take anything back.
+    // The old order is done after the snapshot: its response must not take anything back.
     const [old] = member.applications.splice(0);
     for (const response of old!.responses) expect(member.node.step(response)).toBe('ok');
     expect(member.node.basicStatus().applied).toBe(5);
@@ -283,7 +283,7 @@ describe('a group with asynchronous storage', () => {
     expect(leader.texts).toEqual(['x']);
   });
 
-  test('a write lost in a crash was promised to nobody', () => {
+  test('a write lost in a crash was never acknowledged', () => {
     const network = new Network(3, ASYNC);
     network.elect(1);
     for (const id of [2, 3]) network.at(id).holdsWrites = true;

@@ -3,7 +3,7 @@ import { becomeFollower, becomeLeader, campaign, poll } from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
 import { broadcastAppend } from './replication.ts';
 import type { RaftOutcome, RaftState } from './state.ts';
-import { type Message, MessageType, NONE, StateType } from './types.ts';
+import { type Message, MessageType, NONE, StateType } from './contract/types.ts';
 
 /** A candidate or pre-candidate (Raft paper section 5.2, thesis section 9.6). */
 export function stepCandidate(raft: RaftState, message: Message): RaftOutcome {
@@ -32,7 +32,7 @@ export function stepCandidate(raft: RaftState, message: Message): RaftOutcome {
   }
 }
 
-/** Somebody else has won this term's election. */
+/** Steps down because another node has won this term's election. */
 function followLeader(raft: RaftState, message: Message): void {
   becomeFollower(raft, message.term, message.from);
   if (message.type === MessageType.App) handleAppend(raft, message);
@@ -42,7 +42,7 @@ function followLeader(raft: RaftState, message: Message): void {
 
 function handleVoteResp(raft: RaftState, message: Message): void {
   const isPreCandidate = raft.state === StateType.PreCandidate;
-  // An answer from the stage we have left must not count in this one.
+  // Responses to the other phase (pre-vote or vote) must not be counted.
   const awaited = isPreCandidate ? MessageType.PreVoteResp : MessageType.VoteResp;
   if (message.type !== awaited) return;
   const { granted, rejected, result } = poll(raft, message);
@@ -57,7 +57,7 @@ function handleVoteResp(raft: RaftState, message: Message): void {
     becomeLeader(raft);
     broadcastAppend(raft);
   } else if (result === 'lost') {
-    // The term stays: a refused pre-vote may carry our consent to a higher one that nobody holds.
+    // Keep our own term: a pre-vote response may carry a future term that no node has reached.
     becomeFollower(raft, raft.term, NONE);
   }
 }

@@ -4,14 +4,14 @@ import { enterRole, makeCore, makeLeader, step, takeMessages, takeOne } from './
 import type { MemberOptions } from './testing/member.ts';
 import { Network } from './testing/network.ts';
 import { roleOf } from './testing/values.ts';
-import { ConfChangeType, MessageType } from './types.ts';
+import { ConfChangeType, MessageType } from './contract/types.ts';
 
 const QUORUM: MemberOptions = { checkQuorum: true };
 const BOTH: MemberOptions = { checkQuorum: true, preVote: true };
 const ELECTION_TICKS = 10;
 
 describe('a leader that checks its quorum', () => {
-  test('stays while a majority answers', () => {
+  test('stays while a majority responds', () => {
     const leader = makeLeader({ ...QUORUM, electionTicks: 5 });
     for (let tick = 0; tick < 30; tick++) {
       step(leader, MessageType.HeartbeatResp, { from: 2, term: 1 });
@@ -26,7 +26,7 @@ describe('a leader that checks its quorum', () => {
     expect([roleOf(leader.state), leader.term, leader.lead]).toEqual(['follower', 1, 0]);
   });
 
-  test('a minority that answers is not enough', () => {
+  test('a minority that responds is not enough', () => {
     const network = new Network(5, QUORUM);
     network.elect(1);
     for (const other of [3, 4, 5]) network.cut(1, other);
@@ -34,7 +34,7 @@ describe('a leader that checks its quorum', () => {
     expect(network.at(1).role).toBe('follower');
   });
 
-  test('answers of learners do not count', () => {
+  test('responses of learners do not count', () => {
     const network = new Network({ voters: [1, 2, 3], learners: [4, 5] }, QUORUM);
     network.elect(1);
     network.isolate(2);
@@ -43,7 +43,7 @@ describe('a leader that checks its quorum', () => {
     expect(network.at(1).role).toBe('follower');
   });
 
-  test('in a joint configuration both majorities must answer', () => {
+  test('in a joint configuration both majorities must respond', () => {
     const leader = makeLeader({
       ...QUORUM,
       members: { voters: [1, 4, 5], votersOutgoing: [1, 2, 3] },
@@ -58,7 +58,7 @@ describe('a leader that checks its quorum', () => {
     expect(roleOf(leader.state)).toBe('follower');
   });
 
-  test('without the option it never steps down by itself', () => {
+  test('without the option it never steps down on its own', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(1);
@@ -85,7 +85,7 @@ describe('a leader that checks its quorum', () => {
     expect(network.at(1).role).toBe('follower');
   });
 
-  test('every answer of a member shows that it lives', () => {
+  test('every response of a member shows that it lives', () => {
     for (const type of [MessageType.AppResp, MessageType.HeartbeatResp]) {
       const leader = makeLeader({ ...QUORUM, electionTicks: 5 });
       for (let round = 0; round < 4; round++) {
@@ -108,20 +108,20 @@ describe('a follower within its leader’s lease', () => {
     },
   );
 
-  test('answers once the lease is over', () => {
+  test('responds once the lease is over', () => {
     const core = enterRole(makeCore({ ...QUORUM, random: () => 5 }), 'follower');
     for (let tick = 0; tick < ELECTION_TICKS; tick++) core.tick();
     step(core, MessageType.Vote, { from: 3, term: 2, index: 9, logTerm: 9 });
     expect(takeOne(core)).toMatchObject({ type: MessageType.VoteResp, reject: false, term: 2 });
   });
 
-  test('answers where it knows of no leader', () => {
+  test('responds where it knows of no leader', () => {
     const core = makeCore(QUORUM);
     step(core, MessageType.Vote, { from: 3, term: 2, index: 9, logTerm: 9 });
     expect(takeOne(core).reject).toBe(false);
   });
 
-  test('answers without the option', () => {
+  test('responds without the option', () => {
     const core = enterRole(makeCore(), 'follower');
     step(core, MessageType.Vote, { from: 3, term: 2, index: 9, logTerm: 9 });
     expect(takeOne(core).reject).toBe(false);
@@ -175,7 +175,7 @@ describe('a group that checks its quorum', () => {
     expect(network.terms).toEqual([1, 1, 3]);
     network.heal();
     network.tick(1);
-    // Its answer to the heartbeat carries its term, and makes the leader step down.
+    // Its response to the heartbeat carries its term, and makes the leader step down.
     expect([network.at(1).role, network.at(1).term]).toEqual(['follower', 3]);
     // Without a leader, node 1 holds no lease any more.
     network.campaign(3);
@@ -195,7 +195,7 @@ describe('a group that checks its quorum', () => {
     expect([outsider.role, outsider.lead]).toEqual(['follower', 1]);
   });
 
-  test('a follower that lost touch for a moment disturbs the leader', () => {
+  test('a follower that lost touch briefly disturbs the leader', () => {
     const network = new Network(3, QUORUM);
     network.elect(1);
     network.at(3).tick(ELECTION_TICKS);
@@ -209,7 +209,7 @@ describe('a group that checks its quorum', () => {
 });
 
 describe('with pre-votes as well', () => {
-  test('a follower that lost touch for a moment does not disturb the leader', () => {
+  test('a follower that lost touch briefly does not disturb the leader', () => {
     const network = new Network(3, BOTH);
     network.elect(1);
     network.isolate(3);
@@ -235,10 +235,10 @@ describe('with pre-votes as well', () => {
     const network = new Network(3, BOTH);
     network.elect(1);
     network.isolate(1);
-    // Node 2 still holds to the leader and does not answer node 3.
+    // Node 2 still holds to the leader and does not respond to node 3.
     network.campaign(3);
     expect(network.roles.slice(1)).toEqual(['follower', 'pre-candidate']);
-    // Node 3 has given it up, and answers node 2.
+    // Node 3 has given it up, and responds to node 2.
     network.campaign(2);
     expect(network.roles.slice(1)).toEqual(['leader', 'follower']);
   });
@@ -279,7 +279,7 @@ describe('with pre-votes as well', () => {
   });
 
   test.each([MessageType.Heartbeat, MessageType.App])(
-    'an old leader’s message of type %i is answered with our term, to set it right',
+    'an old leader’s message of type %i gets a response with our term, to set it right',
     (type) => {
       for (const options of [QUORUM, { preVote: true }]) {
         const core = makeCore({ ...options, hardState: { term: 5 } });

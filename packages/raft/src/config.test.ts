@@ -2,7 +2,12 @@ import { InvariantError } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { resolveConfig } from './config.ts';
 import { MemoryStorage } from './memory-storage.ts';
-import { LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD, NO_LIMIT, type RaftConfig } from './types.ts';
+import {
+  LOCAL_APPEND_THREAD,
+  LOCAL_APPLY_THREAD,
+  NO_LIMIT,
+  type RaftConfig,
+} from './contract/types.ts';
 
 const LEAST: RaftConfig = {
   id: 7,

@@ -1,6 +1,12 @@
 import { assert } from '@themisdb/base';
 import { isLocalTarget } from './message.ts';
-import { NO_LIMIT, NONE, type RaftConfig, type RaftLogger, type ReadOnlyOption } from './types.ts';
+import {
+  NO_LIMIT,
+  NONE,
+  type RaftConfig,
+  type RaftLogger,
+  type ReadOnlyOption,
+} from './contract/types.ts';
 
 /** A checked configuration with every default filled in. */
 export interface Settings {
@@ -24,7 +30,10 @@ export interface Settings {
   readonly stepDownOnRemoval: boolean;
 }
 
-/** Fails on a configuration that no group can run with: that is the host's mistake. */
+/**
+ * Validates a configuration and fills in defaults. An invalid one is a bug in the host and fails an
+ * assertion.
+ */
 export function resolveConfig(config: RaftConfig): Settings {
   const settings: Settings = {
     id: config.id,
@@ -34,8 +43,8 @@ export function resolveConfig(config: RaftConfig): Settings {
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
     messageBytesMax: config.messageBytesMax,
-    // Where messages hold one entry each, entries are handed out one by one too: a first entry always
-    // passes, so the smallest limit there is does that.
+    // With one entry per message, entries are also applied one at a time. A limit of 1 achieves that,
+    // because the first entry is always allowed.
     applyingBytesMax: config.applyingBytesMax || config.messageBytesMax || 1,
     uncommittedBytesMax: config.uncommittedBytesMax || NO_LIMIT,
     inflightMessagesMax: config.inflightMessagesMax,

@@ -21,7 +21,7 @@ import {
   type Snapshot,
   type SoftState,
   StateType,
-} from './types.ts';
+} from './contract/types.ts';
 
 /**
  * The core's values as text, for logs and script tests. The forms are those of the library's
@@ -155,7 +155,7 @@ export function describeChanges(changes: readonly ConfChangeSingle[]): string {
   return changes.map(({ type, nodeId }) => `${CHANGE_LETTERS[type]}${nodeId}`).join(' ');
 }
 
-/** The inverse of `describeChanges`; a string tells what cannot be read. */
+/** The inverse of `describeChanges`. Returns an error message if the text is invalid. */
 export function parseChanges(text: string): ConfChangeSingle[] | string {
   const words = text.trim() === '' ? [] : text.trim().split(' ');
   const changes: ConfChangeSingle[] = [];

@@ -16,7 +16,7 @@ import {
 import { Network } from './testing/network.ts';
 import { entriesFrom, idsUpTo, type Role, roleOf, termsOf } from './testing/values.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './election.ts';
-import { ConfChangeType, MessageType, StateType } from './types.ts';
+import { ConfChangeType, MessageType, StateType } from './contract/types.ts';
 
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
 const MODES = [
@@ -29,7 +29,7 @@ describe.each(MODES)('an election %s', (_, preVote) => {
   const waitingTerm = preVote ? 0 : 1;
 
   test.each<[string, number, number[], Role, number]>([
-    ['nobody of three down', 3, [], 'leader', 1],
+    ['none of three down', 3, [], 'leader', 1],
     ['one of three down', 3, [3], 'leader', 1],
     ['two of three down', 3, [2, 3], waiting, waitingTerm],
     ['two of four down', 4, [2, 3], waiting, waitingTerm],
@@ -154,7 +154,7 @@ describe('requests for votes', () => {
     expect(takeOne(core).reject).toBe(!granted);
   });
 
-  test('a follower of a leader gives its vote of this term to nobody', () => {
+  test('a follower of a leader grants no vote in this term', () => {
     const core = enterRole(makeCore(), 'follower');
     step(core, MessageType.Vote, { from: 3, term: core.term, index: 9, logTerm: 1 });
     expect(takeOne(core)).toMatchObject({ to: 3, reject: true });
@@ -186,7 +186,7 @@ describe('requests for votes', () => {
   });
 });
 
-describe('answers', () => {
+describe('responses', () => {
   test('to the pre-vote stage do not count in the vote stage', () => {
     const core = makeCore({ preVote: true });
     step(core, MessageType.Hup, { from: 1 });
@@ -217,7 +217,7 @@ describe('answers', () => {
     expect([roleOf(core.state), core.term]).toEqual(['follower', 5]);
   });
 
-  test('refused by a majority, a pre-candidate follows nobody in its old term', () => {
+  test('refused by a majority, a pre-candidate becomes a leaderless follower in its old term', () => {
     const core = makeCore({ preVote: true, hardState: { term: 1 } });
     step(core, MessageType.Hup, { from: 1 });
     keepPromises(core);
@@ -376,7 +376,7 @@ describe('who may campaign', () => {
     expect([slow.role, slow.term, slow.confState.voters]).toEqual(['follower', 1, [1, 3]]);
   });
 
-  test('an unapplied change of somebody else holds an election up until it is applied', () => {
+  test('an unapplied change of another node holds an election up until it is applied', () => {
     const network = new Network(3, { asyncStorageWrites: true });
     network.elect(1);
     const slow = network.at(2);

@@ -5,9 +5,9 @@ import { makeMessage } from './message.ts';
 import { appendProposal } from './proposals.ts';
 import type { RaftState } from './state.ts';
 import type { VoteTally } from './tracker/tracker.ts';
-import { type Message, MessageType, NONE, StateType } from './types.ts';
+import { type Message, MessageType, NONE, StateType } from './contract/types.ts';
 
-// Changes of role (Raft paper, figure 4).
+// Leader election and role transitions (Raft paper, section 5.2 and figure 4).
 
 export function becomeFollower(raft: RaftState, term: number, lead: number): void {
   reset(raft, term);
@@ -24,7 +24,10 @@ export function becomeCandidate(raft: RaftState): void {
   raft.logger?.log('info', `${raft.name} became candidate at term ${raft.term}`);
 }
 
-/** Changes neither term nor vote: asking must not disturb anybody (thesis section 9.6). */
+/**
+ * Changes neither the term nor the vote, so that a pre-vote cannot disrupt the group (thesis section
+ * 9.6).
+ */
 export function becomePreCandidate(raft: RaftState): void {
   assert(!raft.isLeader, 'raft: a leader cannot become pre-candidate');
   raft.tracker.resetVotes();
@@ -42,7 +45,8 @@ export function becomeLeader(raft: RaftState): void {
   assert(own !== undefined, 'raft: a leader is a member');
   own.becomeReplicate();
   own.recentActive = true;
-  // A change among the entries of former leaders may be unapplied; where is not worth a search.
+  // An earlier leader's configuration change may still be unapplied. Assume the last entry instead of
+  // searching for it.
   raft.pendingConfIndex = raft.log.lastIndex;
   // Committing an entry of the new term commits the earlier ones (paper sections 5.4.2 and 8).
   const isAppended = appendProposal(raft, [NOTHING]);
@@ -70,7 +74,10 @@ function reset(raft: RaftState, term: number): void {
   raft.readOnly.clear();
 }
 
-/** Context of a vote request that a leader asked for; it passes the lease of other nodes. */
+/**
+ * The context of a vote request during a leadership transfer. It overrides the leader lease on other
+ * nodes.
+ */
 export const CAMPAIGN_TRANSFER: Uint8Array = utf8Encode('CampaignTransfer');
 
 /**
@@ -102,14 +109,14 @@ export function startCampaign(raft: RaftState, kind: Campaign): void {
 }
 
 /**
- * A change that is committed but not applied here would let us count votes by a membership that the
- * group has left behind.
+ * A committed but unapplied configuration change would make this node count votes against an obsolete
+ * membership.
  */
 function hasUnappliedConfChange({ log }: RaftState): boolean {
   return log.some(log.applied + 1, log.committed + 1, isConfChangeEntry);
 }
 
-/** Asks every voter, ourselves included: our own vote counts once it is on stable storage. */
+/** Requests a vote from every voter. This node's own vote counts only once it is durable. */
 export function campaign(raft: RaftState, kind: Campaign): void {
   const isPreVote = kind === 'pre-vote';
   if (isPreVote) becomePreCandidate(raft);
@@ -132,7 +139,7 @@ export function campaign(raft: RaftState, kind: Campaign): void {
   }
 }
 
-/** Takes an answer to our request and counts again. */
+/** Records a vote response and returns the new tally. */
 export function poll(raft: RaftState, { type, from, reject }: Message): VoteTally {
   raft.logger?.log(
     'info',
@@ -152,7 +159,7 @@ export function handleVoteRequest(raft: RaftState, message: Message): void {
   const candidate = { index: message.index, term: message.logTerm };
   if (mayVote(raft, message) && raft.log.isUpToDate(candidate)) {
     raft.logger?.log('info', describeVoteRequest(raft, 'cast', message));
-    // The answer names the term that was asked about: in a pre-vote that is not ours.
+    // Respond with the request's term, which in a pre-vote differs from ours.
     raft.send(makeMessage(responseType(type), { to: from, term }));
     if (type === MessageType.Vote) {
       raft.electionElapsed = 0;

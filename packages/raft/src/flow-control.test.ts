@@ -13,7 +13,7 @@ import {
 } from './testing/core.ts';
 import { Network } from './testing/network.ts';
 import { blob, indexesOf } from './testing/values.ts';
-import { type Message, MessageType } from './types.ts';
+import { type Message, MessageType } from './contract/types.ts';
 
 const TWO = { members: { voters: [1, 2] } };
 
@@ -52,7 +52,7 @@ describe('probing', () => {
     expect(takeMessages(leader)).toHaveLength(1);
   });
 
-  test('the probe is repeated once per heartbeat answered', () => {
+  test('the probe is repeated once per heartbeat response', () => {
     const leader = makeLeader(TWO);
     takeMessages(leader);
     for (let beat = 0; beat < 3; beat++) {
@@ -140,7 +140,7 @@ describe('replicating', () => {
     expect(sent).toEqual([last + 1, last + 2, last + 3, last + 4, last + 5, last + 6]);
   });
 
-  test('with a full window each heartbeat answered lets one empty append out', () => {
+  test('with a full window each heartbeat response lets one empty append out', () => {
     const { leader } = withFullWindow(5);
     for (let beat = 0; beat < 4; beat++) {
       step(leader, MessageType.HeartbeatResp, { from: 2, term: 1 });
@@ -257,7 +257,7 @@ describe('sending a snapshot', () => {
     }
   });
 
-  test('heartbeats go on, and their answers send nothing', () => {
+  test('heartbeats continue, and their responses send nothing', () => {
     const leader = makeLeader(TWO);
     takeMessages(leader);
     progressOf(leader, 2).becomeSnapshot(10);
@@ -269,7 +269,7 @@ describe('sending a snapshot', () => {
 });
 
 describe('pausing', () => {
-  test('a heartbeat sent does not resume, one answered does', () => {
+  test('sending a heartbeat does not resume, its response does', () => {
     const leader = makeLeader(TWO);
     takeMessages(leader);
     progressOf(leader, 2).appendsPaused = true;

@@ -2,7 +2,7 @@ import { startCampaign } from './election.ts';
 import { restoreSnapshot } from './membership.ts';
 import { acknowledgement, blankMessage, makeMessage } from './message.ts';
 import type { RaftState, RaftOutcome } from './state.ts';
-import { type Message, MessageType, NONE } from './types.ts';
+import { type Message, MessageType, NONE } from './contract/types.ts';
 
 export function stepFollower(raft: RaftState, message: Message): RaftOutcome {
   switch (message.type) {
@@ -40,11 +40,12 @@ export function stepFollower(raft: RaftState, message: Message): RaftOutcome {
   }
 }
 
-/** Answers an append (Raft paper, figure 2, "AppendEntries RPC", receiver implementation). */
+/** Handles an append (Raft paper, figure 2, "AppendEntries RPC", receiver implementation). */
 export function handleAppend(raft: RaftState, message: Message): void {
   const { from: to, index, logTerm } = message;
   const { log } = raft;
-  // What is committed here agrees with the leader; tell it how far, instead of matching again.
+  // Committed entries already match the leader's, so report the commit index instead of checking them
+  // again.
   if (index < log.committed) {
     raft.send(acknowledgement(to, log.committed));
     return;
@@ -122,7 +123,7 @@ function forwardProposal(raft: RaftState, message: Message): RaftOutcome {
   return 'ok';
 }
 
-/** Passes a request to the leader, under the name of who made it. */
+/** Forwards a request to the leader, preserving the original sender. */
 function forward(raft: RaftState, message: Message, what: string): void {
   if (raft.lead === NONE) {
     raft.logger?.log('info', `${raft.name} no leader at term ${raft.term}; dropping ${what}`);
@@ -143,7 +144,10 @@ function handleReadIndexResp(raft: RaftState, { from, index, entries }: Message)
   );
 }
 
-/** Under a lease the old leader would go on answering reads while another is elected. */
+/**
+ * Ignored with lease-based reads, because the old leader would keep serving reads while another is
+ * elected.
+ */
 function forgetLeader(raft: RaftState): void {
   if (raft.settings.readOnlyOption === 'lease-based') {
     raft.logger?.log('error', 'ignoring MsgForgetLeader due to ReadOnlyLeaseBased');
@@ -154,7 +158,7 @@ function forgetLeader(raft: RaftState): void {
   }
 }
 
-/** The leader hands over. No pre-vote: it is known that the election is wanted. */
+/** Starts an election for a leadership transfer. It skips the pre-vote, because the leader requested it. */
 function handleTimeoutNow(raft: RaftState, { from }: Message): void {
   raft.logger?.log(
     'info',

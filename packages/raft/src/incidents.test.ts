@@ -34,7 +34,7 @@ import {
   EntryType,
   type Message,
   MessageType,
-} from './types.ts';
+} from './contract/types.ts';
 
 /**
  * Faults that have happened to the library or to its users, told as stories. Every one of them once
@@ -44,7 +44,7 @@ import {
 const THREE = { voters: [1, 2, 3] };
 
 describe('read index before the first commit of a term', () => {
-  test('a fresh leader does not answer from a commit index that may be behind', () => {
+  test('a fresh leader does not serve reads from a commit index that may be behind', () => {
     // Entry 2 is committed by the old leader, but the new one does not know that yet.
     const network = new Network(3);
     network.elect(1);
@@ -78,7 +78,7 @@ describe('read index before the first commit of a term', () => {
 });
 
 describe('same read context retried', () => {
-  test('old answers to a repeated context do not confirm a later read', () => {
+  test('old responses to a repeated context do not confirm a later read', () => {
     const network = new Network(3);
     network.elect(1);
     const request = makeMessage(MessageType.ReadIndex, {
@@ -103,7 +103,7 @@ describe('same read context retried', () => {
     const committed = network.at(2).commit;
     network.read(1, 'B');
     network.heal();
-    // The repeated request first, then the answers to its first attempt.
+    // The repeated request first, then the responses to its first attempt.
     network.send(...late);
     for (const { reads } of network.members.values()) {
       for (const { context, index } of reads) {
@@ -113,7 +113,7 @@ describe('same read context retried', () => {
     expect(network.at(1).reads).toEqual([]);
   });
 
-  test('answers to the first attempt confirm the first attempt only', () => {
+  test('responses to the first attempt confirm the first attempt only', () => {
     const leader = makeLeader({ members: THREE });
     takeMessages(leader);
     acknowledge(leader, 2, 1);
@@ -139,7 +139,7 @@ describe('pre-vote with lower-term nodes', () => {
     expect(network.terms).toEqual([2, 2, 0]);
     network.heal();
     network.isolate(2);
-    // The one that is behind asks first, then the other: somebody has to win.
+    // The one that is behind asks first, then the other: one of them must win.
     network.campaign(3);
     network.campaign(1);
     expect([network.at(1).role, network.at(3).role]).toContain('leader');
@@ -277,7 +277,7 @@ describe('stuck joint after step-down', () => {
   test('a new leader leaves the joint state in place of the old one', () => {
     const network = new Network(3);
     network.elect(1);
-    // Nobody but the leader ever sees the entry that leaves.
+    // Only the leader ever sees the entry that leaves.
     network.filter = ({ type, index }) => type !== MessageType.App || index < 2;
     network.at(1).node.proposeConfChange({
       transition: ConfChangeTransition.JointImplicit,
@@ -379,7 +379,7 @@ describe('acknowledged but unstable single-voter entry', () => {
     member.node.propose(bytes('x'));
     member.work();
     expect([member.commit, member.texts]).toEqual([1, []]);
-    // The machine loses power: nobody was told that the entry is safe.
+    // The machine loses power: the entry was never acknowledged.
     member.restart();
     member.holdsWrites = false;
     member.node.campaign();
@@ -474,14 +474,14 @@ describe('follower stuck in probe', () => {
     takeMessages(leader);
     step(leader, MessageType.Unreachable, { from: 2 });
     expect(progressOf(leader, 2).state).toBe('probe');
-    // It has everything, so the probe is empty and its answer names what we knew.
+    // It has everything, so the probe is empty and its response names what we knew.
     step(leader, MessageType.HeartbeatResp, { from: 2, term: 1 });
     expect(takeOne(leader)).toMatchObject({ type: MessageType.App, entries: [] });
     acknowledge(leader, 2, 1);
     expect(progressOf(leader, 2).state).toBe('replicate');
   });
 
-  test('one that is reported unreachable in a quiet group comes back by itself', () => {
+  test('one that is reported unreachable in a quiet group comes back automatically', () => {
     const network = new Network(3);
     network.elect(1);
     network.propose(1, 'x');

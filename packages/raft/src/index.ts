@@ -16,4 +16,4 @@ export * from './tracker/config.ts';
 export * from './tracker/inflights.ts';
 export * from './tracker/progress.ts';
 export * from './tracker/tracker.ts';
-export * from './types.ts';
+export * from './contract/types.ts';

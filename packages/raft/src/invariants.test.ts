@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { checkStep } from './invariants.ts';
 import type { Raft } from './raft.ts';
 import { makeCore, makeLeader, progressOf, step } from './testing/core.ts';
-import { MessageType } from './types.ts';
+import { MessageType } from './contract/types.ts';
 
 afterEach(() => {
   invariants.enabled = true;

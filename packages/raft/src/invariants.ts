@@ -1,10 +1,10 @@
 import { assert } from '@themisdb/base';
 import type { RaftState } from './state.ts';
-import { type HardState, NONE, StateType } from './types.ts';
+import { type HardState, NONE, StateType } from './contract/types.ts';
 
 /**
- * What must hold after every step, whatever it was; `before` is the state that was to be stored before
- * it. Costly, so it runs only while `invariants.enabled` (tests, simulation).
+ * Asserts the invariants that hold after every step. `before` is the hard state before the step. The
+ * checks are expensive, so they run only if `invariants.enabled` is set (in tests and the simulator).
  */
 export function checkStep(raft: RaftState, before: HardState): void {
   const { log, term, vote } = raft;
@@ -31,7 +31,10 @@ export function checkStep(raft: RaftState, before: HardState): void {
 
 function checkRole(raft: RaftState): void {
   const isLeader = raft.state === StateType.Leader;
-  assert(isLeader === (raft.lead === raft.id), 'raft: who leads knows it, and nobody else does');
+  assert(
+    isLeader === (raft.lead === raft.id),
+    'raft: a node names itself as leader exactly if it is the leader',
+  );
   assert(isLeader || raft.leadTransferee === NONE, 'raft: only a leader can hand over');
   for (const [id, { match, next }] of raft.tracker.progress) {
     assert(match < next, () => `raft: progress of ${id} has match ${match}, next ${next}`);

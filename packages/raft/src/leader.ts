@@ -6,7 +6,7 @@ import { broadcastAppend, broadcastHeartbeat, sendAppend } from './replication.t
 import type { RaftOutcome, RaftState } from './state.ts';
 import type { Progress } from './tracker/progress.ts';
 import { handleTransferLeader, sendTimeoutNow } from './transfer.ts';
-import { type Message, MessageType, NONE } from './types.ts';
+import { type Message, MessageType, NONE } from './contract/types.ts';
 
 export function stepLeader(raft: RaftState, message: Message): RaftOutcome {
   switch (message.type) {
@@ -59,7 +59,10 @@ function stepFromMember(raft: RaftState, message: Message): void {
   }
 }
 
-/** A leader that no quorum answers could not commit anything; clients better look elsewhere. */
+/**
+ * Steps down if a quorum has not responded recently. Such a leader cannot commit, so clients should try
+ * another node.
+ */
 function checkQuorum(raft: RaftState): void {
   if (!raft.tracker.quorumActive()) {
     raft.logger?.log('warn', `${raft.name} stepped down to follower since quorum is not active`);
@@ -70,7 +73,7 @@ function checkQuorum(raft: RaftState): void {
   }
 }
 
-/** The host tells what became of a snapshot it carried. */
+/** Handles the host's report on a snapshot transfer. */
 function handleSnapshotStatus(
   raft: RaftState,
   { from, reject }: Message,
@@ -85,7 +88,8 @@ function handleSnapshotStatus(
     `${raft.name} snapshot ${reject ? 'failed' : 'succeeded'}, resumed sending replication ` +
       `messages to ${from.toString(16)} [${progress}]`,
   );
-  // Delivered: its answer is on the way. Failed: leave it a heartbeat before the next attempt.
+  // After a success, wait for the follower's response. After a failure, wait one heartbeat interval
+  // before retrying.
   progress.appendsPaused = true;
 }
 
@@ -99,7 +103,7 @@ function handleUnreachable(raft: RaftState, { from }: Message, progress: Progres
   );
 }
 
-// What a leader learns from its followers' answers, and from its own log's.
+// Responses from followers and from the leader's own log.
 
 function handleAppendResp(raft: RaftState, message: Message, progress: Progress): void {
   progress.recentActive = true;
@@ -108,9 +112,9 @@ function handleAppendResp(raft: RaftState, message: Message, progress: Progress)
 }
 
 /**
- * The follower does not hold the entry before the ones we sent. Its hint is the last index and term at
- * which it may agree with us; with the entry of ours that has at most that term, whole terms are
- * skipped in one round (an optimisation suggested at the end of section 5.3 of the Raft paper).
+ * Handles a rejected append: the follower lacks the preceding entry. Its hint is the last index and term
+ * at which the logs may match. Backing up to our last entry with at most that term skips whole terms in
+ * one round trip (Raft paper, end of section 5.3).
  */
 function handleRejection(raft: RaftState, message: Message, progress: Progress): void {
   const { type, from, index, rejectHint, logTerm } = message;
@@ -133,7 +137,7 @@ function handleRejection(raft: RaftState, message: Message, progress: Progress):
 }
 
 function handleAcceptance(raft: RaftState, { from, index }: Message, progress: Progress): void {
-  // While probing, an acknowledgement of what we knew already still tells that the probe hit.
+  // While probing, an acknowledgement of the known match index still means that the probe succeeded.
   const isProbeHit = progress.state === 'probe' && progress.match === index;
   if (!progress.maybeUpdate(index) && !isProbeHit) return;
   advanceState(raft, from, index, progress);
@@ -162,7 +166,7 @@ function advanceState(raft: RaftState, from: number, index: number, progress: Pr
   } else if (progress.state === 'replicate') {
     progress.inflights.freeUpTo(index);
   } else if (progress.match + 1 >= raft.log.firstIndex) {
-    // Our log reaches back to the follower's end again, by this snapshot or by any other means.
+    // The follower can catch up from our log again, whether through this snapshot or otherwise.
     raft.logger?.log(
       'debug',
       `${raft.name} recovered from needing snapshot, resumed sending replication messages to ` +
@@ -173,7 +177,7 @@ function advanceState(raft: RaftState, from: number, index: number, progress: Pr
   }
 }
 
-/** The follower is alive: probe it if it lags, and count it for the read that asked. */
+/** Marks the follower as active, probes it if it lags, and counts its response towards pending reads. */
 function handleHeartbeatResp(raft: RaftState, message: Message, progress: Progress): void {
   progress.recentActive = true;
   progress.appendsPaused = false;

@@ -2,7 +2,7 @@ import { InvariantError } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { RaftLog } from './log.ts';
 import { MemoryStorage } from './memory-storage.ts';
-import { type Entry, NO_LIMIT, type Snapshot } from './types.ts';
+import { type Entry, NO_LIMIT, type Snapshot } from './contract/types.ts';
 
 const entries = (from: number, ...terms: number[]): Entry[] =>
   terms.map((term, at) => ({

@@ -1,9 +1,16 @@
 import { assert } from '@themisdb/base';
 import { entriesSize, limitSize } from './size.ts';
-import type { Compacted, Entry, RaftLogger, Snapshot, Storage, Unavailable } from './types.ts';
+import type {
+  Compacted,
+  Entry,
+  RaftLogger,
+  Snapshot,
+  Storage,
+  Unavailable,
+} from './contract/types.ts';
 import { type EntryId, Unstable } from './unstable.ts';
 
-/** Entries that follow `previous` without a gap: what an append message carries. */
+/** The payload of an append message: consecutive entries that follow `previous`. */
 export interface LogSlice {
   readonly previous: EntryId;
   readonly entries: readonly Entry[];
@@ -34,7 +41,7 @@ export class RaftLog {
     this.#logger = logger;
     this.applyingBytesMax = applyingBytesMax;
     this.unstable = new Unstable(storage.lastIndex() + 1, logger);
-    // What was compacted away had been applied, hence committed.
+    // Compacted entries were applied, and therefore committed.
     const compacted = storage.firstIndex() - 1;
     this.committed = compacted;
     this.applying = compacted;
@@ -64,14 +71,17 @@ export class RaftLog {
     return index > this.lastIndex ? 'unavailable' : this.#storage.term(index);
   }
 
-  /** Term of an entry that the caller knows to be there. */
+  /** Returns the term of an entry that must exist. */
   mustTerm(index: number): number {
     const term = this.term(index);
     assert(typeof term === 'number', () => `log: term of entry ${index} is ${term}`);
     return term;
   }
 
-  /** Is this the entry at that index? False also for what is not known here (any more). */
+  /**
+   * Whether the log has an entry with this index and term. False if the index is compacted or
+   * unavailable.
+   */
   matches({ index, term }: EntryId): boolean {
     return this.term(index) === term;
   }
@@ -104,7 +114,7 @@ export class RaftLog {
     const { offset } = this.unstable;
     const bytesLeft = bytesMax - entriesSize(stable);
     const more = limitSize(this.unstable.slice(offset, hi), bytesLeft);
-    // The exception for a first entry that is too large is not ours to take: there is one already.
+    // An oversized entry is allowed only as the first of the result, and the result already has one.
     if (more.length === 1 && entriesSize(more) > bytesLeft) return stable;
     return [...stable, ...more];
   }
@@ -117,9 +127,9 @@ export class RaftLog {
   // Log matching (Raft paper section 5.3).
 
   /**
-   * Appends what a leader sent, if our log holds the entry before it; returns the last index of the
-   * slice, or undefined where it does not. Entries we have already are kept, a conflicting one and
-   * all after it are replaced.
+   * Appends a leader's entries if the log contains the preceding entry, and returns the slice's last
+   * index. Returns undefined otherwise. Matching entries are kept, and the log is overwritten from the
+   * first conflict.
    */
   maybeAppend({ previous, entries }: LogSlice, committed: number): number | undefined {
     if (!this.matches(previous)) return undefined;
@@ -136,7 +146,7 @@ export class RaftLog {
     return last;
   }
 
-  /** Index of the first entry we do not have in this form. */
+  /** Returns the index of the first entry that is missing or has a different term in our log. */
   #findConflict(entries: readonly Entry[]): number | undefined {
     const entry = entries.find((candidate) => !this.matches(candidate));
     if (entry !== undefined && entry.index <= this.lastIndex) {
@@ -177,7 +187,7 @@ export class RaftLog {
     this.unstable.truncateAndAppend(entries);
   }
 
-  /** Takes another log in place of ours. */
+  /** Replaces the log with a snapshot. */
   restore(snapshot: Snapshot): void {
     const { index, term } = snapshot.metadata;
     this.#logger?.log(
@@ -193,14 +203,14 @@ export class RaftLog {
   commitTo(index: number): void {
     if (index <= this.committed) return;
     const last = this.lastIndex;
-    // Else the log was lost, or a node came back under its old id without its log.
+    // A violation means that the log was lost, or that a node restarted under its old id without it.
     assert(index <= last, () => `log: commit index ${index} is past the last entry ${last}`);
     this.committed = index;
   }
 
   /**
-   * Commits up to an entry a quorum has. Only an entry of the leader's own term counts; those before
-   * it follow along (Raft paper section 5.4.2). Term 0 is no term.
+   * Commits up to an entry that a quorum has stored, provided that it is from the leader's own term.
+   * Earlier entries commit with it (Raft paper section 5.4.2). Term 0 never matches.
    */
   maybeCommit(at: EntryId): boolean {
     if (at.term === 0 || at.index <= this.committed || !this.matches(at)) return false;
@@ -239,8 +249,8 @@ export class RaftLog {
     assert(index <= this.committed, () => `log: applying ${index} past commit ${this.committed}`);
     this.applying = index;
     this.#applyingBytes += bytes;
-    // Entries left out mean that the next one would have gone over the limit, so the limit counts as
-    // reached: otherwise entries would trickle out in ever smaller portions.
+    // If entries were left out, the next one would have exceeded the limit. Pause in that case too, or
+    // entries would be delivered in ever smaller batches.
     this.#applyingPaused =
       this.#applyingBytes >= this.applyingBytesMax || index < this.#appliableIndex(allowUnstable);
   }
@@ -253,7 +263,7 @@ export class RaftLog {
     );
     this.applied = index;
     this.applying = Math.max(this.applying, index);
-    // A snapshot can overtake entries that were handed out, so there may be less to give back.
+    // A snapshot can overtake entries being applied, so the count could otherwise become negative.
     this.#applyingBytes = Math.max(0, this.#applyingBytes - bytes);
     this.#applyingPaused = this.#applyingBytes >= this.applyingBytesMax;
   }
@@ -262,7 +272,7 @@ export class RaftLog {
     return allowUnstable ? this.committed : Math.min(this.committed, this.unstable.offset - 1);
   }
 
-  /** Is there an entry in [lo, hi) that passes? Reads page by page, not all at once. */
+  /** Whether any entry in [lo, hi) passes `test`. Reads the range in pages. */
   some(lo: number, hi: number, test: (entry: Entry) => boolean): boolean {
     for (let at = lo; at < hi;) {
       const page = this.slice(at, hi, this.applyingBytesMax);

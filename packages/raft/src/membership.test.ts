@@ -26,7 +26,7 @@ import {
   type ConfState,
   EntryType,
   MessageType,
-} from './types.ts';
+} from './contract/types.ts';
 
 const { AddNode, AddLearnerNode, RemoveNode, UpdateNode } = ConfChangeType;
 const { Auto, JointImplicit, JointExplicit } = ConfChangeTransition;
@@ -58,7 +58,7 @@ describe('what a change does to a group of one', () => {
       { voters: [1], learners: [2] },
     ],
     [
-      'a learner, jointly and back by itself',
+      'a learner, jointly and back automatically',
       { transition: JointImplicit, changes: [learn(2)] },
       { voters: [1], votersOutgoing: [1], learners: [2], autoLeave: true },
       { voters: [1], learners: [2] },
@@ -76,7 +76,7 @@ describe('what a change does to a group of one', () => {
       { voters: [2], learners: [1, 3] },
     ],
     [
-      'several steps, left by itself',
+      'several steps, left automatically',
       { transition: JointImplicit, changes: [add(2), learn(1), learn(3)] },
       { voters: [2], votersOutgoing: [1], learners: [3], learnersNext: [1], autoLeave: true },
       { voters: [2], learners: [1, 3] },
@@ -401,11 +401,11 @@ describe('a group that grows and shrinks', () => {
     network.propose(1, 'x');
     network.tick(1, 5);
     expect(network.delivered.slice(mark).filter(({ to }) => to === 3)).toEqual([]);
-    const answer = makeMessage(MessageType.AppResp, { from: 3, to: 1, term: 1, index: 1 });
-    expect(network.at(1).node.step(answer)).toBe('peer-not-found');
+    const response = makeMessage(MessageType.AppResp, { from: 3, to: 1, term: 1, index: 1 });
+    expect(network.at(1).node.step(response)).toBe('peer-not-found');
   });
 
-  test('a removed member that was not told disturbs nobody with both checks on', () => {
+  test('a removed member that was not told causes no disruption with both checks on', () => {
     const options = { preVote: true, checkQuorum: true };
     const network = new Network(3, options);
     network.elect(1);
@@ -457,7 +457,7 @@ describe('a group that grows and shrinks', () => {
 describe('a joint change in a group', () => {
   const REPLACE = { changes: [add(4), remove(3)] };
 
-  test('replaces a member and leaves the joint state by itself', () => {
+  test('replaces a member and leaves the joint state automatically', () => {
     const network = new Network(3);
     network.join(4);
     network.elect(1);

@@ -8,15 +8,21 @@ import { broadcastAppend, broadcastNewEntries } from './replication.ts';
 import { describeConfig, isSameConfState } from './tracker/config.ts';
 import { ProgressTracker } from './tracker/tracker.ts';
 import { becomeFollower } from './election.ts';
-import { type ConfChangeV2, type ConfState, NONE, type Snapshot, StateType } from './types.ts';
+import {
+  type ConfChangeV2,
+  type ConfState,
+  NONE,
+  type Snapshot,
+  StateType,
+} from './contract/types.ts';
 
 /**
- * Membership (thesis chapter 4). A change takes effect where its entry is applied, not where it is
- * appended; that is as safe, because one change at a time may be in the log unapplied.
+ * Applies a membership change (thesis chapter 4). A change takes effect when its entry is applied rather
+ * than when it is appended. This is equally safe, because the log holds at most one unapplied change.
  */
 export function applyConfChange(raft: RaftState, change: ConfChangeV2): ConfState {
   const result = evaluate(raft, change);
-  // What the leader lets through and the host should not have proposed, or replicas that differ.
+  // A failure means that the host proposed an invalid change, or that replicas have diverged.
   assert(result.ok, () => `raft: configuration change is invalid: ${result.ok || result.reason}`);
   raft.tracker.reconfigure(result.membership.config, result.membership.progress);
   return membershipChanged(raft);
@@ -42,7 +48,7 @@ export function loadMembership(raft: RaftState, confState: ConfState): void {
   );
 }
 
-/** The active membership is another one: draw the consequences. */
+/** Updates the node's role and replication after the active membership has changed. */
 function membershipChanged(raft: RaftState): ConfState {
   const { tracker } = raft;
   raft.logger?.log(
@@ -53,8 +59,8 @@ function membershipChanged(raft: RaftState): ConfState {
   if (raft.state !== StateType.Leader) return confState;
   const own = tracker.progress.get(raft.id);
   if (own === undefined || own.isLearner) {
-    // Without the option it goes on to lead a group it is no voter of (thesis section 4.2.2), until
-    // another node is elected.
+    // Without this option, a removed leader keeps leading until another node is elected (thesis section
+    // 4.2.2).
     if (raft.settings.stepDownOnRemoval) becomeFollower(raft, raft.term, NONE);
     return confState;
   }
@@ -68,8 +74,8 @@ function membershipChanged(raft: RaftState): ConfState {
 }
 
 /**
- * Replaces log and membership by a snapshot's; false where that would lose something or gain nothing
- * (Raft paper section 7). A snapshot of what we hold already just moves the commit index.
+ * Replaces the log and membership with a snapshot's (Raft paper section 7). Returns false if the
+ * snapshot is obsolete or unusable. A snapshot that matches the log only advances the commit index.
  */
 export function restoreSnapshot(raft: RaftState, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;

@@ -1,7 +1,7 @@
 import { InvariantError } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { EMPTY_SNAPSHOT, MemoryStorage } from './memory-storage.ts';
-import { type Entry, NO_LIMIT } from './types.ts';
+import { type Entry, NO_LIMIT } from './contract/types.ts';
 
 const entries = (from: number, ...terms: number[]): Entry[] =>
   terms.map((term, at) => ({ index: from + at, term, type: undefined, data: undefined }));

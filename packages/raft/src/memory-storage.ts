@@ -8,7 +8,7 @@ import type {
   Snapshot,
   Storage,
   Unavailable,
-} from './types.ts';
+} from './contract/types.ts';
 
 const EMPTY_HARD_STATE: HardState = { term: 0, vote: 0, commit: 0 };
 
@@ -32,7 +32,7 @@ export const EMPTY_SNAPSHOT: Snapshot = {
 export class MemoryStorage implements Storage {
   #hardState = EMPTY_HARD_STATE;
   #snapshot = EMPTY_SNAPSHOT;
-  /** The entry before the first one, of which index and term are still known. */
+  /** The index and term of the last compacted entry. */
   #before: { readonly index: number; readonly term: number } = { index: 0, term: 0 };
   #entries: Entry[] = [];
 
@@ -87,7 +87,7 @@ export class MemoryStorage implements Storage {
   applySnapshot(snapshot: Snapshot): 'ok' | 'out-of-date' {
     const { index, term } = snapshot.metadata;
     const ours = this.#snapshot.metadata.index;
-    // At index 0 a snapshot only brings the first membership, and may be given again.
+    // A snapshot at index 0 only carries the initial membership, and may be applied repeatedly.
     if (ours !== 0 && ours >= index) return 'out-of-date';
     this.#snapshot = snapshot;
     this.#before = { index, term };

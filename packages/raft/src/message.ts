@@ -7,17 +7,17 @@ import {
   MessageType,
   NONE,
   type Snapshot,
-} from './types.ts';
+} from './contract/types.ts';
 
 const NO_ENTRIES: readonly Entry[] = [];
 const NO_MESSAGES: readonly Message[] = [];
 
-/** A message that its maker is still writing; read-only once it is sent. */
+/** A message under construction. It becomes read-only once it is sent. */
 export type MessageDraft = { -readonly [Key in keyof Message]: Message[Key] };
 
 /**
- * A message with every field at its default. The one place where messages are made, so that all of
- * them have one shape to the engine; frequent messages are filled in field by field for speed.
+ * Creates a message with default values. All messages are created here, so that they share one V8 hidden
+ * class. Hot paths then set the fields directly.
  */
 export function blankMessage(type: MessageType, to: number): MessageDraft {
   return {
@@ -53,7 +53,7 @@ export function acknowledgement(to: number, index: number): MessageDraft {
   return message;
 }
 
-/** Such a message never crosses the network. */
+/** Whether messages of this type are local and never cross the network. */
 export function isLocalMessage(type: MessageType): boolean {
   switch (type) {
     case MessageType.Hup:
@@ -71,7 +71,7 @@ export function isLocalMessage(type: MessageType): boolean {
   }
 }
 
-/** Such a message answers another and is only taken from members. */
+/** Whether messages of this type are responses, which are accepted only from members. */
 export function isResponseMessage(type: MessageType): boolean {
   switch (type) {
     case MessageType.AppResp:
@@ -88,7 +88,7 @@ export function isResponseMessage(type: MessageType): boolean {
   }
 }
 
-/** About the sender's term, or (before a vote) the term the sender would move to. */
+/** Whether messages of this type belong to an election. They carry the term being voted on. */
 export function isVoteMessage(type: MessageType): boolean {
   switch (type) {
     case MessageType.Vote:
@@ -101,7 +101,7 @@ export function isVoteMessage(type: MessageType): boolean {
   }
 }
 
-/** Promises something about the sender's stable state, which has to be there first. */
+/** Whether messages of this type may be sent only after the sender's state is durable. */
 export function isPromise(type: MessageType): boolean {
   switch (type) {
     case MessageType.AppResp:
@@ -113,12 +113,12 @@ export function isPromise(type: MessageType): boolean {
   }
 }
 
-/** Names a part of the host instead of a node. */
+/** Whether the id denotes the host's append or apply loop instead of a node. */
 export function isLocalTarget(id: number): boolean {
   return id === LOCAL_APPEND_THREAD || id === LOCAL_APPLY_THREAD;
 }
 
-/** A snapshot with index 0 is as good as none. */
+/** Whether a snapshot is present. Index 0 denotes the empty snapshot. */
 export function holdsSnapshot(snapshot: Snapshot | undefined): snapshot is Snapshot {
   return snapshot !== undefined && snapshot.metadata.index > 0;
 }

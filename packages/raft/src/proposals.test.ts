@@ -15,7 +15,7 @@ import {
 } from './testing/core.ts';
 import { Network } from './testing/network.ts';
 import { blob, bytes, proposed, termsOf, textOf } from './testing/values.ts';
-import { ConfChangeType, type Entry, MessageType } from './types.ts';
+import { ConfChangeType, type Entry, MessageType } from './contract/types.ts';
 
 function proposeTo(core: Raft, ...entries: Entry[]): RaftOutcome {
   return core.step(makeMessage(MessageType.Prop, { from: core.id, entries }));
@@ -99,7 +99,7 @@ describe('a proposal', () => {
     expect(leader.texts).toEqual(['x']);
   });
 
-  test('is lost with its leader if nobody else had it', () => {
+  test('is lost with its leader if no other node had it', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(1);
@@ -226,7 +226,7 @@ describe('the limit on uncommitted bytes', () => {
     expect(leader.uncommittedBytes).toBe(0);
   });
 
-  test('starts anew with each term', () => {
+  test('restarts with each term', () => {
     const leader = limited();
     proposeTo(leader, ofSize(8 * COUNT));
     enterRole(leader, 'follower');

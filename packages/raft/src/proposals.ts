@@ -7,9 +7,9 @@ import type { RaftState, RaftOutcome } from './state.ts';
 import { broadcastAppend } from './replication.ts';
 import { payloadsSize } from './size.ts';
 import { describeConfig } from './tracker/config.ts';
-import { type AnyConfChange, type Entry, EntryType, type Message, NONE } from './types.ts';
+import { type AnyConfChange, type Entry, EntryType, type Message, NONE } from './contract/types.ts';
 
-/** A leader's answer to a proposal (Raft paper section 5.3). */
+/** Handles a proposal on the leader (Raft paper section 5.3). */
 export function handleProposal(raft: RaftState, { entries }: Message): RaftOutcome {
   assert(entries.length > 0, 'raft: a proposal without entries');
   // We may have been removed by a change and still be leader.

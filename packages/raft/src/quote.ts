@@ -1,6 +1,6 @@
 /**
- * Bytes as a double-quoted string: UTF-8 that can be printed stands as it is, the rest is escaped, so
- * that the text tells the bytes exactly. (The rules of `%q` in Go's fmt package.)
+ * Formats bytes as a double-quoted string, like `%q` in Go. Printable UTF-8 is kept and all other bytes
+ * are escaped.
  */
 export function quoteBytes(bytes: Uint8Array): string {
   let out = '"';

@@ -30,7 +30,12 @@ import {
   textOf,
 } from './testing/values.ts';
 import { becomeCandidate, becomeFollower } from './election.ts';
-import { ConfChangeTransition, ConfChangeType, type Message, MessageType } from './types.ts';
+import {
+  ConfChangeTransition,
+  ConfChangeType,
+  type Message,
+  MessageType,
+} from './contract/types.ts';
 
 /**
  * A walk through the paper (Ongaro and Ousterhout, extended version, 2014) and the thesis (Ongaro,
@@ -93,7 +98,7 @@ describe('section 5.1: terms', () => {
     },
   );
 
-  test('a candidate in an older term is not answered, and gets no vote', () => {
+  test('a candidate in an older term gets neither a response nor a vote', () => {
     const core = makeCore({ hardState: { term: 4 } });
     step(core, MessageType.Vote, { from: 3, term: 3, index: 9, logTerm: 3 });
     expect([core.vote, takeMessages(core)]).toEqual([0, []]);
@@ -212,8 +217,8 @@ describe('section 5.2: leader election', () => {
   ])('having voted for %i in this term, candidate %i is granted: %s', (vote, from, granted) => {
     const core = makeCore({ hardState: { term: 1, vote } });
     step(core, MessageType.Vote, { from, term: 1 });
-    const [answer] = takePromises(core);
-    expect(answer).toMatchObject({
+    const [response] = takePromises(core);
+    expect(response).toMatchObject({
       type: MessageType.VoteResp,
       to: from,
       term: 1,
@@ -223,7 +228,7 @@ describe('section 5.2: leader election', () => {
   });
 
   test.each([MessageType.App, MessageType.Heartbeat, MessageType.Snap])(
-    'a candidate follows whoever leads its term (message type %i)',
+    'a candidate follows the leader of its term (message type %i)',
     (type) => {
       const core = enterRole(makeCore(), 'candidate');
       step(core, type, { from: 3, term: core.term });
@@ -391,11 +396,11 @@ describe('section 5.3: log replication', () => {
     ['another one of a later term', 2, 2, { index: 2, reject: true, rejectHint: 2, logTerm: 1 }],
     ['an entry past its end', 4, 3, { index: 4, reject: true, rejectHint: 3, logTerm: 2 }],
     ['an old entry past its end', 9, 1, { index: 9, reject: true, rejectHint: 2, logTerm: 1 }],
-  ])('an append after %s is checked against the log', (_, index, logTerm, answer) => {
+  ])('an append after %s is checked against the log', (_, index, logTerm, response) => {
     const core = makeCore({ terms: [1, 1, 2], hardState: { term: 2, commit: 1 } });
     step(core, MessageType.App, { from: 2, term: 2, index, logTerm });
     const message = takeOne(core);
-    expect(message).toMatchObject({ type: MessageType.AppResp, to: 2, term: 2, ...answer });
+    expect(message).toMatchObject({ type: MessageType.AppResp, to: 2, term: 2, ...response });
   });
 
   // The follower holds entries of terms 1, 2, 2.
@@ -520,7 +525,7 @@ describe('section 5.4.2: committing entries from previous terms', () => {
     network.elect(1);
     for (const other of [3, 4, 5]) network.cut(1, other);
     network.propose(1, 'old');
-    // (b) It crashes; server 5 leads term 2 and has an entry that reaches nobody, then crashes too.
+    // (b) It crashes; server 5 leads term 2 and has an entry that reaches no follower, then crashes too.
     network.isolate(1);
     network.at(1).restart();
     network.ignore(MessageType.App);
@@ -551,7 +556,7 @@ describe('section 5.4.2: committing entries from previous terms', () => {
 });
 
 describe('section 5.5: crashes and repeated requests', () => {
-  test('the same append twice changes nothing and is answered twice', () => {
+  test('the same append twice changes nothing and gets two responses', () => {
     const core = enterRole(makeCore(), 'follower');
     const append = makeMessage(MessageType.App, {
       from: 2,
@@ -652,7 +657,7 @@ describe('thesis section 4.2.1: catching up new servers', () => {
 });
 
 describe('thesis section 4.2.2: removing the current leader', () => {
-  test('a leader that is removed goes on until the change is committed without it', () => {
+  test('a leader that is removed continues until the change is committed without it', () => {
     const network = new Network(3, { stepDownOnRemoval: true });
     network.elect(1);
     network.at(1).node.proposeConfChange({ type: ConfChangeType.RemoveNode, nodeId: 1 });
@@ -710,7 +715,7 @@ describe('thesis section 4.3: joint consensus', () => {
 });
 
 describe('thesis section 6.4: read-only queries', () => {
-  test('a leader asks a quorum before it answers', () => {
+  test('a leader asks a quorum before it serves a read', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(1);
@@ -731,7 +736,7 @@ describe('thesis section 6.4: read-only queries', () => {
     expect(beats.map(({ to }) => to)).toEqual([2, 3]);
   });
 
-  test('section 6.4.1: under a lease it answers at once', () => {
+  test('section 6.4.1: under a lease it serves reads immediately', () => {
     const network = new Network(3, { checkQuorum: true, readOnlyOption: 'lease-based' });
     network.elect(1);
     network.isolate(1);

@@ -16,11 +16,28 @@ import {
   NONE,
   type RaftConfig,
   StateType,
-} from './types.ts';
+} from './contract/types.ts';
 
 /**
- * One node of a group: the door every event comes in by (`step`), and the passing of time (`tick`). It
- * tells which rule of the paper answers an event; the rules are in the files it imports.
+ * The Raft consensus algorithm (Ongaro and Ousterhout, 2014) as a pure state machine. `step` dispatches
+ * messages and
+ * `tick` advances time. The rules themselves are in the imported files.
+ *
+ * 1. Election (`election.ts`): a follower that times out requests votes, and wins its term with a
+ * quorum. Nodes vote
+ *    only for candidates whose log is at least as up to date as their own.
+ * 2. Replication (`replication.ts`, `follower.ts`): the leader appends a proposal and sends it to the
+ * followers, which
+ *    accept it if the preceding entry matches.
+ * 3. Commit (`leader.ts`): the commit point is when a quorum has durably stored an entry of the leader's
+ * own term.
+ * 4. Apply (`storage.ts`): committed entries are handed to the host in order.
+ *
+ * Votes and acknowledgements are sent only after they are durable, so a crash at any step is equivalent
+ * to message loss.
+ * An entry that has not reached the commit point may be overwritten by a later leader. A committed entry
+ * never is.
+ * `RaftState` lists the numbered invariants, and `invariants.ts` asserts them.
  */
 export class Raft extends RaftState {
   constructor(config: RaftConfig) {
@@ -33,7 +50,7 @@ export class Raft extends RaftState {
     this.logger?.log('info', `newRaft ${this.#describeStart()}`);
   }
 
-  /** Takes one event. Order is: terms first (paper section 5.1), then the role's own answer. */
+  /** Processes one message: first the term check (paper section 5.1), then the current role's handler. */
   step(message: Message): RaftOutcome {
     const before = invariants.enabled ? this.hardState : undefined;
     const outcome = this.#dispatch(message);
@@ -41,7 +58,7 @@ export class Raft extends RaftState {
     return outcome;
   }
 
-  /** Time passes; elections and heartbeats are due by counted ticks only. */
+  /** Advances the logical clock. Elections and heartbeats are driven only by tick counts. */
   tick(): void {
     if (this.isLeader) this.#tickLeader();
     else this.#tickElection();

@@ -16,7 +16,7 @@ import {
   type RaftConfig,
   type Ready,
   StateType,
-} from './types.ts';
+} from './contract/types.ts';
 
 beforeAll(() => {
   invariants.enabled = true;
@@ -245,7 +245,7 @@ describe('limits', () => {
 });
 
 describe('the border', () => {
-  test('local messages and answers of strangers are turned away', () => {
+  test('local messages and responses from non-members are rejected', () => {
     const { node } = new Host(1, [1, 2]);
     const hup = makeMessage(MessageType.Hup, { from: 2, to: 1 });
     const stranger = makeMessage(MessageType.AppResp, { from: 9, to: 1, term: 1 });

@@ -34,20 +34,20 @@ import {
   type Ready,
   type SoftState,
   type StepOutcome,
-} from './types.ts';
+} from './contract/types.ts';
 
-/** A first member of a group, and what its membership entry carries for the application. */
+/** An initial member of a group, with the application data for its membership entry. */
 export interface Peer {
   readonly id: number;
   readonly context?: Uint8Array | undefined;
 }
 
 /**
- * One node of a group, driven from outside: the host calls in time (`tick`), messages (`step`) and
- * requests, and takes the work that follows from `ready`. Nothing happens between calls; no call
- * waits, and none may be made from within another.
+ * The host's interface to one Raft node. The host feeds in time (`tick`), messages (`step`) and requests,
+ * and collects the resulting work from `ready`. All calls are synchronous and not reentrant, and nothing
+ * happens between them.
  *
- * The loop of a host without asynchronous storage writes:
+ * With synchronous storage writes, the host runs this loop:
  *
  *     while (node.hasReady()) {
  *       const ready = node.ready();
@@ -57,18 +57,18 @@ export interface Peer {
  *       node.advance();
  *     }
  *
- * With them, `ready.messages` holds the storage work too, several `Ready`s may be under way, and the
- * responses of a storage message are stepped (or sent, where they are for others) once its work is
- * done; storage messages of one kind are worked off in order.
+ * With asynchronous writes, `ready.messages` also holds the storage work, and several `Ready`s may be in
+ * flight. The host processes storage messages of each kind in order. When one is done, it steps the
+ * attached responses, or sends those addressed to other nodes.
  *
- * Expected outcomes are values (`StepOutcome`). An `InvariantError` means that the state of this node
- * cannot be trusted any more: stop it.
+ * Expected outcomes are returned as values (`StepOutcome`). After an `InvariantError` the node's state
+ * cannot be trusted, and the host must stop it.
  */
 export class RawNode {
   readonly #raft: Raft;
   #softState: SoftState;
   #hardState: HardState;
-  /** What `advance` will step: acknowledgements by and to this node. */
+  /** The node's acknowledgements to itself, which `advance` will step. */
   #stepsOnAdvance: Message[] = [];
   #isAdvanceDue = false;
 
@@ -79,9 +79,9 @@ export class RawNode {
   }
 
   /**
-   * Gives a fresh group its first members, as committed entries that every first member starts from.
-   * Every one of them must be given the same list. A storage that starts from a snapshot of the first
-   * membership serves as well and needs no call.
+   * Initializes a new group by writing its initial members as committed entries. Every initial member
+   * must be given the same list. Not needed if the storage starts from a snapshot with the initial
+   * membership.
    */
   bootstrap(peers: readonly Peer[]): void {
     const raft = this.#raft;
@@ -89,14 +89,14 @@ export class RawNode {
     assert(raft.log.lastIndex === 0, 'bootstrap: the storage is not empty');
     becomeFollower(raft, 1, NONE);
     raft.log.append(peers.map(membershipEntry));
-    // The entries are committed by decree: all first members start with them.
+    // The entries count as committed, because all initial members start with them.
     raft.log.committed = peers.length;
     for (const { id } of peers) {
       this.applyConfChange({ type: ConfChangeType.AddNode, nodeId: id });
     }
   }
 
-  /** One unit of time: see `electionTicks` and `heartbeatTicks`. */
+  /** Advances the logical clock by one tick. See `electionTicks` and `heartbeatTicks`. */
   tick(): void {
     this.#raft.tick();
   }
@@ -106,22 +106,22 @@ export class RawNode {
     return this.#raft.step(makeMessage(MessageType.Hup, {}));
   }
 
-  /** Proposes one entry. `ok` promises nothing: it may still be lost with its leader. */
+  /** Proposes one entry. `ok` does not mean committed: the entry may be lost if the leader changes. */
   propose(data: Uint8Array | undefined): StepOutcome {
     return this.proposeAll([data]);
   }
 
-  /** Proposes several entries at once: all of them are taken, or none. */
+  /** Proposes several entries atomically: all are accepted or none. */
   proposeAll(payloads: readonly (Uint8Array | undefined)[]): StepOutcome {
     const entries = payloads.map((data) => ({ term: 0, index: 0, type: undefined, data }));
     return this.#raft.step(makeMessage(MessageType.Prop, { from: this.#raft.id, entries }));
   }
 
   /**
-   * Proposes a change of membership. The leader replaces it by an empty entry while an earlier change
-   * is unapplied, or where it would enter a joint configuration from within one or leave none. It
-   * checks no more than that, and a committed change that is impossible (it removes the last voter,
-   * say) is fatal on every replica: the host must not propose one.
+   * Proposes a membership change. The leader replaces it with an empty entry if an earlier change is
+   * unapplied, if it enters a joint configuration while in one, or if it leaves one while not in one.
+   * Nothing else is validated. The host must not propose an impossible change, such as removing the last
+   * voter, because applying it is fatal on every replica.
    */
   proposeConfChange(change: AnyConfChange): StepOutcome {
     const entries = [{ term: 0, index: 0, ...encodeConfChange(change) }];
@@ -137,7 +137,7 @@ export class RawNode {
     return applyConfChange(this.#raft, asConfChangeV2(change));
   }
 
-  /** Takes a message from another node, or a response of a storage message. */
+  /** Processes a message from another node, or a response to a storage message. */
   step(message: Message): StepOutcome {
     assertInRange(message);
     const { type, from } = message;
@@ -149,7 +149,7 @@ export class RawNode {
     return this.#raft.step(message);
   }
 
-  /** Is there work? Cheap enough to ask after every call. */
+  /** Whether `ready` would return any work. Cheap enough to call after every step. */
   hasReady(): boolean {
     const raft = this.#raft;
     const { log } = raft;
@@ -165,14 +165,17 @@ export class RawNode {
     );
   }
 
-  /** Takes the work out. The host has to do all of it, and then to call `advance`. */
+  /**
+   * Returns the pending work. The host must complete all of it and, with synchronous storage writes,
+   * call `advance`.
+   */
   ready(): Ready {
     const ready = this.#collect();
     this.#accept(ready);
     return ready;
   }
 
-  /** The work of the last `Ready` is done. Not with asynchronous storage writes. */
+  /** Reports that the last `Ready` is complete. Must not be called with asynchronous storage writes. */
   advance(): void {
     const { asyncStorageWrites } = this.#raft.settings;
     assert(!asyncStorageWrites, 'raft: advance is not for asynchronous storage writes');
@@ -183,8 +186,8 @@ export class RawNode {
   }
 
   /**
-   * Asks at which index a read is linearizable; the answer comes as a `ReadState` with this context,
-   * or not at all: the host repeats, with a context of its own for each attempt.
+   * Starts a ReadIndex request. The result arrives as a `ReadState` with this context, or is lost. The
+   * host retries with a new context for each attempt.
    */
   readIndex(context: Uint8Array): void {
     const entries = [{ term: 0, index: 0, type: undefined, data: context }];
@@ -201,12 +204,15 @@ export class RawNode {
     return this.#raft.step(makeMessage(MessageType.ForgetLeader, {}));
   }
 
-  /** The last message to `id` could not be sent. */
+  /** Reports that the last message to `id` could not be sent. */
   reportUnreachable(id: number): void {
     this.#raft.step(makeMessage(MessageType.Unreachable, { from: id }));
   }
 
-  /** What became of a snapshot for `id`; to be called for every `Snap` message, also on time-out. */
+  /**
+   * Reports the outcome of a snapshot transfer to `id`. Required for every `Snap` message, including on
+   * timeout.
+   */
   reportSnapshot(id: number, status: 'finished' | 'failed'): void {
     const reject = status === 'failed';
     this.#raft.step(makeMessage(MessageType.SnapStatus, { from: id, reject }));
@@ -220,7 +226,7 @@ export class RawNode {
     return statusOf(this.#raft);
   }
 
-  /** For tests: until the next change of role the election timeout is this. */
+  /** For tests: fixes the election timeout until the next role change. */
   setRandomizedElectionTimeout(ticks: number): void {
     this.#raft.randomizedElectionTicks = ticks;
   }
@@ -256,8 +262,8 @@ export class RawNode {
       ...work,
       readStates: raft.readStates,
       messages: [...raft.messages, ...this.#messagesAfter(work)],
-      // What a vote or an acknowledgement has promised must survive a crash (paper, figure 2); a new
-      // commit index alone need not.
+      // Entries, term and vote must survive a crash (paper, figure 2). A new commit index alone needs
+      // no sync.
       mustSync: work.entries.length > 0 || hardState.vote !== vote || hardState.term !== term,
     };
   }
@@ -289,7 +295,10 @@ export class RawNode {
     raft.log.acceptApplying(last.index, bytes, this.#appliesUnstable);
   }
 
-  /** Our own acknowledgements first: entries are looked up faster while they are unstable. */
+  /**
+   * Queues the node's own acknowledgements first, because entries are faster to look up while they are
+   * unstable.
+   */
   #planAdvance(ready: Ready): void {
     const raft = this.#raft;
     assert(!this.#isAdvanceDue, 'raft: two Readys without an advance between them');

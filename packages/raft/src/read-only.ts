@@ -1,43 +1,45 @@
 import type { JointConfig } from './quorum/joint.ts';
-import type { Message } from './types.ts';
+import type { Message } from './contract/types.ts';
 
-/** A confirmed read: the state machine at `index` or later may answer `request`. */
+/** A confirmed read. `request` may be served once the state machine has applied `index`. */
 export interface ConfirmedRead {
   readonly request: Message;
-  /** The commit index when the request came in: what the read has to see. */
+  /** The commit index when the request arrived. */
   readonly index: number;
 }
 
 /**
- * Read requests of a leader, oldest first (thesis section 6.4). Each takes the next number of a round;
- * heartbeats carry the number of the newest. A member that answers round n confirms that the leader
- * was still the leader after every request up to n came in, so what a quorum has answered at least is
- * confirmed, as a commit index is. Contexts of requests play no part in this: a client may repeat one.
+ * The leader's queue of ReadIndex requests (thesis section 6.4). Each request gets the next round
+ * number, and heartbeats
+ * carry the newest. A response to round n confirms the leadership for all requests up to n, so the
+ * confirmed round is the
+ * quorum's minimum, computed like a commit index. Request contexts are not used for this, because
+ * clients may repeat them.
  *
- * Invariant: the requests waiting have the rounds (#confirmed, #lastRound], in order.
+ * Invariant: the queued requests have the rounds (#confirmed, #lastRound], in order.
  */
 export class ReadOnly {
   #waiting: ConfirmedRead[] = [];
   #confirmed = 0;
-  readonly #answered = new Map<number, number>();
+  readonly #ackedRounds = new Map<number, number>();
 
-  /** Takes a request; returns the context of heartbeats that confirm it. */
+  /** Queues a request and returns the heartbeat context that will confirm it. */
   add(self: number, index: number, request: Message): Uint8Array {
     this.#waiting.push({ request, index });
-    this.#answered.set(self, this.#lastRound);
+    this.#ackedRounds.set(self, this.#lastRound);
     return encodeRound(this.#lastRound);
   }
 
   /**
-   * Notes that `id` answered a heartbeat with this context, and takes out what is confirmed thereby. A
-   * context that was never sent confirms nothing.
+   * Records a heartbeat response from `id` and dequeues the reads that it confirms. A context that was
+   * never sent confirms nothing.
    */
-  answered(id: number, context: Uint8Array, voters: JointConfig): ConfirmedRead[] {
+  recordAck(id: number, context: Uint8Array, voters: JointConfig): ConfirmedRead[] {
     const round = decodeRound(context);
     if (round === undefined || round > this.#lastRound) return [];
-    // Answers may arrive in any order.
-    this.#answered.set(id, Math.max(round, this.#answered.get(id) ?? 0));
-    const reached = voters.committedIndex((voter) => this.#answered.get(voter));
+    // Responses may arrive in any order.
+    this.#ackedRounds.set(id, Math.max(round, this.#ackedRounds.get(id) ?? 0));
+    const reached = voters.committedIndex((voter) => this.#ackedRounds.get(voter));
     const count = Math.min(reached, this.#lastRound) - this.#confirmed;
     if (count <= 0) return [];
     this.#confirmed += count;
@@ -49,11 +51,11 @@ export class ReadOnly {
     return this.#waiting.length === 0 ? undefined : encodeRound(this.#lastRound);
   }
 
-  /** Another term, other rounds: answers to the old ones are told apart by their term. */
+  /** Resets the rounds for a new term. Responses to older rounds are rejected by their term. */
   clear(): void {
     this.#waiting = [];
     this.#confirmed = 0;
-    this.#answered.clear();
+    this.#ackedRounds.clear();
   }
 
   get #lastRound(): number {
@@ -63,7 +65,7 @@ export class ReadOnly {
 
 const ROUND_BYTES = 8;
 
-/** Little-endian; other nodes send it back as it is. */
+/** Encodes a round as little-endian bytes, which followers echo unchanged. */
 function encodeRound(round: number): Uint8Array {
   const bytes = new Uint8Array(ROUND_BYTES);
   let rest = round;

@@ -11,7 +11,7 @@ import {
 import type { MemberOptions } from './testing/member.ts';
 import { Network } from './testing/network.ts';
 import { bytes, proposed, textOf } from './testing/values.ts';
-import { ConfChangeType, type Message, MessageType } from './types.ts';
+import { ConfChangeType, type Message, MessageType } from './contract/types.ts';
 
 const LEASE: MemberOptions = { readOnlyOption: 'lease-based', checkQuorum: true };
 
@@ -55,7 +55,7 @@ describe.each([
     expect([1, 2, 3].map((id) => readsAt(network, id))).toEqual([[], [['mine', 1]], []]);
   });
 
-  test('at a node that knows no leader get no answer', () => {
+  test('at a node that knows no leader get no response', () => {
     const network = new Network(3, options);
     network.read(2, 'lost');
     network.elect(1);
@@ -65,14 +65,14 @@ describe.each([
     expect(readsAt(network, 2)).toEqual([['again', 1]]);
   });
 
-  test('at a candidate get no answer', () => {
+  test('at a candidate get no response', () => {
     const core = enterRole(makeCore(options), 'candidate');
     takeMessages(core);
     step(core, MessageType.ReadIndex, { entries: [proposed('r')] });
     expect([takeMessages(core), core.readStates]).toEqual([[], []]);
   });
 
-  test('wait for the first commit of the term, and are answered then', () => {
+  test('wait for the first commit of the term, and are served then', () => {
     const ahead = { terms: [1, 1], hardState: { term: 1, commit: 1 } };
     const network = new Network(3, options, { 1: ahead, 2: ahead, 3: ahead });
     network.ignore(MessageType.App);
@@ -92,7 +92,7 @@ describe.each([
 });
 
 describe('a single voter', () => {
-  test('answers at once, its word is a quorum', () => {
+  test('serves reads immediately, because it is a quorum', () => {
     const network = new Network(1);
     network.elect(1);
     network.propose(1, 'x');
@@ -100,7 +100,7 @@ describe('a single voter', () => {
     expect(readsAt(network, 1)).toEqual([['r', 2]]);
   });
 
-  test('answers its learner', () => {
+  test('serves its learner', () => {
     const network = new Network({ voters: [1], learners: [2] });
     network.elect(1);
     network.read(2, 'r');
@@ -124,7 +124,7 @@ describe('a single voter', () => {
 
 describe('safe reads', () => {
   test.each([true, false])(
-    'are not answered on trust, quorum checked or not: %s',
+    'are not served without confirmation, quorum checked or not: %s',
     (checkQuorum) => {
       const leader = makeLeader({ checkQuorum });
       takeMessages(leader);
@@ -162,9 +162,9 @@ describe('safe reads', () => {
     expect(leader.readOnly.context).toEqual(beat?.context);
     step(leader, MessageType.HeartbeatResp, { from: 2, term: 1, context: beat!.context });
     expect(leader.readOnly.context).toBeUndefined();
-    const answers = takeMessages(leader).filter(({ type }) => type === MessageType.ReadIndexResp);
-    expect(answers).toHaveLength(1);
-    expect(answers[0]).toMatchObject({ to: 2, index: 1 });
+    const responses = takeMessages(leader).filter(({ type }) => type === MessageType.ReadIndexResp);
+    expect(responses).toHaveLength(1);
+    expect(responses[0]).toMatchObject({ to: 2, index: 1 });
   });
 
   test('a confirmed round confirms those before it', () => {
@@ -199,7 +199,7 @@ describe('safe reads', () => {
     ]);
   });
 
-  test('a heartbeat answered without a round confirms nothing', () => {
+  test('a heartbeat response without a round confirms nothing', () => {
     const leader = makeLeader();
     takeMessages(leader);
     acknowledge(leader, 2, 1);
@@ -249,7 +249,7 @@ describe('safe reads', () => {
     expect(leader.readStates).toHaveLength(1);
   });
 
-  test('an old leader that was cut off answers none, and the new one sees its own writes', () => {
+  test('an old leader that was cut off serves none, and the new one sees its own writes', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(1);
@@ -265,7 +265,7 @@ describe('safe reads', () => {
     expect(readsAt(network, 1)).toEqual([]);
   });
 
-  test('asked of an old leader are not answered when it leads again', () => {
+  test('sent to an old leader are not served when it leads again', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(1);
@@ -315,7 +315,7 @@ describe('lease-based reads', () => {
     expect(readsAt(network, 1)).toEqual([]);
   });
 
-  test('while the lease lasts nobody else is elected', () => {
+  test('while the lease lasts no other leader is elected', () => {
     const network = new Network(3, LEASE);
     network.elect(1);
     network.isolate(1);
@@ -350,7 +350,7 @@ describe('a request passed on', () => {
     expect(passed).toMatchObject({ from: 2, to: 3, term: 0 });
   });
 
-  test('repeated is answered twice', () => {
+  test('repeated gets two responses', () => {
     const network = new Network(3);
     network.elect(1);
     const request = makeMessage(MessageType.ReadIndex, {
@@ -368,7 +368,7 @@ describe('a request passed on', () => {
   test.each([
     ['no request', 0],
     ['two requests', 2],
-  ])('an answer with %s in it is dropped', (_, count) => {
+  ])('a response with %s in it is dropped', (_, count) => {
     const lines: string[] = [];
     const logger = { log: (_level: string, text: string) => void lines.push(text) };
     const core = enterRole(makeCore({ id: 2, logger }), 'follower', 1);
@@ -378,7 +378,7 @@ describe('a request passed on', () => {
     expect(lines.at(-1)).toContain(`entries count: ${count}`);
   });
 
-  test('an answer with one request in it is taken without complaint', () => {
+  test('a response with one request in it is taken without complaint', () => {
     const lines: string[] = [];
     const logger = { log: (_level: string, text: string) => void lines.push(text) };
     const core = enterRole(makeCore({ id: 2, logger }), 'follower', 1);

@@ -1,16 +1,16 @@
 import { makeMessage } from './message.ts';
 import type { RaftState } from './state.ts';
 import { broadcastHeartbeat } from './replication.ts';
-import { type Message, MessageType, NONE } from './types.ts';
+import { type Message, MessageType, NONE } from './contract/types.ts';
 
 /** Linearizable reads without a log entry (thesis section 6.4). */
 
 export function handleReadIndex(raft: RaftState, request: Message): void {
   if (raft.tracker.isSingleton) {
-    answer(raft, request, raft.log.committed);
+    respond(raft, request, raft.log.committed);
   } else if (!raft.log.hasCommittedInTerm(raft.term)) {
-    // Entries of earlier terms may be committed without our knowing; the commit index tells nothing
-    // until an entry of our own term is (step 1 of section 6.4).
+    // A new leader's commit index may be stale until it has committed an entry of its own term (step 1
+    // of section 6.4).
     raft.pendingReads.push(request);
   } else {
     serve(raft, request);
@@ -24,24 +24,24 @@ export function releasePendingReads(raft: RaftState): void {
   for (const request of requests) serve(raft, request);
 }
 
-/** A member answered the heartbeat of a round of reads; under a lease no round was ever started. */
+/** Handles a heartbeat response that carries a ReadIndex round. Lease-based reads start no rounds. */
 export function confirmReads(raft: RaftState, from: number, context: Uint8Array): void {
-  const confirmed = raft.readOnly.answered(from, context, raft.tracker.config.voters);
-  for (const { request, index } of confirmed) answer(raft, request, index);
+  const confirmed = raft.readOnly.recordAck(from, context, raft.tracker.config.voters);
+  for (const { request, index } of confirmed) respond(raft, request, index);
 }
 
 function serve(raft: RaftState, request: Message): void {
   const { committed } = raft.log;
   if (raft.settings.readOnlyOption === 'lease-based') {
-    // While the lease lasts nobody else can have been elected (section 6.4.1).
-    answer(raft, request, committed);
+    // No other leader can be elected while the lease lasts (section 6.4.1).
+    respond(raft, request, committed);
     return;
   }
   broadcastHeartbeat(raft, raft.readOnly.add(raft.id, committed, request));
 }
 
-/** To our own application, or to the follower that passed the request on. */
-function answer(raft: RaftState, request: Message, index: number): void {
+/** Delivers the read index to the local application, or to the follower that forwarded the request. */
+function respond(raft: RaftState, request: Message, index: number): void {
   if (request.from === NONE || request.from === raft.id) {
     raft.readStates.push({ index, context: request.entries[0]?.data });
   } else {

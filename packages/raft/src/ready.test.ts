@@ -29,7 +29,7 @@ import {
   MessageType,
   type Ready,
   StateType,
-} from './types.ts';
+} from './contract/types.ts';
 
 const alone = (options: MemberOptions = {}): Member =>
   new Member(1, snapshotAt(0, 0, { voters: [1] }), options);
@@ -174,7 +174,7 @@ describe('taking a Ready', () => {
     expect(ready).toEqual(before);
   });
 
-  test('takes the answers of reads out', () => {
+  test('returns the results of reads', () => {
     const member = aloneLeading();
     member.node.readIndex(bytes('r'));
     expect(member.node.hasReady()).toBe(true);
@@ -182,7 +182,7 @@ describe('taking a Ready', () => {
     expect(member.node.hasReady()).toBe(false);
   });
 
-  test('a proposal while its work is under way waits for the next', () => {
+  test('a proposal while its work is in progress waits for the next', () => {
     const member = aloneLeading();
     member.node.propose(bytes('a'));
     const ready = member.node.ready();

@@ -27,7 +27,7 @@ import {
   termsOf,
   textOf,
 } from './testing/values.ts';
-import { type Message, MessageType } from './types.ts';
+import { type Message, MessageType } from './contract/types.ts';
 
 function propose(core: Raft, text = 'x'): void {
   step(core, MessageType.Prop, { from: core.id, entries: [proposed(text)] });
@@ -82,7 +82,7 @@ describe('a group', () => {
     }
   });
 
-  test('brings a member that was away up to date by itself', () => {
+  test('brings a member that was away up to date automatically', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(3);
@@ -241,7 +241,7 @@ describe('commit rules', () => {
   });
 });
 
-describe('a follower’s answer to an append', () => {
+describe('a follower’s response to an append', () => {
   // The follower holds terms 1, 2; the columns: previous entry, entries' terms, commit; last, commit.
   test.each<[string, [number, number], number[], number, number, number, boolean]>([
     ['another entry before it', [2, 3], [], 3, 2, 0, true],
@@ -353,7 +353,7 @@ describe('a rejected append skips terms on both sides', () => {
 });
 
 describe('a leader that hears of a follower', () => {
-  // Follower 2 is probed after entry 2 of three; columns: answer, then match, next, messages.
+  // Follower 2 is probed after entry 2 of three; columns: response, then match, next, messages.
   test.each<[string, number, boolean, number, number, number, number]>([
     ['a stale rejection: nothing', 3, true, 0, 3, 0, 0],
     ['a rejection: probes one further back', 2, true, 0, 2, 1, 0],
@@ -387,7 +387,7 @@ describe('a leader that hears of a follower', () => {
     expect(takeMessages(leader)).toEqual([]);
   });
 
-  test('sends further entries only to those that have answered the probe', () => {
+  test('sends further entries only to those that have responded to the probe', () => {
     const leader = makeLeader();
     takeMessages(leader);
     acknowledge(leader, 2, 1);
@@ -438,7 +438,7 @@ describe('a leader that hears of a follower', () => {
     expect(progressOf(leader, 2)).toMatchObject({ state: 'probe', match: 1, next: 2 });
   });
 
-  test('rejected long ago, it goes on from where the follower is by now', () => {
+  test('rejected long ago, it continues from where the follower is by now', () => {
     const leader = leaderOfTwo();
     acknowledge(leader, 2, 0);
     takeMessages(leader);

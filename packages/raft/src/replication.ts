@@ -3,18 +3,18 @@ import { blankMessage, makeMessage } from './message.ts';
 import type { RaftState } from './state.ts';
 import { payloadsSize } from './size.ts';
 import type { Progress } from './tracker/progress.ts';
-import { type Entry, MessageType } from './types.ts';
+import { type Entry, MessageType } from './contract/types.ts';
 
-/** What a leader sends to its followers (Raft paper section 5.3; thesis section 10.2). */
+/** Log replication on the leader (Raft paper section 5.3; thesis section 10.2). */
 
-/** An append to every follower that is not paused; without new entries it still tells the commit. */
+/** Sends an append to every unpaused follower. An empty append still carries the commit index. */
 export function broadcastAppend(raft: RaftState): void {
   for (const id of raft.tracker.progress.keys()) {
     if (id !== raft.id) sendAppend(raft, id, { evenIfEmpty: true });
   }
 }
 
-/** The next entries to every follower that lacks some. */
+/** Sends new entries to every follower that lacks them. */
 export function broadcastNewEntries(raft: RaftState): void {
   for (const id of raft.tracker.progress.keys()) {
     if (id !== raft.id) sendAppend(raft, id, { evenIfEmpty: false });
@@ -52,8 +52,8 @@ export interface AppendOptions {
 }
 
 /**
- * With a full window nothing is added, yet an empty append goes out: should all the appends in the
- * window be lost, its rejection gets replication going again.
+ * Returns no entries if the window is full. An empty append is still sent, because its rejection
+ * restarts replication if all in-flight appends were lost.
  */
 function nextEntries(raft: RaftState, progress: Progress): readonly Entry[] | 'compacted' {
   if (progress.state === 'replicate' && progress.inflights.full) return [];
@@ -91,12 +91,14 @@ function sendSnapshot(raft: RaftState, to: number, progress: Progress): boolean 
   return true;
 }
 
-/** `context` names the round of reads that an answer confirms (thesis section 6.4). */
+/**
+ * Sends heartbeats. `context` identifies the ReadIndex round that the responses confirm (thesis section
+ * 6.4).
+ */
 export function broadcastHeartbeat(raft: RaftState, context: Uint8Array | undefined): void {
   for (const [to, progress] of raft.tracker.progress) {
     if (to === raft.id) continue;
-    // The commit index may lie past what the follower is known to hold; it must not commit entries
-    // there, which may be other entries than ours.
+    // Cap the commit index at the follower's match index, because its later entries may differ from ours.
     const commit = Math.min(progress.match, raft.log.committed);
     const message = blankMessage(MessageType.Heartbeat, to);
     message.commit = commit;

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { entriesSize, entrySize, limitSize, payloadsSize, varintSize } from './size.ts';
-import { type Entry, EntryType } from './types.ts';
+import { type Entry, EntryType } from './contract/types.ts';
 
 const entry = (index: number, text?: string, type?: EntryType): Entry => ({
   term: 1,

@@ -1,9 +1,8 @@
-import type { Entry } from './types.ts';
+import type { Entry } from './contract/types.ts';
 
 /**
- * Sizes that limits are counted in. Behaviour hangs on them (where a message is cut, when a proposal
- * is dropped), so they are the sizes of the library's protobuf encoding, whatever the host puts on
- * the wire.
+ * Entry sizes for limits. They determine where messages are split and when proposals are dropped, so
+ * they follow etcd's protobuf encoding regardless of the host's wire format.
  */
 
 /** Bytes of a protobuf base-128 varint of a non-negative integer below 2^53. */
@@ -35,7 +34,7 @@ export function payloadsSize(entries: readonly Entry[]): number {
   return bytes;
 }
 
-/** The longest head of `entries` within `bytesMax`, but at least one entry if there is one. */
+/** Returns the longest prefix of `entries` within `bytesMax`, but at least the first entry. */
 export function limitSize(entries: readonly Entry[], bytesMax: number): readonly Entry[] {
   if (bytesMax === Number.POSITIVE_INFINITY) return entries;
   let bytes = 0;

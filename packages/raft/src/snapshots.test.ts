@@ -27,7 +27,7 @@ import {
   type Message,
   MessageType,
   type Snapshot,
-} from './types.ts';
+} from './contract/types.ts';
 
 const AT_11 = snapshotAt(11, 11, { voters: [1, 2] });
 
@@ -149,7 +149,7 @@ describe('what becomes of a snapshot on its way', () => {
     expect(takeMessages(leader)).toEqual([]);
   });
 
-  test('delivered: probing starts after it, once the follower has answered', () => {
+  test('delivered: probing starts after it, once the follower has responded', () => {
     const leader = leaderAfterSnapshot();
     progressOf(leader, 2).becomeSnapshot(11);
     step(leader, MessageType.SnapStatus, { from: 2 });
@@ -188,7 +188,7 @@ describe('what becomes of a snapshot on its way', () => {
     expect(takeMessages(leader)).toEqual([]);
   });
 
-  test('a report without a snapshot under way means nothing', () => {
+  test('a report without a snapshot in flight means nothing', () => {
     const leader = leaderAfterSnapshot();
     acknowledge(leader, 2, 12);
     const before = progressOf(leader, 2).snapshot();
@@ -298,7 +298,7 @@ describe('taking a snapshot', () => {
     ],
     ['that makes a voter a learner', 2, { voters: [1, 3], learners: [2] }, 'learner'],
     [
-      'in a joint state that leaves by itself',
+      'in a joint state that leaves automatically',
       1,
       { voters: [1], votersOutgoing: [1, 2], autoLeave: true },
       'voter',
@@ -378,7 +378,7 @@ describe('a snapshot message', () => {
     expect(takeOne(core)).toMatchObject({ index: 11, reject: false });
   });
 
-  test('without a snapshot is answered and does nothing', () => {
+  test('without a snapshot gets a response and has no effect', () => {
     const core = makeCore({ id: 2 });
     step(core, MessageType.Snap, { from: 1, term: 1 });
     expect(takeOne(core)).toMatchObject({ type: MessageType.AppResp, index: 0 });
@@ -477,7 +477,7 @@ describe('a group with compacted logs', () => {
     expect(network.at(3).texts).toEqual(['a', 'b']);
   });
 
-  test('a restarted member goes on from its snapshot', () => {
+  test('a restarted member continues from its snapshot', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(3);

@@ -14,14 +14,14 @@ import {
   type ReadState,
   type SoftState,
   StateType,
-} from './types.ts';
+} from './contract/types.ts';
 
-/** What the core itself answers; `RawNode` adds the outcomes of its own checks. */
+/** The core's own step results. `RawNode` adds those of its input checks. */
 export type RaftOutcome = 'ok' | 'proposal-dropped';
 
 /**
- * The state of one node (Raft paper, figure 2) and its outbox. What changes it are functions over this
- * state, in files that follow the paper; the README names them in order.
+ * The state of one node (Raft paper, figure 2) and its outbox. It is modified by free functions, in
+ * files that follow the structure of the paper. The README lists them in order.
  *
  * Invariants, checked where they could break:
  * 1. The term never decreases; in one term at most one vote is cast.
@@ -54,17 +54,20 @@ export class RaftState {
   pendingReads: Message[] = [];
 
   /**
-   * On a leader: no configuration change may be proposed while `log.applied` is below this, the index
-   * of the last change in the log or a safe bound of it.
+   * On a leader, an upper bound on the index of the last configuration change. No further change may be
+   * proposed until `log.applied` reaches it.
    */
   pendingConfIndex = 0;
   /** Payload bytes of this leader's proposals that are not applied yet. */
   uncommittedBytes = 0;
 
-  /** Ticks since a leader was heard of; on a leader, since the last quorum check. */
+  /** Ticks since the last message from the leader or, on a leader, since the last quorum check. */
   electionElapsed = 0;
   heartbeatElapsed = 0;
-  /** In [electionTicks, 2 * electionTicks), drawn anew at every change of role (paper section 5.2). */
+  /**
+   * The election timeout in [electionTicks, 2 * electionTicks), redrawn at every role change (paper
+   * section 5.2).
+   */
   randomizedElectionTicks = 0;
 
   constructor(config: RaftConfig) {
@@ -89,15 +92,15 @@ export class RaftState {
     return this.state === StateType.Leader;
   }
 
-  /** May this node become leader: is it a voter, with a log of its own to stand on? */
+  /** Whether this node may become the leader: it is a voter and has no snapshot waiting to be installed. */
   get isPromotable(): boolean {
     const own = this.tracker.progress.get(this.id);
     return own !== undefined && !own.isLearner && this.log.unstable.snapshot === undefined;
   }
 
   /**
-   * Queues a message. The term is filled in, except in votes, which name the term they are about; the
-   * sender too, unless we pass on what another node asked for.
+   * Queues a message. Fills in the term, except in vote messages, and the sender, except in forwarded
+   * requests.
    */
   send(message: MessageDraft): void {
     const { type } = message;

@@ -1,14 +1,14 @@
 import type { RaftState } from './state.ts';
 import type { TrackerConfig } from './tracker/config.ts';
 import type { ProgressView } from './tracker/progress.ts';
-import type { HardState, SoftState } from './types.ts';
+import type { HardState, SoftState } from './contract/types.ts';
 
 export interface BasicStatus {
   readonly id: number;
   readonly hardState: HardState;
   readonly softState: SoftState;
   readonly applied: number;
-  /** Target of a transfer of leadership under way; `NONE` without one. */
+  /** The target of the leadership transfer in progress, or `NONE`. */
   readonly leadTransferee: number;
 }
 
@@ -28,7 +28,7 @@ export function basicStatusOf(raft: RaftState): BasicStatus {
   };
 }
 
-/** A copy: later steps do not show in it. */
+/** Returns a copy that later steps do not change. */
 export function statusOf(raft: RaftState): Status {
   const progress = new Map<number, ProgressView>();
   if (raft.isLeader) {

@@ -11,7 +11,7 @@ import {
 } from './storage.ts';
 import { keepPromises, makeCore, makeLeader, step } from './testing/core.ts';
 import { entriesFrom, snapshotAt } from './testing/values.ts';
-import { LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD, MessageType } from './types.ts';
+import { LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD, MessageType } from './contract/types.ts';
 
 const NO_WORK: StorageWork = {
   entries: [],

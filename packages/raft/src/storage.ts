@@ -12,9 +12,9 @@ import {
   MessageType,
   type Ready,
   type Snapshot,
-} from './types.ts';
+} from './contract/types.ts';
 
-// What the host reports back about its storage: written, installed, applied.
+// Handlers for the host's storage responses: appended, snapshot installed, applied.
 
 /** Entries and snapshot handed out before this message, in this term, are on stable storage. */
 export function handleStorageAppendResp(raft: RaftState, message: Message): void {
@@ -46,9 +46,8 @@ export function appliedTo(raft: RaftState, index: number, bytes: number): void {
 }
 
 /**
- * The joint configuration is in force and no other change is under way: leave it (thesis section
- * 4.3). The proposal has no payload, so no limit can refuse it; where it is dropped all the same (a
- * transfer of leadership), the next applied entry tries again.
+ * Proposes leaving the joint configuration (thesis section 4.3). The proposal is empty, so no size limit
+ * rejects it. If a leadership transfer drops it, it is retried when the next entry is applied.
  */
 function leaveJoint(raft: RaftState): void {
   const entry = { term: 0, index: 0, type: EntryType.ConfChangeV2, data: undefined };
@@ -68,16 +67,15 @@ function leaveJoint(raft: RaftState): void {
   }
 }
 
-// Messages between a node and its own storage (asynchronous storage writes). Each function returns one
-// message, or none where there is nothing to say. Without asynchronous writes the responses are used alone,
-// as what `advance` steps.
+// Builders for the messages between a node and its own storage. Each returns one message, or none if
+// there is no work. With synchronous writes only the responses are used, and `advance` steps them.
 
-/** What a Ready asks of the host's storage. */
+/** The storage work in a Ready. */
 export type StorageWork = Pick<Ready, 'entries' | 'hardState' | 'snapshot' | 'committedEntries'>;
 
 /**
- * The order to write what a Ready holds. Its responses go out when that is done: what other nodes
- * wait for first, then our own note of it.
+ * Builds the request to persist a Ready. Its responses are delivered after the write: first those for
+ * other nodes, then the local completion.
  */
 export function storageAppend(raft: RaftState, work: StorageWork): Message[] {
   const { entries, hardState, snapshot } = work;
@@ -92,21 +90,21 @@ export function storageAppend(raft: RaftState, work: StorageWork): Message[] {
       to: LOCAL_APPEND_THREAD,
       from: raft.id,
       entries,
-      // All three of the hard state, or none: the host tells a change by it.
+      // Set all three hard state fields or none, because the host detects a change by their presence.
       ...hardState,
       snapshot,
-      // Our own acknowledgements come before the note that takes the entries off the unstable log,
-      // where their terms are looked up fastest.
+      // Our own acknowledgements precede the completion that removes the entries from the unstable log,
+      // where their terms are fastest to look up.
       responses: [...raft.messagesAfterAppend, ...appendResponse(raft, work)],
     }),
   ];
 }
 
 /**
- * The note that everything handed out so far is stable. It names the end of the log even if this Ready
- * holds no entries: the note for the Ready that did may be ignored because the term has changed since
- * (see `refuseStaleAppend`), and then this one has to release them. A change of term brings a Ready
- * with a hard state, hence another note, so entries do not stay in memory for ever.
+ * Builds the completion that marks all entries so far as stable. It names the end of the log even if
+ * this Ready has no entries, because an earlier completion may have been ignored after a term change
+ * (see `refuseStaleAppend`). Every term change produces a Ready with a hard state, and thus a
+ * completion, so entries are always released eventually.
  */
 export function appendResponse(raft: RaftState, { snapshot }: StorageWork): Message[] {
   const { log } = raft;
@@ -125,7 +123,10 @@ export function appendResponse(raft: RaftState, { snapshot }: StorageWork): Mess
   ];
 }
 
-/** The order to apply committed entries; they are committed whatever the term, so it names none. */
+/**
+ * Builds the request to apply committed entries. It has no term, because they stay committed in every
+ * term.
+ */
 export function storageApply(raft: RaftState, { committedEntries }: StorageWork): Message[] {
   if (committedEntries.length === 0) return [];
   return [

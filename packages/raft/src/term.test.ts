@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { makeMessage } from './message.ts';
 import { admitsTerm } from './term.ts';
 import { makeCore } from './testing/core.ts';
-import { MessageType } from './types.ts';
+import { MessageType } from './contract/types.ts';
 
 test.each([
   ['none', 0, true, 5],

@@ -3,11 +3,11 @@ import { becomeFollower, CAMPAIGN_TRANSFER, describeVoteRequest } from './electi
 import { acknowledgement, holdsSnapshot, makeMessage } from './message.ts';
 import type { RaftState } from './state.ts';
 import { appliedSnapshot } from './storage.ts';
-import { type Message, MessageType, NONE } from './types.ts';
+import { type Message, MessageType, NONE } from './contract/types.ts';
 
 /**
- * Compares terms (Raft paper section 5.1): follows a newer one, answers or ignores an older one.
- * False where the message is thereby dealt with. Term 0 marks a message of local origin.
+ * Applies the term rules (Raft paper section 5.1): adopts a newer term, and rejects or ignores an older
+ * one. Returns false if the message needs no further handling. Term 0 marks a local message.
  */
 export function admitsTerm(raft: RaftState, message: Message): boolean {
   if (message.term === 0 || message.term === raft.term) return true;
@@ -19,8 +19,8 @@ function followNewer(raft: RaftState, message: Message): boolean {
   if (type === MessageType.Vote || type === MessageType.PreVote) {
     if (isLeaseHeld(raft, message)) return false;
   }
-  // A pre-vote is about a term nobody has moved to; our consent to one neither. A refused one comes
-  // with the term of who refused.
+  // Pre-vote requests and grants carry a future term, which must not be adopted. A rejection carries
+  // the rejecting node's real term.
   const isAboutFuture =
     type === MessageType.PreVote || (type === MessageType.PreVoteResp && !reject);
   if (isAboutFuture) return true;
@@ -33,7 +33,7 @@ function followNewer(raft: RaftState, message: Message): boolean {
   return true;
 }
 
-/** Only the leader of their term sends them. */
+/** Message types that only the leader of a term sends. */
 const LEADER_TYPES: ReadonlySet<MessageType> = new Set([
   MessageType.App,
   MessageType.Heartbeat,
@@ -41,9 +41,9 @@ const LEADER_TYPES: ReadonlySet<MessageType> = new Set([
 ]);
 
 /**
- * Having heard of a leader within the minimum election timeout, a node helps no candidate: one that
- * was cut off or removed cannot disturb a working group (thesis section 4.2.3). A transfer of
- * leadership is wanted and passes.
+ * A node that has heard from a leader within the minimum election timeout ignores vote requests, so that
+ * a partitioned or removed node cannot disrupt the group (thesis section 4.2.3). Leadership transfers
+ * are exempt.
  */
 function isLeaseHeld(raft: RaftState, message: Message): boolean {
   const { checkQuorum, electionTicks } = raft.settings;
@@ -57,7 +57,7 @@ function isLeaseHeld(raft: RaftState, message: Message): boolean {
   return true;
 }
 
-/** Whether a leader that hands over has asked for the election. */
+/** Whether a vote request is part of a leadership transfer. */
 export function isForcedVote({ context }: Message): boolean {
   return (
     context !== undefined &&
@@ -71,11 +71,11 @@ function refuseOlder(raft: RaftState, message: Message): false {
   const { type, from } = message;
   const isFromLeader = type === MessageType.Heartbeat || type === MessageType.App;
   if ((checkQuorum || preVote) && isFromLeader) {
-    // We may have moved to a higher term while cut off, and nobody in the group will listen to our
-    // requests. An answer with our term makes the old leader step down, which lets us back in.
+    // We may have advanced our term while partitioned, so the group ignores our vote requests.
+    // Responding with our term makes the leader step down, which lets us rejoin.
     raft.send(acknowledgement(from, 0));
   } else if (type === MessageType.PreVote) {
-    // The candidate must learn our term, or it might wait for our consent for ever.
+    // The candidate must learn our term, or it could wait for our pre-vote forever.
     raft.logger?.log('info', describeVoteRequest(raft, 'rejected', message));
     raft.send(makeMessage(MessageType.PreVoteResp, { to: from, term: raft.term, reject: true }));
   } else if (type === MessageType.StorageAppendResp) {
@@ -91,9 +91,9 @@ function refuseOlder(raft: RaftState, message: Message): false {
 }
 
 /**
- * A write of an earlier term is done. Its entries may be about to be overwritten by a write still
- * under way, even by one and the same entry coming back (an ABA), so nothing is taken off the unstable
- * log. A snapshot on the other hand is committed and cannot be undone.
+ * Handles the completion of a write from an earlier term. An in-flight write may overwrite its entries,
+ * even with identical ones (the ABA problem), so they stay in the unstable log. A snapshot is committed
+ * state, so its completion is always accepted.
  */
 function refuseStaleAppend(raft: RaftState, message: Message): void {
   if (message.index !== 0) {

@@ -4,9 +4,9 @@ import { acknowledge, makeCore, makeLeader, step, takeMessages } from './testing
 import type { Member } from './testing/member.ts';
 import { Network } from './testing/network.ts';
 import { proposed, roleOf } from './testing/values.ts';
-import { ConfChangeTransition, ConfChangeType, MessageType } from './types.ts';
+import { ConfChangeTransition, ConfChangeType, MessageType } from './contract/types.ts';
 
-/** Three members led by 1, of which 3 is cut off: a transfer to 3 stays under way. */
+/** Three members led by 1, of which 3 is cut off: a transfer to 3 stays in progress. */
 function withTransferUnderWay(): { network: Network; leader: Member } {
   const network = new Network(3);
   const leader = network.elect(1);
@@ -16,7 +16,7 @@ function withTransferUnderWay(): { network: Network; leader: Member } {
   return { network, leader };
 }
 
-/** Expects node 1 to see this leader and no transfer under way. */
+/** Expects node 1 to see this leader and no transfer in progress. */
 function expectLeader(network: Network, id: number): void {
   const { role, lead, leadTransferee } = network.at(1);
   const expected = { role: id === 1 ? 'leader' : 'follower', lead: id, leadTransferee: 0 };
@@ -79,7 +79,7 @@ describe('a transfer', () => {
     network.propose(1, 'x');
     network.at(1).compact();
     network.heal();
-    // It has been heard of, but its answer to the snapshot is held back.
+    // It has been heard of, but its response to the snapshot is held back.
     network.ignore(MessageType.AppResp);
     network.tick(1, 2);
     network.heal();
@@ -147,7 +147,7 @@ describe('a transfer', () => {
   });
 });
 
-describe('while a transfer is under way', () => {
+describe('while a transfer is in progress', () => {
   test('after an election timeout it is given up', () => {
     const { network, leader } = withTransferUnderWay();
     network.tick(1, 9);
@@ -179,7 +179,7 @@ describe('while a transfer is under way', () => {
     );
   });
 
-  test('entries proposed before go on being committed', () => {
+  test('entries proposed before continue to be committed', () => {
     const network = new Network(3);
     const leader = network.elect(1);
     network.isolate(3);
@@ -189,7 +189,7 @@ describe('while a transfer is under way', () => {
     expect([leader.leadTransferee, leader.texts]).toEqual([3, ['a']]);
   });
 
-  test('reads are answered', () => {
+  test('reads are served', () => {
     const { network, leader } = withTransferUnderWay();
     network.read(1, 'r');
     expect(leader.reads).toHaveLength(1);

@@ -2,7 +2,7 @@ import { makeMessage } from './message.ts';
 import type { RaftState } from './state.ts';
 import { sendAppend } from './replication.ts';
 import type { Progress } from './tracker/progress.ts';
-import { type Message, MessageType, NONE } from './types.ts';
+import { type Message, MessageType, NONE } from './contract/types.ts';
 
 /**
  * Hands leadership over (thesis section 3.10): no more proposals are taken, the target is brought up

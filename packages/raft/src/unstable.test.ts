@@ -1,6 +1,6 @@
 import { InvariantError } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import type { Entry, Snapshot } from './types.ts';
+import type { Entry, Snapshot } from './contract/types.ts';
 import { Unstable } from './unstable.ts';
 
 const entry = (index: number, term: number): Entry => ({

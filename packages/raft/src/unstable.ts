@@ -1,5 +1,5 @@
 import { assert } from '@themisdb/base';
-import type { Entry, RaftLogger, Snapshot } from './types.ts';
+import type { Entry, RaftLogger, Snapshot } from './contract/types.ts';
 
 /** Position and term of an entry: the pair that log matching compares (Raft paper section 5.3). */
 export interface EntryId {
@@ -83,8 +83,8 @@ export class Unstable {
   }
 
   /**
-   * The host has written entries up to `id`. What is acknowledged may have been replaced since, which
-   * the term tells; then nothing is released (the acknowledgement of the replacement will follow).
+   * Marks entries up to `id` as stable. If the term shows that they have since been replaced, nothing is
+   * released, and the replacement's own acknowledgement follows later.
    */
   stableTo(id: EntryId): void {
     const term = this.term(id.index);
@@ -120,7 +120,7 @@ export class Unstable {
     this.snapshotInProgress = false;
   }
 
-  /** Appends, dropping what is here from the first new index on. */
+  /** Appends entries, replacing any existing ones from the first new index on. */
   truncateAndAppend(entries: readonly Entry[]): void {
     const from = entries[0]!.index;
     const end = this.offset + this.#entries.length;

@@ -11,13 +11,13 @@ import type { LogEntry } from '@themisdb/storage';
 import type { ReplicaContext } from './context.ts';
 import {
   changedMembership,
-  decodePlaces,
+  decodePlacements,
   encodeMembership,
   type Membership,
 } from './membership.ts';
 import type { Reads } from './reads.ts';
 
-/** Hands committed entries to the store, and changes of members to the core as well. */
+/** Applies committed entries to the store, and membership changes to the Raft core as well. */
 export class Applier {
   readonly #context: ReplicaContext;
   readonly #reads: Reads;
@@ -37,12 +37,13 @@ export class Applier {
     const fresh = missing.map((entry) => this.#logEntry(entry));
     probe('replica applies', { nodeId, shard, entries: fresh });
     await machine.apply(this.#withMembership(fresh, before));
-    if (fresh.some(({ membership }) => membership !== undefined)) this.cutFirstEntries();
+    if (fresh.some(({ membership }) => membership !== undefined)) this.compactInitialEntries();
   }
 
   /**
-   * Entries that the store does not have. A snapshot may have brought some, or be about to; then the core
-   * has the snapshot's members already, and an earlier change must not be made upon them.
+   * Returns the entries that the store still lacks. Entries covered by an installed or pending snapshot
+   * are skipped: the core already has the snapshot's membership, so older membership changes must not be
+   * applied on top of it.
    */
   #missing(entries: readonly Entry[]): readonly Entry[] {
     const { machine, state } = this.#context;
@@ -51,10 +52,10 @@ export class Applier {
   }
 
   /**
-   * A new replica does not know the first members. Whoever leads, it must get a snapshot, and not the
-   * entries from the first one on.
+   * Drops the start of the log from the cache. A new replica does not know the initial membership, so
+   * any leader must send it a snapshot instead of replaying the log from index 1.
    */
-  cutFirstEntries(): void {
+  compactInitialEntries(): void {
     const { log, machine } = this.#context;
     if (log.cache.before.index === 0) log.cache.compact(machine.applied.index);
   }
@@ -63,8 +64,8 @@ export class Applier {
     const { index, term, data } = entry;
     if (!isConfChangeEntry(entry)) return { index, term, data };
     const change = decodeConfChange(entry);
-    assert(change !== undefined, () => `entry ${index} is no change of membership`);
-    this.cutFirstEntries();
+    assert(change !== undefined, () => `entry ${index} is not a membership change`);
+    this.compactInitialEntries();
     const membership = this.#changeMembers(change);
     return { index, term, data: undefined, membership: encodeMembership(membership) };
   }
@@ -76,17 +77,20 @@ export class Applier {
       .filter(({ type, nodeId: id }) => type !== ConfChangeType.RemoveNode && !group.knows(id))
       .map(({ nodeId: id }) => id);
     const confState = core.applyConfChange(change);
-    const placed = decodePlaces(context, added);
+    const placed = decodePlacements(context, added);
     const membership = changedMembership(group.membership, confState, placed);
     group.set(membership);
-    // The new members could elect another leader.
+    // The new membership could elect another leader.
     this.#reads.endLease();
     const nodes = [...membership.nodes].map(([replica, node]) => `${replica} on ${node}`);
-    env.log.write('info', 'the members changed', { shard, ...confState, nodes: nodes.join(', ') });
+    env.log.write('info', 'membership changed', { shard, ...confState, nodes: nodes.join(', ') });
     return membership;
   }
 
-  /** The first members are stored with the first entry: snapshots have to name them. */
+  /**
+   * Attaches the initial membership to the first applied entry, because snapshots must contain a
+   * membership.
+   */
   #withMembership(entries: readonly LogEntry[], before: Membership): readonly LogEntry[] {
     const [first, ...rest] = entries;
     if (this.#context.machine.membership !== undefined || first!.membership !== undefined)

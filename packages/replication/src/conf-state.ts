@@ -4,18 +4,21 @@ import type { ConfState } from '@themisdb/raft';
 
 const format = 1;
 
-/** A configuration at rest in which these voters are alone. */
+/** Returns a non-joint configuration with these voters and no learners. */
 export function votersOnly(voters: readonly number[]): ConfState {
   return { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 }
 
-/** All replicas of a configuration, whether they vote or not. */
+/** Returns all replicas of a configuration, voters and learners alike. */
 export function replicasOf(confState: ConfState): ReadonlySet<number> {
   const { voters, learners, votersOutgoing, learnersNext } = confState;
   return new Set([...voters, ...learners, ...votersOutgoing, ...learnersNext]);
 }
 
-/** `[1][voters][learners][outgoing voters][next learners][leaves by itself u8]`, each list behind its length. */
+/**
+ * Layout: `[1][voters][learners][outgoing voters][next learners][autoLeave u8]`. Each list is
+ * length-prefixed.
+ */
 export function encodeConfState(confState: ConfState): Uint8Array {
   const out = new ByteWriter(64);
   out.u8(format);
@@ -23,7 +26,7 @@ export function encodeConfState(confState: ConfState): Uint8Array {
   return out.subarray();
 }
 
-/** PROTOCOL_ERROR. */
+/** @throws PROTOCOL_ERROR if the format is unknown. */
 export function decodeConfState(bytes: Uint8Array): ConfState {
   const reader = new ByteReader(bytes);
   const found = reader.u8();
@@ -47,7 +50,7 @@ export function readConfState(reader: ByteReader): ConfState {
 
   function ids(): number[] {
     const count = reader.varint();
-    // Each id takes a byte at least: a longer list is a lie, and must not make an array.
+    // Each id takes at least one byte, so a larger count is corrupt and must not be allocated.
     if (count > reader.left) throw new ShortBytes();
     return Array.from({ length: count }, () => reader.varint());
   }

@@ -9,8 +9,8 @@ import type { ReplicaLog } from './replica-log.ts';
 import type { Timing } from './timing.ts';
 
 /**
- * What the parts of one replica share. A part takes what it needs from here when it needs it and keeps
- * none of it: `core` is replaced when the replica gets another id.
+ * State shared by the components of one replica. Components must not cache its fields, because `core` is
+ * replaced when the replica gets a new id.
  */
 export interface ReplicaContext {
   readonly env: Env;
@@ -21,23 +21,23 @@ export interface ReplicaContext {
   readonly machine: StateMachine;
   readonly log: ReplicaLog;
   readonly outgoing: OutgoingSnapshots;
-  /** The members, and who was heard from. */
+  /** The membership and recent peer activity. */
   readonly group: Group;
-  /** Where the core stood when its work was last taken out. */
+  /** The core's state as of the last processed `Ready`. */
   readonly state: CoreState;
-  /** Consensus. To be called within `step`, so that its work is taken out afterwards. */
+  /** The Raft core. Mutate it only inside `step`, which processes the resulting `Ready`. */
   readonly core: RawNode;
-  /** Why the replica has stopped for good, when it has. */
+  /** The error that stopped the replica permanently, if any. */
   readonly failure: unknown;
-  /** Whether the replica has closed or failed: then nothing is begun any more. */
+  /** Whether the replica has closed or failed. A stopped replica starts no new work. */
   readonly isStopped: boolean;
   /**
-   * Calls into the core and takes the work out that follows. What it throws stops the replica: the
-   * core's invariants are what its state stands on.
+   * Calls into the core and processes the resulting `Ready`. An exception stops the replica, because it
+   * means that an invariant of the core is broken.
    */
   step(run: (core: RawNode) => void): void;
-  /** Stops the replica for good; later causes than the first are ignored. */
+  /** Stops the replica permanently. Only the first cause is recorded. */
   fail(cause: unknown): void;
-  /** STORE_FAILED, SHUTTING_DOWN. */
+  /** @throws STORE_FAILED if the replica has failed, SHUTTING_DOWN if it is closed. */
   mustRun(): void;
 }

@@ -2,29 +2,32 @@ import type { Message } from '@themisdb/raft';
 import type { Store } from '@themisdb/storage';
 
 /**
- * Carries messages between nodes, for all their replicas. Loss, delay, duplication and reordering are
- * allowed; alteration is not: the carrier sees to checksums, and to which node sent what. `to` and `from`
- * are numbers of nodes.
+ * Carries Raft messages between nodes, for all their replicas. Messages may be lost, delayed, duplicated
+ * or reordered, but not altered: the transport is responsible for checksums and for authenticating the
+ * sender. `to` and `from` are node ids.
  */
 export interface RaftTransport {
   send(to: number, batch: RaftBatch): void;
-  /** Set by the replica; never throws. `from` is the node that sent it, as the carrier knows. */
+  /**
+   * Handler for incoming batches, set by `NodeReplicas`. It never throws. `from` is the authenticated
+   * sender.
+   */
   receive: (from: number, batch: RaftBatch) => void;
   /**
-   * Set by the replica: the connection to that node broke, or could not be made. A hint, for a quicker
-   * election; it may be wrong, or never come.
+   * Handler for a broken or refused connection, set by `NodeReplicas`. It is only a hint that speeds up
+   * elections, so it may be called wrongly or not at all.
    */
   peerDown?: (node: number) => void;
   /**
-   * Reads a snapshot that node `from` holds, as chunks of its own making, from behind the chunk that
-   * ended with key `after`. Rejects when it is not there (any more) or the connection ends.
+   * Streams the chunks of a snapshot from node `from`, resuming after the key `request.after`. The
+   * iteration fails if that node no longer holds the snapshot or the connection closes.
    */
   fetchSnapshot(
     from: number,
     request: SnapshotRequest,
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array>;
-  /** Set by the replica: answers `fetchSnapshot` of node `to`. */
+  /** Handler that serves a `fetchSnapshot` call from node `to`, set by `NodeReplicas`. */
   serveSnapshot: (
     to: number,
     request: SnapshotRequest,
@@ -32,68 +35,95 @@ export interface RaftTransport {
   ) => AsyncIterable<Uint8Array>;
 }
 
-/** What travels together: messages from one replica of a shard to another. */
+/** Messages from one replica of a shard to another, sent as a unit. */
 export interface RaftBatch {
   readonly shard: number;
-  /** Id of the replica that sends. */
+  /** The sender's replica id. */
   readonly from: number;
-  /** Id of the replica that is meant. */
+  /** The recipient's replica id. */
   readonly to: number;
-  /** The sender's. A replica that comes with another one than before has lost its disk, and is ignored. */
+  /** The sender's incarnation. A replica whose incarnation has changed has lost its disk and is ignored. */
   readonly incarnation: number;
-  /** The receiver's, as the sender knows it; 0 if it does not. */
+  /** The recipient's incarnation as known to the sender, or 0 if unknown. */
   readonly toIncarnation: number;
   readonly messages: readonly Message[];
 }
 
 export interface SnapshotRequest {
   readonly shard: number;
-  /** Id of a snapshot that was announced; without it one of the present state is made. */
+  /** The id of an announced snapshot. If absent, the peer takes a snapshot of its current state. */
   readonly id?: string | undefined;
-  /** Everything up to this key is there already. */
+  /** The last key already received, to resume an interrupted transfer. */
   readonly after?: Uint8Array | undefined;
 }
 
-/** One replica of one shard: the store, and what keeps it equal to its peers. */
+/** One replica of one shard: a store that Raft keeps identical to those of its peers. */
 export interface Replica {
   readonly nodeId: number;
-  /** Reads at any time, of this replica's state; writes while it leads (`NOT_LEADER` otherwise). */
+  /**
+   * Serves reads of this replica's state at any time. Writes fail with `NOT_LEADER` unless it is the
+   * leader.
+   */
   readonly store: Store;
-  /** Whether the group is this replica alone: then every read is strong. */
+  /** Whether this replica is the only member of its group, in which case every read is strong. */
   readonly isAlone: boolean;
   status(): ReplicaStatus;
   /**
-   * Resolves when a transaction begun from now on sees what the mode promises. `NO_LEADER` when that
-   * could not be found out within the time; the signal's reason when it aborts.
+   * Waits until a transaction that begins afterwards sees data as fresh as `mode` requires.
+   *
+   * @throws NO_LEADER if that cannot be confirmed within `options.timeoutMs`.
+   * @throws The signal's reason if `options.signal` aborts.
+   * @example
+   * await replica.awaitReadable({ type: 'strong' }, { timeoutMs: 5000 });
+   * const transaction = replica.store.begin({ readOnly: true });
    */
   awaitReadable(mode: ReadMode, options: ReadOptions): Promise<void>;
-  /** On the leader (`NOT_LEADER` elsewhere); resolves when the change is in force. */
+  /**
+   * Changes the group's membership and resolves when the change has taken effect.
+   *
+   * @throws NOT_LEADER unless this replica is the leader.
+   * @throws MEMBER_CHANGE_REFUSED if the change is invalid, would lose the quorum, or another is in
+   * progress.
+   * @throws REQUEST_TIMEOUT after `options.timeoutMs` (default 120 s). The change may still take effect.
+   */
   changeMembers(change: MemberChange, options?: { readonly timeoutMs?: number }): Promise<void>;
-  /** Hands leadership to node `to`, or to the voter that is furthest; resolves when this one does not lead. */
+  /**
+   * Transfers leadership to node `to`, or by default to the most up-to-date voter. Resolves when this
+   * replica is no longer the leader.
+   *
+   * @throws MEMBER_CHANGE_REFUSED if no replica takes over within two election timeouts.
+   */
   transferLeadership(to?: number): Promise<void>;
-  /** Called after each change of role, term, leader or members. Returns how to stop it. */
+  /**
+   * Calls `listener` after each change of role, term, leader or membership. Returns a function that
+   * unsubscribes.
+   */
   onRoleChange(listener: (status: ReplicaStatus) => void): () => void;
   /**
-   * Deletes what this node holds of the shard, once its group has removed the replica that was here. It waits to be
-   * added again, as a new one. No effect when that has happened already.
+   * Deletes this node's data for the shard after the group has removed its replica. The node can later
+   * be added again as a new replica. Idempotent.
    */
   discard(removed: RemovedReplica): Promise<void>;
   /**
-   * Stops at once, as after an error of its own: what it holds was found to be damaged. It does not
-   * vote, lead or answer any more; peers go on without it.
+   * Stops the replica immediately because its data is corrupt. It no longer votes, leads or responds,
+   * and its peers continue without it.
    */
   quarantine(cause: unknown): void;
-  /** Hands leadership over, finishes what is under way, closes the store; not engine and log. */
+  /**
+   * Transfers leadership, finishes in-flight work and closes the store. The engine and the WAL stay
+   * open.
+   */
   close(): Promise<void>;
 }
 
 /**
  * - `strong`: linearizable. Sees every write acknowledged anywhere before the call (thesis section 6.4).
  * - `bounded`: sees every write acknowledged more than `maxLagMs` ago.
- * - `atLeast`: sees the commit with this timestamp (`X-Themis-Token`), and all before it.
- * - `committed`: sees everything this replica knows to be committed. On a leader that proves afterwards that it
- *   still led, such a read is strong: followers hear of commits from it, but may apply them sooner.
- * - `eventual`: whatever this replica has.
+ * - `atLeast`: sees the commit with this timestamp (`X-Themis-Commit-Token`), and all before it.
+ * - `committed`: sees everything this replica knows to be committed. On a leader, such a read is strong
+ * if a
+ *   leadership check (ReadIndex) follows it. The wait is needed because followers may apply a commit first.
+ * - `eventual`: sees this replica's current state, however stale.
  */
 export type ReadMode =
   | { readonly type: 'strong' }
@@ -108,9 +138,10 @@ export interface ReadOptions {
 }
 
 /**
- * One change at a time. `add` makes a learner on that node, waits until it has caught up and makes it a
- * voter; `replace` does that on the node `by` and removes the other member in the same (joint) step. A
- * node that was removed can be added again, also after it lost its disk: it gets a replica with a new id.
+ * A membership change. Only one runs at a time. `add` creates a learner on the node, waits for it to
+ * catch up and promotes it to voter. `replace` does the same on node `by` and removes the old member in
+ * the same joint-consensus step. A removed node can be added again, even after losing its disk, and gets
+ * a new replica id.
  */
 export type MemberChange =
   | { readonly type: 'add'; readonly nodeId: number }
@@ -118,38 +149,40 @@ export type MemberChange =
   | { readonly type: 'remove'; readonly nodeId: number }
   | { readonly type: 'replace'; readonly nodeId: number; readonly by: number };
 
-/** What a member of the group knows of a replica that is none any more. */
+/** Identifies a removed replica, as reported by a current member of the group. */
 export interface RemovedReplica {
   readonly replicaId: number;
-  /** Above all ids that the group has given. */
+  /** Greater than every replica id that the group has assigned. */
   readonly nextReplica: number;
 }
 
-/** A replica counts as leader from when it takes writes: all that was committed before is applied. */
+/**
+ * An elected replica counts as `leader` only once it has applied all earlier commits and accepts writes.
+ */
 export type Role = 'leader' | 'follower' | 'candidate' | 'learner' | 'failed';
 
 export interface ReplicaStatus {
   readonly shard: number;
   readonly nodeId: number;
-  /** In its group; 0 while it waits to be added to one. */
+  /** The replica's id within its group, or 0 while it waits to be added to one. */
   readonly replicaId: number;
   readonly role: Role;
   readonly term: number;
-  /** The node whose replica leads, where it is known. */
+  /** The leader's node id, if known. */
   readonly leader: number | undefined;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
-  /** Oldest entry that can still be sent to others. */
+  /** The index of the oldest entry that can still be sent to peers. */
   readonly firstIndex: number;
   readonly members: readonly MemberStatus[];
-  /** Whether this replica is one of them, as far as it knows. */
+  /** Whether this replica believes that it is a member. */
   readonly isMember: boolean;
-  /** Above the ids of all replicas that this group has ever had, as far as this one knows. */
+  /** Greater than every replica id that this replica has seen in the group. */
   readonly nextReplica: number;
-  /** Why this replica has stopped, when it has. */
+  /** The error that stopped this replica, if any. */
   readonly failure: string | undefined;
-  /** Its code, where it has one. */
+  /** The error code of `failure`, if it has one. */
   readonly failureCode: string | undefined;
 }
 
@@ -157,7 +190,7 @@ export interface MemberStatus {
   readonly nodeId: number;
   readonly replicaId: number;
   readonly isVoter: boolean;
-  /** Known to the leader only: */
+  /** This field and the following ones are set only on the leader. */
   readonly matchIndex?: number | undefined;
   readonly state?: 'probe' | 'replicate' | 'snapshot' | undefined;
   readonly isActive?: boolean | undefined;

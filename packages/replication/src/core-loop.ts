@@ -21,10 +21,10 @@ import type { RetainedEntries } from './retained-entries.ts';
 import type { Roles } from './roles.ts';
 import type { SentSnapshots } from './sent-snapshots.ts';
 import type { SnapshotFetch } from './snapshot-fetch.ts';
-import { withVotesBehind } from './vote-requests.ts';
+import { deferVoteRequests } from './vote-requests.ts';
 import { WorkLoop } from './work-loop.ts';
 
-export interface CoreLoopParts {
+export interface CoreLoopDeps {
   readonly applier: Applier;
   readonly fetching: SnapshotFetch;
   readonly proposals: Proposals;
@@ -35,26 +35,27 @@ export interface CoreLoopParts {
 }
 
 /**
- * Takes the core's work out after every call into it, and does it:
+ * The Raft Ready loop. After every call into the core, it drains the core's output and dispatches it:
  *
- * - entries and hard state go to the log: one append for all that waits, one sync for all replicas of the
- *   node. Votes, asked for or given, and answers that promise something leave when it is done, a leader's
- *   appends at once;
- * - committed entries go to the store, in order, while the log writes the next;
- * - messages go to the transport, one batch for each peer and call.
+ * - Entries and hard state go to the WAL, with one append for all queued work and one sync for all
+ * replicas of the
+ *   node. Vote requests, votes and acknowledgements are sent after the sync. A leader's appends are sent
+ * immediately.
+ * - Committed entries go to the store in order, concurrently with the next WAL write.
+ * - Messages go to the transport, in one batch per peer and call.
  */
 export class CoreLoop {
   readonly #context: ReplicaContext;
-  readonly #parts: CoreLoopParts;
+  readonly #deps: CoreLoopDeps;
   readonly #appending: WorkLoop<Message>;
   readonly #applying: WorkLoop<Message>;
   #outbox = new Map<number, Message[]>();
-  #isTaking = false;
+  #isDraining = false;
   #isPaused = false;
 
-  constructor(context: ReplicaContext, parts: CoreLoopParts) {
+  constructor(context: ReplicaContext, deps: CoreLoopDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     const isStopped = (): boolean => context.isStopped;
     const failed = context.fail;
     this.#appending = new WorkLoop({
@@ -65,7 +66,7 @@ export class CoreLoop {
     });
     this.#applying = new WorkLoop({
       isStopped,
-      run: (batch) => parts.applier.apply(batch.flatMap(({ entries }) => entries)),
+      run: (batch) => deps.applier.apply(batch.flatMap(({ entries }) => entries)),
       done: (batch) => this.#applied(batch),
       failed,
     });
@@ -73,28 +74,28 @@ export class CoreLoop {
 
   step(run: (core: RawNode) => void): void {
     this.#guard(() => run(this.#context.core));
-    this.#takeAll();
+    this.#drainReady();
   }
 
-  /** Sends an empty batch, by which members that have nothing to say get to know each other. */
+  /** Sends empty batches so that otherwise silent members learn each other's incarnations. */
   greet(replicas: readonly number[]): void {
     for (const id of replicas) this.#send(id, []);
   }
 
-  /** Resolves when log and store have done what was under way; nothing new is begun until `resume`. */
+  /** Waits for in-flight appends and applies. No further `Ready` is processed until `resume`. */
   async pause(): Promise<void> {
     this.#isPaused = true;
     await this.idle();
   }
 
-  /** Goes on with the core there is now. What the one before had to say is not sent any more. */
+  /** Resumes with the current core and drops the unsent messages of the previous one. */
   resume(): void {
     this.#outbox.clear();
     this.#isPaused = false;
-    this.#takeAll();
+    this.#drainReady();
   }
 
-  /** Resolves when log and store have done what was under way. */
+  /** Waits for in-flight appends and applies. */
   async idle(): Promise<void> {
     await this.#appending.idle();
     await this.#applying.idle();
@@ -108,15 +109,15 @@ export class CoreLoop {
     }
   }
 
-  /** A call into the core from within `#take` leaves its work to the loop that is running. */
-  #takeAll(): void {
-    if (this.#isTaking || this.#isPaused || this.#context.isStopped) return;
-    this.#isTaking = true;
+  /** Not reentrant: a nested call into the core leaves its output to the loop that is already running. */
+  #drainReady(): void {
+    if (this.#isDraining || this.#isPaused || this.#context.isStopped) return;
+    this.#isDraining = true;
     const { core } = this.#context;
     this.#guard(() => {
       while (core.hasReady()) this.#take(core.ready());
     });
-    this.#isTaking = false;
+    this.#isDraining = false;
     this.#sendAll();
     this.#appending.start();
     this.#applying.start();
@@ -128,9 +129,9 @@ export class CoreLoop {
     if (last !== undefined) state.lastIndex = last.index;
     if (holdsSnapshot(ready.snapshot))
       state.lastIndex = state.restoredTo = ready.snapshot.metadata.index;
-    this.#parts.roles.take(ready);
-    for (const message of withVotesBehind(ready.messages)) this.#route(message);
-    if (ready.readStates.length > 0) this.#parts.reads.take(ready.readStates);
+    this.#deps.roles.take(ready);
+    for (const message of deferVoteRequests(ready.messages)) this.#route(message);
+    if (ready.readStates.length > 0) this.#deps.reads.take(ready.readStates);
   }
 
   #route(message: Message): void {
@@ -152,7 +153,7 @@ export class CoreLoop {
     for (const [to, messages] of outbox) {
       this.#send(to, messages);
       for (const { type, snapshot } of messages)
-        if (type === MessageType.Snap) this.#parts.sentSnapshots.sent(to, snapshot!.metadata);
+        if (type === MessageType.Snap) this.#deps.sentSnapshots.sent(to, snapshot!.metadata);
     }
   }
 
@@ -165,8 +166,8 @@ export class CoreLoop {
     transport.send(node, { shard, from, to, incarnation, toIncarnation, messages });
   }
 
-  /** Gives answers to this replica back to the core, and posts those to others. */
-  #answer(batch: readonly Message[]): void {
+  /** Steps responses addressed to this replica into the core, and queues the others for sending. */
+  #deliverResponses(batch: readonly Message[]): void {
     const { log } = this.#context;
     for (const { responses } of batch)
       for (const response of responses) {
@@ -193,33 +194,33 @@ export class CoreLoop {
   }
 
   #persisted(batch: readonly Message[]): void {
-    this.#answer(batch);
-    this.#parts.proposals.stored();
-    this.#takeAll();
+    this.#deliverResponses(batch);
+    this.#deps.proposals.stored();
+    this.#drainReady();
   }
 
   #applied(batch: readonly Message[]): void {
-    const { proposals, reads, retained, roles } = this.#parts;
-    this.#answer(batch);
+    const { proposals, reads, retained, roles } = this.#deps;
+    this.#deliverResponses(batch);
     retained.shrink();
     proposals.applied();
     reads.applied();
-    this.#takeAll();
-    roles.tellStore();
+    this.#drainReady();
+    roles.enableWrites();
   }
 
-  /** Puts a snapshot that was fetched in the place of state and log. */
+  /** Replaces the state and the log with a fetched snapshot. */
   async #install(snapshot: Snapshot): Promise<void> {
     const { env, shard, log, machine, group } = this.#context;
     const id = utf8Decode(snapshot.data!);
     const { index, term, confState } = snapshot.metadata;
-    await this.#parts.fetching.installing(id, async (keep) => {
+    await this.#deps.fetching.installing(id, async (keep) => {
       await this.#applying.idle();
       const file = snapshotFile(shard, id);
       await log.saveState({ installing: { index, term, confState, file } });
       await finishInstall({ env, log, machine, shard, keep });
     });
     group.set(decodeMembership(machine.membership!));
-    this.#parts.reads.applied();
+    this.#deps.reads.applied();
   }
 }

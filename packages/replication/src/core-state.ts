@@ -1,25 +1,25 @@
 import type { BasicStatus } from '@themisdb/raft';
 
 /** A term in which this replica was elected. */
-export interface Leading {
+export interface LeaderTerm {
   readonly term: number;
-  /** The first entry of the term. */
+  /** The index of the term's first entry. */
   readonly index: number;
-  /** Whether the store was told to lead: everything before that entry is applied. */
-  isTold: boolean;
+  /** Whether all earlier entries are applied and the store has been told to accept writes. */
+  isReady: boolean;
 }
 
-/** Where the core stands, as of the last work that was taken out of it. */
+/** The Raft core's state as of the last processed `Ready`. */
 export class CoreState {
   term = 0;
   commitIndex = 0;
   /** The last index of the log, including entries that are not written yet. */
   lastIndex = 0;
-  /** Last index of a snapshot that the core has taken, installed or not. */
+  /** The index of the last snapshot that the core accepted, which may not be installed yet. */
   restoredTo = 0;
-  /** Id of the replica that was elected; 0 where none is known. */
+  /** The leader's replica id, or 0 if unknown. */
   leader = 0;
-  leading: Leading | undefined;
+  leading: LeaderTerm | undefined;
   /** The last term in which leadership was offered to another replica. */
   offeredTerm = 0;
 
@@ -27,7 +27,7 @@ export class CoreState {
     this.restart(core, lastIndex);
   }
 
-  /** A new core knows no leader yet. */
+  /** Resets the state for a new core, which does not know a leader yet. */
   restart({ hardState }: Pick<BasicStatus, 'hardState'>, lastIndex: number): void {
     this.leader = 0;
     this.leading = undefined;
@@ -37,12 +37,15 @@ export class CoreState {
     this.restoredTo = Math.min(this.restoredTo, lastIndex);
   }
 
-  /** Whether this replica leads and has applied all that was committed before its term. */
+  /** Whether this replica is the leader and has applied everything committed before its term. */
   get isLeading(): boolean {
-    return this.leading?.isTold === true;
+    return this.leading?.isReady === true;
   }
 
-  /** What must be applied for a read by lease; undefined where there can be no lease. */
+  /**
+   * The index that must be applied before a lease read, or undefined if this replica cannot hold a
+   * lease.
+   */
   get leaseIndex(): number | undefined {
     return this.isLeading && this.term !== this.offeredTerm ? this.commitIndex : undefined;
   }

@@ -7,12 +7,14 @@ import { encodeMembership } from './membership.ts';
 import type { ReplicaLog } from './replica-log.ts';
 
 /**
- * Deletes state and log of a replica that its group has removed. What stays is a group without members, and not the
- * first one: removed replicas that took themselves for first members could elect a leader among themselves.
+ * Deletes the state and log of a replica that its group has removed. It leaves an empty membership
+ * rather than the
+ * initial one, because removed replicas that believed they were initial voters could elect a leader
+ * among themselves.
  *
- * It is done by installing a snapshot that holds nothing, so a crash in between is taken up at the next start.
+ * The deletion installs an empty snapshot, so it resumes at the next start after a crash.
  */
-export async function discardState(parts: {
+export async function discardState(deps: {
   readonly env: Pick<Env, 'disk' | 'log' | 'timers'>;
   readonly log: ReplicaLog;
   readonly machine: StateMachine;
@@ -20,14 +22,18 @@ export async function discardState(parts: {
   /** The id that the next new replica of the group gets. */
   readonly nextReplica: number;
 }): Promise<void> {
-  const { env, log, machine, shard, nextReplica } = parts;
-  const nobody = { confState: votersOnly([]), nodes: new Map<number, number>(), nextReplica };
-  const place = { index: 0, term: 0, confState: nobody.confState };
-  const entries = machine.emptyState(encodeMembership(nobody));
+  const { env, log, machine, shard, nextReplica } = deps;
+  const emptyMembership = {
+    confState: votersOnly([]),
+    nodes: new Map<number, number>(),
+    nextReplica,
+  };
+  const place = { index: 0, term: 0, confState: emptyMembership.confState };
+  const entries = machine.emptyState(encodeMembership(emptyMembership));
   const file = await writeSnapshotFile(env.disk, shard, {
     head: { id: 'nothing', ...place },
     entries,
   });
   await log.saveState({ installing: { ...place, file }, changedAt: 0, vote: 0 });
-  await finishInstall(parts);
+  await finishInstall(deps);
 }

@@ -21,7 +21,7 @@ async function withGroup(
   });
 }
 
-/** Writes until the first is refused; gives the number that were acknowledged. */
+/** Writes until a write is rejected, and returns the number acknowledged. */
 async function fill(leader: Replica): Promise<number> {
   for (let n = 0; ; n++) {
     try {
@@ -33,7 +33,7 @@ async function fill(leader: Replica): Promise<number> {
   }
 }
 
-test('alone on a full disk: writes are refused, reads live, writes come back by themselves', () =>
+test('a sole member on a full disk rejects writes, serves reads, and recovers automatically', () =>
   withGroup(81, [1], async (group, replica) => {
     const { disk } = group.member(1).env;
     disk.setCapacity(disk.usedBytes());
@@ -61,7 +61,7 @@ test('a leader on a full disk refuses; the others keep what was acknowledged', (
     expect(await get(leader, `full${written - 1}`)).toBe(written - 1);
   }));
 
-test('a follower on a full disk holds nobody up, and catches up when there is space', () =>
+test('a follower on a full disk does not block commits, and catches up later', () =>
   withGroup(83, [1, 2, 3], async (group, leader) => {
     const follower = [1, 2, 3].find((id) => id !== leader.nodeId)!;
     const { disk } = group.member(follower).env;
@@ -72,14 +72,14 @@ test('a follower on a full disk holds nobody up, and catches up when there is sp
     await expectEqual(group, [1, 2, 3]);
   }));
 
-test('votes are not asked for before the own one is stored', () =>
+test('a candidate requests votes only after its own vote is durable', () =>
   withGroup(89, [1, 2, 3, 4, 5], async (group, leader) => {
     const [full, ...others] = [1, 2, 3, 4, 5].filter((id) => id !== leader.nodeId);
     const { disk } = group.member(full!).env;
     disk.setCapacity(disk.usedBytes());
     for (let n = 0; n < 300; n++) await put(leader, `more${n}`, n);
     group.cut(leader.nodeId);
-    // Started anew they follow nobody, and would elect the full one at once.
+    // After a restart they know no leader, and would elect the full node immediately.
     for (const id of others) {
       await group.stop(id);
       await group.open(id, [1, 2, 3, 4, 5]);
@@ -90,7 +90,7 @@ test('votes are not asked for before the own one is stored', () =>
     };
     group.hangUp(leader.nodeId);
     const next = await group.leader(others);
-    // A second life of it could win the same term again, with other entries.
+    // After a restart it could win the same term again, with other entries.
     expect([...asked]).not.toContain(full);
     expect(await get(next, 'more299')).toBe(299);
     disk.setCapacity(Number.POSITIVE_INFINITY);
@@ -117,11 +117,11 @@ test('a failed sync stops that replica alone; it comes back with all it had ackn
     await expectEqual(group, [1, 2, 3]);
   }));
 
-test('a leader whose store has stopped leads no more', () =>
+test('a leader whose store has failed steps down', () =>
   withGroup(85, [1, 2, 3], async (group, leader) => {
     const { engine } = group.member(leader.nodeId);
     engine.flush = () => Promise.reject(new Error('planted'));
-    // Enough for a checkpoint that nobody asked for.
+    // Write enough to trigger an automatic checkpoint.
     for (let n = 0; leader.status().failure === undefined; n++)
       await put(leader, `more${n}`, n).catch((error: unknown) => {
         if (!hasCode(error, 'STORE_FAILED', 'UNKNOWN_OUTCOME')) throw error;
@@ -130,7 +130,7 @@ test('a leader whose store has stopped leads no more', () =>
     await put(await group.leader(others), 'k1', 2);
   }));
 
-test('a replica put into quarantine tells its listeners, and takes no part any more', () =>
+test('a quarantined replica notifies its listeners and stops participating', () =>
   withGroup(86, [1, 2, 3], async (group, leader) => {
     const seen: unknown[] = [];
     leader.onRoleChange(({ role, failureCode }) => void seen.push([role, failureCode]));
@@ -141,7 +141,7 @@ test('a replica put into quarantine tells its listeners, and takes no part any m
     await put(await group.leader(others), 'k1', 2);
   }));
 
-test('a follower whose disk is full ends in order', () =>
+test('a follower with a full disk shuts down cleanly', () =>
   withGroup(83, [1, 2, 3], async (group, leader) => {
     const follower = group.replica(leader.nodeId === 1 ? 2 : 1);
     const { disk, log } = group.member(follower.nodeId).env;

@@ -1,30 +1,31 @@
 import { assert } from '@themisdb/base';
 import { limitSize, type Compacted, type Entry, type Unavailable } from '@themisdb/raft';
 
-interface Place {
+interface LogPosition {
   readonly index: number;
   readonly term: number;
 }
 
-/** Takes the place of a dropped entry, whose data may be megabytes long. */
+/** Placeholder for a dropped entry, so that its data (possibly megabytes) can be garbage collected. */
 const dropped: Entry = { term: 0, index: 0, type: undefined, data: undefined };
 
 /**
- * The stable entries a replica holds in memory, without a gap, for peers that are behind; and the place
- * before them. The oldest are dropped to stay within a size: a peer that needs them gets a snapshot.
+ * A contiguous run of durable entries, kept in memory for lagging peers, and the log position that
+ * precedes it. The oldest entries are evicted to stay within a size limit. A peer that needs them gets a
+ * snapshot.
  */
 export class EntryCache {
-  #before: Place;
+  #before: LogPosition;
   #entries: Entry[] = [];
-  /** Entries before this position are dropped and not yet cut off the array. */
+  /** Slots before this array index are dropped but not yet removed from the array. */
   #head = 0;
   #bytes = 0;
 
-  constructor(before: Place) {
+  constructor(before: LogPosition) {
     this.#before = before;
   }
 
-  get before(): Place {
+  get before(): LogPosition {
     return this.#before;
   }
 
@@ -54,7 +55,7 @@ export class EntryCache {
     return limitSize(this.#entries.slice(start, start + hi - lo), bytesMax);
   }
 
-  /** Replaces what is held from the first new index on. */
+  /** Appends entries, replacing any cached entries from the first new index on. */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -89,7 +90,7 @@ export class EntryCache {
     this.#head = 0;
   }
 
-  /** Drops the oldest entries up to `index` until `bytesMax` are held. */
+  /** Evicts the oldest entries, but none after `index`, until at most `bytesMax` remain. */
   shrink(index: number, bytesMax: number): void {
     let bytes = this.#bytes;
     let to = this.#before.index;
@@ -97,8 +98,8 @@ export class EntryCache {
     this.compact(to);
   }
 
-  /** Forgets all entries: a snapshot has taken their place. */
-  restart(before: Place): void {
+  /** Drops all entries because a snapshot has replaced them. */
+  restart(before: LogPosition): void {
     this.#before = before;
     this.#entries = [];
     this.#head = this.#bytes = 0;
@@ -109,7 +110,7 @@ export class EntryCache {
   }
 }
 
-/** An entry costs something even if it is empty. */
+/** Includes a fixed overhead, so that empty entries count too. */
 function bytesOf({ data }: Entry): number {
   return 64 + (data?.length ?? 0);
 }

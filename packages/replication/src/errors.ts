@@ -11,8 +11,8 @@ export function notLeader({
   return themisError('NOT_LEADER', {
     message:
       other === undefined
-        ? 'this replica does not lead the shard: an election is under way'
-        : `this replica does not lead the shard: node ${other} does`,
+        ? 'this replica is not the leader of the shard: an election is in progress'
+        : `this replica is not the leader of the shard: the leader is node ${other}`,
     details: { leader: other ?? null },
   });
 }

@@ -3,7 +3,7 @@ import { PeerActivity } from './peer-activity.ts';
 import { replicaOn, type Membership } from './membership.ts';
 import type { ReplicaLog } from './replica-log.ts';
 
-/** The group as one replica sees it: its members, their nodes, and who was heard from of late. */
+/** One replica's view of its Raft group: the members, their nodes and their recent activity. */
 export class Group {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #log: Pick<ReplicaLog, 'state'>;
@@ -11,30 +11,30 @@ export class Group {
   #membership: Membership;
   #others: readonly number[] = [];
   #isAlone = false;
-  /** Since when the members are joint, or were last asked to be so no more. */
+  /** When the configuration became joint, or when leaving it was last proposed. */
   jointMs: number | undefined;
-  /** Called after each change of members. */
+  /** Called after each membership change. */
   onChange: () => void = () => undefined;
 
-  constructor(parts: {
+  constructor(deps: {
     readonly clock: Pick<Clock, 'monotonicMs'>;
     readonly log: Pick<ReplicaLog, 'state'>;
     readonly membership: Membership;
-    /** A peer that said nothing for so long counts as gone. */
+    /** A peer that has been silent for this long counts as inactive. */
     readonly silenceMs: number;
   }) {
-    this.#clock = parts.clock;
-    this.#log = parts.log;
-    this.activity = new PeerActivity(parts.clock, parts.silenceMs);
-    this.#membership = parts.membership;
-    this.set(parts.membership);
+    this.#clock = deps.clock;
+    this.#log = deps.log;
+    this.activity = new PeerActivity(deps.clock, deps.silenceMs);
+    this.#membership = deps.membership;
+    this.set(deps.membership);
   }
 
   get membership(): Membership {
     return this.#membership;
   }
 
-  /** Voters and learners but this replica. */
+  /** All voters and learners except this replica. */
   get others(): readonly number[] {
     return this.#others;
   }
@@ -54,7 +54,7 @@ export class Group {
     this.onChange();
   }
 
-  /** Where a replica stands, member or not; undefined for one that is not known. */
+  /** Returns the node of a member or any other known replica. */
   nodeOf(replica: number): number | undefined {
     return this.#membership.nodes.get(replica) ?? this.#log.state.peers.get(replica)?.nodeId;
   }
@@ -64,7 +64,7 @@ export class Group {
     return this.#membership.nodes.has(replica);
   }
 
-  /** The member on that node. */
+  /** Returns the replica id of the member on `node`. */
   replicaOn(node: number): number | undefined {
     return replicaOn(this.#membership, node);
   }

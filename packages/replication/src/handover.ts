@@ -3,7 +3,7 @@ import type { ReplicaContext } from './context.ts';
 import { changeRefused } from './errors.ts';
 import type { Reads } from './reads.ts';
 
-/** Gives leadership to another replica: on request, at an orderly end, and when this node cannot keep up. */
+/** Transfers leadership to another replica: on request, at shutdown, and when this node is overloaded. */
 export class Handover {
   readonly #context: ReplicaContext;
   readonly #reads: Reads;
@@ -13,7 +13,10 @@ export class Handover {
     this.#reads = reads;
   }
 
-  /** Resolves when this replica does not lead. MEMBER_CHANGE_REFUSED when nobody took over in time. */
+  /**
+   * Resolves when this replica is no longer the leader. @throws MEMBER_CHANGE_REFUSED if no replica
+   * takes over in time.
+   */
   async transfer(toNode: number | undefined): Promise<void> {
     const { env, timing, state, group, nodeId, mustRun } = this.#context;
     mustRun();
@@ -21,35 +24,38 @@ export class Handover {
     const target = toNode === undefined ? this.#bestSuccessor() : group.replicaOn(toNode);
     if (target === undefined)
       throw refused(
-        toNode === undefined ? 'no other voter is there' : `node ${toNode} is no member`,
+        toNode === undefined ? 'no other voter is reachable' : `node ${toNode} is not a member`,
       );
     this.#offer(target);
     const endMs = env.clock.monotonicMs() + 2 * timing.electionMs;
     while (state.leading !== undefined) {
       if (env.clock.monotonicMs() > endMs)
-        throw refused(`node ${group.nodeOf(target)} did not take it`);
+        throw refused(`node ${group.nodeOf(target)} did not take over`);
       await env.timers.sleep(timing.tickMs / 4);
       mustRun();
     }
   }
 
   /**
-   * Offers leadership to the voter that is furthest: this node's event loop stood still, for so long that
-   * another leader may be there. What peers said meanwhile is read behind the tick that noticed it, so those
-   * that were heard from shortly before `sinceMs` count as there.
+   * Offers leadership to the most up-to-date voter after the event loop was blocked for longer than an
+   * election timeout. Messages that arrived during the stall are read only after the tick that detects
+   * it, so peer activity is evaluated as of `sinceMs`, the start of the stall.
    */
   afterStall(sinceMs: number): void {
     const { env, state, group, shard } = this.#context;
     const successor = state.leading === undefined ? undefined : this.#bestSuccessor(sinceMs);
     if (successor === undefined) return;
-    env.log.write('warn', 'the loop stalled; leadership is handed over', {
+    env.log.write('warn', 'the event loop stalled; transferring leadership', {
       shard,
       to: group.nodeOf(successor),
     });
     this.#offer(successor);
   }
 
-  /** Whoever was asked to take over may do so at any time in this term, lease or not. */
+  /**
+   * The target may take over at any later time in this term, so lease reads are disabled for the rest of
+   * the term.
+   */
   #offer(target: number): void {
     const { state, step } = this.#context;
     state.offeredTerm = state.term;
@@ -68,5 +74,5 @@ export class Handover {
 }
 
 function refused(why: string): Error {
-  return changeRefused(`leadership stays: ${why}`);
+  return changeRefused(`leadership was not transferred: ${why}`);
 }

@@ -6,24 +6,27 @@ import type { Peers } from './peers.ts';
 import type { SnapshotFetch } from './snapshot-fetch.ts';
 import { isVoteRequest } from './vote-requests.ts';
 
-export interface InboxParts {
+export interface InboxDeps {
   readonly peers: Peers;
   readonly fetching: SnapshotFetch;
-  /** The group knows this node's replica under that id from now on. */
+  /** Called when the group has assigned a new id to this node's replica. */
   readonly becomeReplica: (id: number) => void;
 }
 
-/** Judges what other nodes send to this replica, and gives the core what it may hear. */
+/** Validates incoming batches and passes the acceptable messages to the Raft core. */
 export class Inbox {
   readonly #context: ReplicaContext;
-  readonly #parts: InboxParts;
-  /** With leases no vote is given before: the last run may have answered a leader that reads by its own. */
+  readonly #deps: InboxDeps;
+  /**
+   * With leases enabled, no vote is granted before this time, because a lease that this replica
+   * confirmed before it restarted may still be valid.
+   */
   readonly #votesFromMs: number;
-  #lastMistaken = 0;
+  #lastMisaddressed = 0;
 
-  constructor(context: ReplicaContext, parts: InboxParts) {
+  constructor(context: ReplicaContext, deps: InboxDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     const { env, timing } = context;
     const waitMs = timing.leaseMs > 0 ? timing.electionMs : 0;
     this.#votesFromMs = env.clock.monotonicMs() + waitMs;
@@ -32,8 +35,8 @@ export class Inbox {
   receive(node: number, batch: RaftBatch): void {
     const { log, group, step, isStopped } = this.#context;
     if (isStopped) return;
-    if (batch.to !== log.state.replicaId) return this.#mistaken(batch);
-    if (!this.#isSameLife(batch) || !this.#parts.peers.accepts(node, batch)) return;
+    if (batch.to !== log.state.replicaId) return this.#handleMisaddressed(batch);
+    if (!this.#isSameIncarnation(batch) || !this.#deps.peers.accepts(node, batch)) return;
     group.activity.noteMessage(batch.from);
     step((core) => {
       for (const message of batch.messages) this.#take(core, node, message);
@@ -44,23 +47,24 @@ export class Inbox {
     const { env } = this.#context;
     const mayVote = env.clock.monotonicMs() >= this.#votesFromMs || isForcedVote(message);
     if (isVoteRequest(message) && !mayVote) return;
-    if (holdsSnapshot(message.snapshot)) this.#parts.fetching.take(node, message, message.snapshot);
+    if (holdsSnapshot(message.snapshot)) this.#deps.fetching.take(node, message, message.snapshot);
     else core.step(message);
   }
 
   /**
-   * Ids rise. A message for a lower one is late. One for a higher id comes from a group that has removed
-   * this replica, or never had one here, and has added this node since.
+   * Handles a batch addressed to another replica id. Ids only increase, so a batch for a lower id is
+   * stale. A higher id means that the group has added this node, for the first time or after removing
+   * it.
    */
-  #mistaken({ to, toIncarnation }: RaftBatch): void {
+  #handleMisaddressed({ to, toIncarnation }: RaftBatch): void {
     const { log, env, shard } = this.#context;
     if (to <= log.state.replicaId) return;
-    if (toIncarnation === 0) return this.#parts.becomeReplica(to);
-    if (this.#lastMistaken === to) return;
-    this.#lastMistaken = to;
+    if (toIncarnation === 0) return this.#deps.becomeReplica(to);
+    if (this.#lastMisaddressed === to) return;
+    this.#lastMisaddressed = to;
     env.log.write(
       'error',
-      'this node held a replica and has lost it; remove the node and add it anew',
+      'this node has lost the data of its replica; remove the node and add it again',
       {
         shard,
         replica: to,
@@ -68,13 +72,16 @@ export class Inbox {
     );
   }
 
-  /** A peer knows another life of this replica: what that promised is lost, so it must not come back. */
-  #isSameLife({ from, toIncarnation }: RaftBatch): boolean {
+  /**
+   * Stops the replica if a peer knows it under another incarnation, because its earlier votes and
+   * acknowledgements are lost.
+   */
+  #isSameIncarnation({ from, toIncarnation }: RaftBatch): boolean {
     const { log, nodeId, group, fail } = this.#context;
     if (toIncarnation === 0 || toIncarnation === log.state.incarnation) return true;
     fail(
-      themisError('REPLICA_FORGOTTEN', {
-        message: `node ${group.nodeOf(from)} knows this replica with other data than it has: the disk was lost or exchanged; remove node ${nodeId} from the group and add it again`,
+      themisError('REPLICA_DATA_LOST', {
+        message: `node ${group.nodeOf(from)} knows an earlier incarnation of this replica: the disk was lost or replaced; remove node ${nodeId} from the group and add it again`,
         details: { replica: log.state.replicaId },
       }),
     );

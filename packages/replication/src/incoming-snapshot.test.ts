@@ -11,7 +11,7 @@ const entries: readonly StateEntry[] = [1, 2, 3, 4].map((n) => {
   return { key: Uint8Array.of(n), value: new Uint8Array(600).fill(n) };
 });
 
-/** Serves one entry a chunk, from behind the key it is asked for. */
+/** Serves one entry per chunk, starting after the requested key. */
 const transport: Pick<RaftTransport, 'fetchSnapshot'> = {
   async *fetchSnapshot(_from, { after }) {
     yield encodeHead({ id: 'x', index: 7, term: 2, confState });

@@ -16,10 +16,10 @@ const folder = 'snapshots';
 const lengthBytes = 4;
 
 /**
- * A snapshot that is being fetched. Its chunks are checked and written to a file, and only a whole, durable
- * file is used, so that a fetch that breaks off changes nothing. The next attempt resumes the same snapshot
- * where the last one ended. After an error of the disk it begins again with a new file, because nobody knows
- * what the old one holds.
+ * A snapshot being downloaded. Its chunks are verified and written to a file, which is used only once it
+ * is complete and durable, so an interrupted fetch changes nothing. The next attempt resumes where the
+ * last one ended. After a disk error the download restarts with a new file, because the old file's
+ * contents are unknown.
  */
 export class IncomingSnapshot {
   readonly file: string;
@@ -41,7 +41,7 @@ export class IncomingSnapshot {
     this.file = snapshotFile(place.shard, place.id ?? 'rebuild');
   }
 
-  /** Resolves with what was fetched when the whole snapshot is durable. */
+  /** Resolves with the snapshot's header once the whole snapshot is durable. */
   async fetch(transport: SnapshotSource, from: number, signal: AbortSignal): Promise<SnapshotHead> {
     try {
       return await this.#fetch(transport, from, signal);
@@ -68,14 +68,14 @@ export class IncomingSnapshot {
         if (!isEnd) continue;
         await file.datasync();
         await this.#disk.syncDirectory(folder);
-        // The folder may be new, and its name must be durable too.
+        // The folder may be new, so its directory entry must be synced too.
         await this.#disk.syncDirectory('');
         return this.#head!;
       }
     } finally {
       await file.close();
     }
-    throw themisError('SNAPSHOT_GONE', { message: `snapshot ${this.#id} ended before its end` });
+    throw themisError('SNAPSHOT_GONE', { message: `snapshot ${this.#id} is truncated` });
   }
 
   async #forget(): Promise<void> {
@@ -123,7 +123,9 @@ export class IncomingSnapshot {
   }
 }
 
-/** Writes a small snapshot made here, for `install.ts`. Resolves to its path when it is durable. */
+/**
+ * Writes a small, locally built snapshot for `finishInstall`. Resolves with its path once it is durable.
+ */
 export async function writeSnapshotFile(
   disk: Disk,
   shard: number,
@@ -144,7 +146,10 @@ export function snapshotFile(shard: number, id: string): string {
   return `${folder}/${shard}-${id}`;
 }
 
-/** The entries of a snapshot file that is whole. DATA_CORRUPT. */
+/**
+ * Reads the entries of a complete snapshot file. @throws DATA_CORRUPT if the file is truncated or
+ * damaged.
+ */
 export async function* readSnapshotFile(
   disk: Disk,
   path: string,
@@ -154,7 +159,7 @@ export async function* readSnapshotFile(
     for (let position = 0; ;) {
       const head = await file.read(position, lengthBytes);
       if (head.length < lengthBytes)
-        throw themisError('DATA_CORRUPT', { message: `${path} ends before its end` });
+        throw themisError('DATA_CORRUPT', { message: `${path} is truncated` });
       const length = new DataView(head.buffer, head.byteOffset).getUint32(0);
       const chunk = decodeChunk(await file.read(position + lengthBytes, length));
       if (chunk.type === 'end') return;
@@ -166,7 +171,7 @@ export async function* readSnapshotFile(
   }
 }
 
-/** Whether the file of a snapshot is there, whole and undamaged. */
+/** Whether the snapshot file exists and is complete and undamaged. */
 export async function isSnapshotWhole(disk: Disk, path: string): Promise<boolean> {
   try {
     for await (const _ of readSnapshotFile(disk, path));
@@ -177,7 +182,7 @@ export async function isSnapshotWhole(disk: Disk, path: string): Promise<boolean
   }
 }
 
-/** Removes the files of snapshots that were given up or are installed. */
+/** Removes the shard's abandoned and installed snapshot files, except `keep`. */
 export async function removeSnapshotFiles(disk: Disk, shard: number, keep?: string): Promise<void> {
   for (const name of await disk.list(folder)) {
     const path = `${folder}/${name}`;

@@ -6,21 +6,29 @@ import type { ReplicaLog } from './replica-log.ts';
 const retryMs = 200;
 
 /**
- * Puts a fetched snapshot in the place of state and log. The log names it as being installed before the
- * first key of the old state goes, and until the last of the new one is durable: whatever happens in
- * between, the same is done again at the next start, from the same file.
+ * Snapshot installation: replaces the state and the log with a downloaded snapshot.
+ *
+ * 1. The snapshot file is downloaded and synced (`IncomingSnapshot`). A crash leaves the old state intact.
+ * 2. The caller records `installing` in the WAL. This is the commit point.
+ * 3. The engine's keys are replaced from the file, and the log is cut to start at the snapshot.
+ * 4. `installing` is cleared and the file is removed.
+ *
+ * After a crash between steps 2 and 4, the next start repeats step 3 from the same file. Invariants:
+ *
+ * 1. `installing` is set from before the first old key is deleted until the last new key is durable.
+ * 2. The installed state has the index and term that `installing` names.
  */
-export async function finishInstall(parts: {
+export async function finishInstall(deps: {
   readonly env: Pick<Env, 'disk' | 'log' | 'timers'>;
   readonly log: ReplicaLog;
   readonly machine: StateMachine;
   readonly shard: number;
-  /** The file of another snapshot, fetched meanwhile, that must stay. */
+  /** The file of another snapshot, fetched in the meantime, that must not be removed. */
   readonly keep?: string | undefined;
-  /** Ends the wait for space. */
+  /** Aborts the wait for disk space. */
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
-  const { env, log, machine, shard, keep, signal } = parts;
+  const { env, log, machine, shard, keep, signal } = deps;
   const pending = log.state.installing;
   if (pending === undefined) return;
   for (;;) {
@@ -28,14 +36,17 @@ export async function finishInstall(parts: {
       await machine.install(readSnapshotFile(env.disk, pending.file));
       break;
     } catch (error) {
-      // The engine holds half of the new state by now, so there is no way back: wait for space.
+      // The old state is already partly overwritten, so the only option is to wait for disk space.
       if (!hasCode(error, 'DISK_FULL') || log.isGivenUp) throw error;
       env.log.write('warn', 'the engine has no space left for a snapshot; trying again', { shard });
       await env.timers.sleep(retryMs, signal);
     }
   }
   const { index, term } = machine.applied;
-  assert(index === pending.index && term === pending.term, 'a snapshot is of the place it names');
+  assert(
+    index === pending.index && term === pending.term,
+    'the installed state is at the position that the snapshot names',
+  );
   await log.startFrom({ index, term });
   await log.saveState({ installing: undefined });
   await removeSnapshotFiles(env.disk, shard, keep);

@@ -5,7 +5,7 @@ import { put, soon, strong, withTrio } from './testing/group-use.ts';
 import type { SimGroup } from './testing/sim-group.ts';
 
 const electionMs = 1000;
-const told = 'the loop stalled; leadership is handed over';
+const told = 'the event loop stalled; transferring leadership';
 
 function withGroup(
   seed: number,
@@ -22,7 +22,7 @@ function withGroup(
   );
 }
 
-function isTold(group: SimGroup, { nodeId }: Replica): boolean {
+function isReady(group: SimGroup, { nodeId }: Replica): boolean {
   return group.member(nodeId).env.log.lines.some(({ message }) => message === told);
 }
 
@@ -41,21 +41,21 @@ test.each([91, 92, 93])(
       expect([behind, furthest].map((id) => group.replica(id).status().term)).toEqual([term, term]);
       await group.until(() => leader.status().role !== 'leader');
       await group.until(() => group.replica(furthest).status().role === 'leader');
-      expect(isTold(group, leader)).toBe(true);
+      expect(isReady(group, leader)).toBe(true);
       expect(group.replica(furthest).status().term).toBe(term + 1);
     }),
 );
 
-test('a tick that is late by less costs nobody the lead', () =>
+test('a short stall does not transfer leadership', () =>
   withGroup(94, async (group, leader) => {
     const { term } = leader.status();
     group.stall(leader.nodeId, electionMs - 200);
     await group.sleep(3000);
     expect(leader.status()).toMatchObject({ role: 'leader', term });
-    expect(isTold(group, leader)).toBe(false);
+    expect(isReady(group, leader)).toBe(false);
   }));
 
-test('a late tick counts once: a follower whose loop stood still does not take its leader for dead', () =>
+test('a late tick counts once, so a stalled follower does not suspect its leader', () =>
   withGroup(96, async (group, leader) => {
     const { term } = leader.status();
     const follower = leader.nodeId === 3 ? 2 : 3;
@@ -68,8 +68,8 @@ test('a late tick counts once: a follower whose loop stood still does not take i
     expect(group.replica(follower).status()).toMatchObject({ role: 'follower', term });
   }));
 
-// A lease this long is no sound configuration: a sound one is over by itself after such a stop.
-test('a lease ends with a stop of the loop, also where nobody is there to hand over to', () =>
+// This lease is unsafely long on purpose: a safe one would expire during the stall anyway.
+test('a stall ends the lease even if there is no successor', () =>
   withGroup(
     95,
     async (group, leader) => {
@@ -79,7 +79,7 @@ test('a lease ends with a stop of the loop, also where nobody is there to hand o
       await leader.awaitReadable(strong, { timeoutMs: 0 });
       await group.sleep(electionMs + 121);
       expect(leader.status().role).toBe('leader');
-      expect(isTold(group, leader)).toBe(false);
+      expect(isReady(group, leader)).toBe(false);
       await expect(leader.awaitReadable(strong, { timeoutMs: 0 })).rejects.toMatchObject({
         code: 'NO_LEADER',
       });

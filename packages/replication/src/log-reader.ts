@@ -1,28 +1,28 @@
 import type { Wal, WalRecord } from '@themisdb/wal';
 
-/** What each group of the log holds, by group. */
+/** The WAL's records, keyed by WAL group. */
 export type LoggedGroups = ReadonlyMap<number, readonly WalRecord[]>;
 
 /**
- * Reads what replicas need from the node's log when they open. All that ask in one turn, at the start of
- * the node, share one pass over it; a replica that is opened later reads its own groups.
+ * Reads the WAL records that replicas need when they open. Replicas opened together at node startup
+ * share one pass over the WAL. A replica opened later replays only its own groups.
  */
 export class LogReader {
   readonly #wal: Wal;
-  readonly #asked = new Set<number>();
+  readonly #requested = new Set<number>();
   #first: Promise<LoggedGroups> | undefined;
-  #isLater = false;
+  #isInitialPassDone = false;
 
   constructor(wal: Wal) {
     this.#wal = wal;
   }
 
   read(groups: readonly number[]): Promise<LoggedGroups> {
-    if (this.#isLater) return this.#readLater(groups);
-    for (const group of groups) this.#asked.add(group);
+    if (this.#isInitialPassDone) return this.#readLater(groups);
+    for (const group of groups) this.#requested.add(group);
     this.#first ??= Promise.resolve().then(() => {
-      this.#isLater = true;
-      return this.#wal.readGroups([...this.#asked]);
+      this.#isInitialPassDone = true;
+      return this.#wal.readGroups([...this.#requested]);
     });
     return this.#first;
   }

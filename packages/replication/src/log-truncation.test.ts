@@ -30,7 +30,7 @@ function firstOf(group: SimGroup, id: number): { readonly log: number; readonly 
   };
 }
 
-test('what memory holds for peers stays in the log, however far the engine has flushed', () =>
+test('cached entries stay in the WAL, however far the engine has flushed', () =>
   withGroup({}, async (group) => {
     for (const id of ids) {
       const { log, memory } = firstOf(group, id);
@@ -39,7 +39,7 @@ test('what memory holds for peers stays in the log, however far the engine has f
     }
   }));
 
-test('the log goes up to what memory holds, and not beyond', () =>
+test('the WAL is truncated up to the start of the cache, and no further', () =>
   withGroup({ logCacheBytes: 4000 }, async (group) => {
     for (const id of ids) {
       const { log, memory } = firstOf(group, id);
@@ -52,7 +52,7 @@ test('the log goes up to what memory holds, and not beyond', () =>
     }
   }));
 
-test('one a little behind is served from the log also by those that started anew', () =>
+test('a restarted leader serves a slightly lagging follower from the log', () =>
   withGroup({}, async (group) => {
     const leader = await group.leader();
     const straggler = leader.nodeId === 1 ? 2 : 1;
@@ -67,7 +67,7 @@ test('one a little behind is served from the log also by those that started anew
     expect(told).not.toContain('fetching a snapshot');
   }));
 
-test('a replica alone holds no entries in memory, until it is alone no more', async () => {
+test('a sole member caches no entries until another joins', async () => {
   const group = new SimGroup(142, { checkpointBytes: 4000 });
   await group.run(async () => {
     const replica = await group.open(1, [1]);

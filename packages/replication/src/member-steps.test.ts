@@ -15,12 +15,12 @@ import type { Replica } from './contract.ts';
 import type { CoreState } from './core-state.ts';
 import { Group } from './group.ts';
 import { Members } from './members.ts';
-import { changedMembership, decodePlaces, firstMembership } from './membership.ts';
+import { changedMembership, decodePlacements, firstMembership } from './membership.ts';
 import type { ReplicaState } from './state-record.ts';
 import { withTrio } from './testing/group-use.ts';
 import type { SimGroup } from './testing/sim-group.ts';
 
-// Which steps a change of members is made of, and what each of them waits for.
+// Tests the steps of a membership change, and the condition that each step waits for.
 
 const refused = { code: 'MEMBER_CHANGE_REFUSED' };
 const nameOf = new Map(Object.entries(ConfChangeType).map(([name, type]) => [type, name]));
@@ -86,8 +86,8 @@ class FakeLeader {
     return 'ok';
   }
 
-  #become(confState: ConfState, places?: Uint8Array): void {
-    const placed = decodePlaces(places, []);
+  #become(confState: ConfState, placements?: Uint8Array): void {
+    const placed = decodePlacements(placements, []);
     this.#group.set(changedMembership(this.#group.membership, confState, placed));
   }
 }
@@ -115,7 +115,7 @@ test.each<{ state: ProgressState; behind: number; steps: readonly string[] }>([
   });
 });
 
-test('an exchange is over when the joint membership is', () => {
+test('a replacement completes when the joint configuration is left', () => {
   const leader = new FakeLeader();
   const { env, members } = leader;
   leader.jointMs = 5000;
@@ -144,7 +144,7 @@ function otherThan({ nodeId }: Replica): number {
   return nodeId === 3 ? 2 : 3;
 }
 
-test('who cannot be reached stays a learner, and one that was reached is exchanged in one step', () =>
+test('an unreachable node stays a learner, and a reachable one replaces a voter in one step', () =>
   withTrio(101, async (group, leader) => {
     const changes = changesOf(group);
     const gone = otherThan(leader);
@@ -165,7 +165,7 @@ test('who cannot be reached stays a learner, and one that was reached is exchang
     ).toEqual(ids);
   }));
 
-test('a change is refused while another is under way, whatever became of that, and not after', () =>
+test('a change is refused only while another is in progress', () =>
   withTrio(102, async (group, leader) => {
     const changes = changesOf(group);
     const gone = otherThan(leader);
@@ -184,9 +184,9 @@ test('a change is refused while another is under way, whatever became of that, a
     expect(changes()).toEqual(['AddLearnerNode 4', 'RemoveNode 4']);
   }));
 
-// The core leaves a joint membership with what is applied next. Where that is dropped for a transfer of
-// leadership, and nothing is written any more, nobody else would.
-test('members do not stay joint when the end of it was lost', () =>
+// The core proposes leaving a joint configuration when it applies an entry. If a leadership transfer
+// drops that proposal and the group is idle, the core never retries.
+test('a joint configuration is left even if the first proposal to leave was dropped', () =>
   withTrio(103, async (group, leader) => {
     const gone = otherThan(leader);
     const deaf = 6 - leader.nodeId - gone;

@@ -59,14 +59,14 @@ test('membership outlives restarts, also of a member that came later', () =>
     await expectEqual(group, [1, 2, 3, 4]);
   }));
 
-test('a member that lost its disk is replaced under a new id; the old one is not listened to', () =>
+test('a member that lost its disk is replaced under a new id, and the old id is ignored', () =>
   withGroup(63, async (group) => {
     const leader = await group.leader();
     const lost = otherThan(leader);
     group.wipe(lost);
     const emptied = await group.open(lost, [1, 2, 3]);
     await group.until(() => emptied.status().role === 'failed');
-    expect(emptied.status().failureCode).toBe('REPLICA_FORGOTTEN');
+    expect(emptied.status().failureCode).toBe('REPLICA_DATA_LOST');
     await group.stop(lost);
     await group.open(4);
     await (await group.leader()).changeMembers({ type: 'replace', nodeId: lost, by: 4 });
@@ -78,7 +78,7 @@ test('a member that lost its disk is replaced under a new id; the old one is not
     );
   }));
 
-test('a node that was removed gets the shard back, and goes on from what it has', () =>
+test('a removed node can rejoin and reuses its data', () =>
   withGroup(77, async (group) => {
     const leader = await group.leader();
     const node = otherThan(leader);
@@ -92,7 +92,7 @@ test('a node that was removed gets the shard back, and goes on from what it has'
     expect(replica.status().replicaId).toBe(4);
     await expectEqual(group, [1, 2, 3]);
     expect(fetches).toBe(0);
-    // It counts: with it the other two are a majority.
+    // The rejoined replica counts towards the quorum.
     group.crash(leader.nodeId);
     await put(await group.leader([1, 2, 3].filter((id) => id !== leader.nodeId)), 'k0', 101);
     // And it comes back as the same one.
@@ -137,7 +137,7 @@ test('a node that lost its disk is removed and added again under its own number'
     group.wipe(node);
     const emptied = await group.open(node);
     await group.sleep(3000);
-    // Until then its peers take it for the replica that it was.
+    // Until then, its peers still expect the old replica.
     expect(emptied.status()).toMatchObject({ role: 'follower', replicaId: 0, failure: undefined });
     await leader.changeMembers({ type: 'remove', nodeId: node });
     await leader.changeMembers({ type: 'add', nodeId: node });
@@ -162,7 +162,7 @@ test('a leader that was removed while cut off ends its commits when its node is 
     await expectEqual(group, [1, 2, 3]);
   }));
 
-test('a majority that lost its disks takes nothing from the one that did not', () =>
+test('a majority that lost its disks cannot overwrite the surviving replica', () =>
   withGroup(64, async (group) => {
     const leader = await group.leader();
     const { lastIndex } = leader.status();
@@ -170,7 +170,7 @@ test('a majority that lost its disks takes nothing from the one that did not', (
     for (const id of others) group.wipe(id);
     group.crash(leader.nodeId);
     for (const id of others) await group.open(id, [1, 2, 3]);
-    // They know each other only as those of now: nothing tells them that there was a life before.
+    // They know only each other's new incarnations, so they cannot detect the loss.
     await group.open(leader.nodeId, [1, 2, 3]);
     await group.sleep(5000);
     const old = group.replica(leader.nodeId);
@@ -190,7 +190,7 @@ test('a removed member does not disturb those that stay', () =>
     await put(leader, 'k0', 300);
   }));
 
-test('what would leave too few is refused', () =>
+test('a change that would lose the quorum is refused', () =>
   withGroup(66, async (group) => {
     const leader = await group.leader();
     const follower = group.replica(otherThan(leader));
@@ -244,7 +244,7 @@ test('leadership is handed over on request and at an orderly end, without an ele
   }));
 
 // Found by the simulator: only the leader that was asked to add it knew that it needs a snapshot.
-test('a new member is told the first members by whoever leads when it comes', () =>
+test('any leader sends a new member the initial membership', () =>
   withGroup(69, async (group) => {
     const leader = await group.leader();
     const change = leader.changeMembers({ type: 'add', nodeId: 4 });
@@ -282,13 +282,13 @@ test.each([71, 72, 73, 74, 75, 76])(
       group.crash(other);
       group.cut(other);
       await group.open(other, [1, 2, 3]);
-      // Alone, with nobody who could tell.
+      // It is alone, so no peer can tell it about the change.
       await group.sleep(200);
       expect(votersOf(group.replica(other))).toEqual([1, 2, 3, 4]);
     }),
 );
 
-test('a replica that lost its disk is known for one to those it never had to speak to', async () => {
+test('other followers detect a replica that lost its disk', async () => {
   const group = new SimGroup(69);
   await group.run(async () => {
     const all = [1, 2, 3];
@@ -312,7 +312,7 @@ test('a replica that lost its disk is known for one to those it never had to spe
   });
 });
 
-test('replicas that join one after the other do not wait for the state made for the first', async () => {
+test('a second new member does not wait for the snapshot of the first', async () => {
   await withGroup(70, async (group) => {
     const leader = await group.leader();
     for (const id of [4, 5, 6]) {
@@ -323,7 +323,7 @@ test('replicas that join one after the other do not wait for the state made for 
   });
 });
 
-test('a change right behind another is made, though the store takes its time', () =>
+test('consecutive changes succeed with a slow store', () =>
   withGroup(61, async (group) => {
     const leader = await group.leader();
     group.slowDown(leader.nodeId, 100);
@@ -337,7 +337,7 @@ test('a change right behind another is made, though the store takes its time', (
     );
   }));
 
-test('who joins catches up while more is written than is kept for others', async () => {
+test('a new member catches up while writes overflow the entry cache', async () => {
   const small = { logCacheBytes: 3000, checkpointBytes: 10_000, snapshotChunkBytes: 1000 };
   const group = new SimGroup(62, small);
   await group.run(async () => {
@@ -346,21 +346,21 @@ test('who joins catches up while more is written than is kept for others', async
     await makeCollection(leader);
     for (let n = 0; n < 100; n++) await put(leader, `k${n}`, n);
     await group.open(4);
-    let isOver = false;
+    let isAbandoned = false;
     const writer = (async () => {
-      for (let n = 0; !isOver; n++) {
+      for (let n = 0; !isAbandoned; n++) {
         await group.sleep(2);
         await put(leader, `k${n % 100}`, n);
       }
     })();
     await leader.changeMembers({ type: 'add', nodeId: 4 }, { timeoutMs: 12_000 });
-    isOver = true;
+    isAbandoned = true;
     await writer;
     await expectEqual(group, [1, 2, 3, 4]);
   });
 });
 
-test('a disk that fails while a peer is remembered stops the replica', () =>
+test('a disk failure while recording a peer stops the replica', () =>
   withGroup(63, async (group) => {
     const leader = await group.leader();
     await group.open(4);

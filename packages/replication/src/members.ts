@@ -3,10 +3,10 @@ import { ConfChangeTransition, ConfChangeType, type ConfChangeSingle } from '@th
 import type { ReplicaContext } from './context.ts';
 import type { MemberChange } from './contract.ts';
 import { changeRefused, notLeader } from './errors.ts';
-import { encodePlaces } from './membership.ts';
+import { encodePlacements } from './membership.ts';
 
 export interface MemberSteps {
-  /** A replica that begins with nothing must get a snapshot: it does not know the first membership. */
+  /** Makes sure that an empty replica gets a snapshot, because it does not know the initial membership. */
   readonly forceSnapshot: () => void;
   readonly transferLeadership: () => Promise<void>;
 }
@@ -16,11 +16,18 @@ type MembersContext = Pick<
   'env' | 'nodeId' | 'group' | 'state' | 'core' | 'step' | 'mustRun'
 >;
 
-/** A learner this close to the leader's commit index can be made a voter. */
+/** A learner within this many entries of the leader's commit index can be promoted to voter. */
 const caughtUpEntries = 100;
 const pollMs = 20;
 
-/** Changes the members of a group, one change at a time. See `MemberChange`. */
+/**
+ * Membership changes (Raft thesis, chapter 4), one at a time. A new member is added as a learner,
+ * catches up, and is
+ * then promoted. A replacement promotes and removes in one joint-consensus step. Each step is a log
+ * entry and takes
+ * effect when it is applied, so a leader crash between steps leaves at most an extra learner, which a
+ * retry reuses.
+ */
 export class Members {
   readonly #context: MembersContext;
   readonly #steps: MemberSteps;
@@ -33,7 +40,7 @@ export class Members {
 
   async change(change: MemberChange, timeoutMs: number): Promise<void> {
     this.#mustLead();
-    if (this.#isChanging) throw changeRefused('another change of members is under way');
+    if (this.#isChanging) throw changeRefused('another membership change is in progress');
     this.#isChanging = true;
     try {
       const endMs = this.#context.env.clock.monotonicMs() + timeoutMs;
@@ -62,21 +69,21 @@ export class Members {
 
   /** Resolves with the id of the replica on that node once it has caught up. */
   async #addLearner(node: number, endMs: number): Promise<number> {
-    const there = this.#context.group.replicaOn(node);
-    if (there !== undefined && this.#voters.has(there))
+    const existing = this.#context.group.replicaOn(node);
+    if (existing !== undefined && this.#voters.has(existing))
       throw changeRefused(`node ${node} is a voter already`);
     this.#steps.forceSnapshot();
-    const id = there ?? (await this.#placeReplica(node, endMs));
+    const id = existing ?? (await this.#placeReplica(node, endMs));
     await this.#until(endMs, () => this.#hasCaughtUp(id));
     return id;
   }
 
   async #placeReplica(node: number, endMs: number): Promise<number> {
     await this.#untilApplied(endMs);
-    // At least the node's own number: a node that took itself for a first member has that as its id.
+    // Use at least the node id: a node that wrongly started as an initial voter has that as its replica id.
     const id = Math.max(this.#context.group.membership.nextReplica, node);
-    const places = encodePlaces(new Map([[id, node]]));
-    this.#propose([{ type: ConfChangeType.AddLearnerNode, nodeId: id }], places);
+    const placements = encodePlacements(new Map([[id, node]]));
+    this.#propose([{ type: ConfChangeType.AddLearnerNode, nodeId: id }], placements);
     await this.#until(endMs, () => this.#learners.has(id));
     return id;
   }
@@ -103,7 +110,7 @@ export class Members {
   async #remove(node: number, endMs: number): Promise<void> {
     const { group, nodeId } = this.#context;
     const id = group.replicaOn(node);
-    if (id === undefined) throw changeRefused(`node ${node} is no member`);
+    if (id === undefined) throw changeRefused(`node ${node} is not a member`);
     if (this.#voters.has(id)) this.#mustBeRemovable(node, undefined);
     if (node === nodeId) return this.#handOver();
     await this.#untilApplied(endMs);
@@ -111,18 +118,21 @@ export class Members {
     await this.#until(endMs, () => !group.knows(id) && !this.#isJoint);
   }
 
-  /** A leader does not remove itself: it hands over, and the next leader is to be asked. */
+  /** A leader does not remove itself. It transfers leadership, and the caller retries on the new leader. */
   async #handOver(): Promise<void> {
     await this.#steps.transferLeadership();
     this.#mustLead();
   }
 
-  /** The voter on that node. The rest must have a quorum that is heard from. */
+  /**
+   * Returns the id of the voter on `node`, after checking that the remaining active voters form a
+   * quorum.
+   */
   #mustBeRemovable(node: number, by: number | undefined): number {
     const { group } = this.#context;
     const id = group.replicaOn(node);
     const voters = this.#voters;
-    if (id === undefined || !voters.has(id)) throw changeRefused(`node ${node} is no voter`);
+    if (id === undefined || !voters.has(id)) throw changeRefused(`node ${node} is not a voter`);
     const rest = [...voters].filter((voter) => voter !== id);
     const added = by === undefined ? 0 : 1;
     const size = rest.length + added;
@@ -131,7 +141,7 @@ export class Members {
     const quorum = Math.floor(size / 2) + 1;
     if (active + added < quorum)
       throw changeRefused(
-        `without node ${node} only ${active} of ${size} voters would be there, ${quorum} are needed`,
+        `without node ${node} only ${active} of ${size} voters would be reachable, but ${quorum} are needed`,
       );
     return id;
   }
@@ -149,8 +159,8 @@ export class Members {
   }
 
   /**
-   * Waits until earlier changes are applied and no joint configuration is left. Until then the core would
-   * replace a proposed change by an empty entry without telling.
+   * Waits until earlier changes are applied and the configuration is not joint. Until then, the core
+   * would silently replace a proposed change with an empty entry.
    */
   async #untilApplied(endMs: number): Promise<void> {
     const { commit } = this.#context.core.status().hardState;
@@ -162,9 +172,9 @@ export class Members {
 
   #propose(changes: readonly ConfChangeSingle[], context?: Uint8Array): void {
     const change = { changes, context, transition: ConfChangeTransition.Auto };
-    let isTaken = false;
-    this.#context.step((core) => (isTaken = core.proposeConfChange(change) === 'ok'));
-    if (!isTaken) throw notLeader(this.#context);
+    let isAccepted = false;
+    this.#context.step((core) => (isAccepted = core.proposeConfChange(change) === 'ok'));
+    if (!isAccepted) throw notLeader(this.#context);
   }
 
   #mustLead(): void {
@@ -179,7 +189,7 @@ export class Members {
       if (isDone()) return;
       if (env.clock.monotonicMs() > endMs)
         throw themisError('REQUEST_TIMEOUT', {
-          message: 'the change of members did not come into force in time; it may still do so',
+          message: 'the membership change did not take effect in time; it may still do so',
         });
       await env.timers.sleep(pollMs);
     }

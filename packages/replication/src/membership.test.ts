@@ -14,7 +14,7 @@ function bytesOf(hex: string): Uint8Array {
   return tryFromHex(hex)!;
 }
 
-test('a membership comes back as it was', () => {
+test('a membership survives a round trip', () => {
   const first = firstMembership([1, 2, 7]);
   expect(first.nextReplica).toBe(8);
   const confState = { ...votersOnly([1, 2]), learners: [8], votersOutgoing: [1, 2, 7] };
@@ -23,7 +23,7 @@ test('a membership comes back as it was', () => {
   expect(decodeMembership(encodeMembership(changed))).toEqual(changed);
 });
 
-test('ids are not given again after their replicas have left', () => {
+test('ids of removed replicas are not reused', () => {
   const grown = changedMembership(
     firstMembership([1, 2]),
     votersOnly([1, 2, 3]),

@@ -4,27 +4,27 @@ import type { ConfState } from '@themisdb/raft';
 import { votersOnly, readConfState, replicasOf, writeConfState } from './conf-state.ts';
 
 /**
- * The members of a group, and the node of each replica. The core knows replicas by ids that are given
- * once; a node has a number of its own and can leave a group and come back, each time as a new replica.
- * A node holds at most one replica of a shard.
+ * The members of a group and their placement on nodes. The core identifies replicas by ids that are
+ * never reused. A node has its own id and can leave and rejoin a group, each time as a new replica. A
+ * node holds at most one replica of a shard.
  */
 export interface Membership {
-  /** In replica ids, as the core has it. */
+  /** The core's configuration, in replica ids. */
   readonly confState: ConfState;
   /** The node of every replica in `confState`, by replica id. */
   readonly nodes: ReadonlyMap<number, number>;
-  /** The id the next new replica gets: above all that were ever given. */
+  /** The id for the next new replica, greater than every id assigned so far. */
   readonly nextReplica: number;
 }
 
 /**
- * Before format 2 replicas had the numbers of their nodes, and nothing says which of those were in use
- * once. Node numbers end here, so ids above it are new.
+ * The largest node id. In format 1, replica ids were node ids and used ids were not recorded, so only
+ * ids above this are certainly unused.
  */
 const nodeNumberMax = 1_000_000_000;
 const formats = { nodesAreReplicas: 1, current: 2 } as const;
 
-/** The first members of a group have the numbers of their nodes: all of them know those. */
+/** The initial voters use their node ids as replica ids, because all of them know those. */
 export function firstMembership(nodes: readonly number[]): Membership {
   return {
     confState: votersOnly(nodes),
@@ -39,7 +39,10 @@ export function replicaOn({ nodes }: Membership, node: number): number | undefin
   return undefined;
 }
 
-/** The membership after a change that led to `confState`; `placed` are the new replicas with their nodes. */
+/**
+ * Returns the membership after a change that resulted in `confState`. `placed` maps new replicas to
+ * their nodes.
+ */
 export function changedMembership(
   { nodes, nextReplica }: Membership,
   confState: ConfState,
@@ -48,7 +51,7 @@ export function changedMembership(
   const now = new Map<number, number>();
   for (const replica of [...replicasOf(confState)].sort((a, b) => a - b)) {
     const node = placed.get(replica) ?? nodes.get(replica);
-    assert(node !== undefined, () => `replica ${replica} stands on no node`);
+    assert(node !== undefined, () => `replica ${replica} is not placed on any node`);
     now.set(replica, node);
   }
   return { confState, nodes: now, nextReplica: Math.max(nextReplica - 1, ...placed.keys()) + 1 };
@@ -62,18 +65,18 @@ export function encodeMembership({ confState, nodes, nextReplica }: Membership):
   const out = new ByteWriter(64);
   out.u8(formats.current);
   writeConfState(out, confState);
-  writePlaces(out, nodes);
+  writePlacements(out, nodes);
   out.varint(nextReplica);
   return out.subarray();
 }
 
-/** DATA_CORRUPT, FORMAT_UNKNOWN. */
+/** @throws DATA_CORRUPT if the bytes are truncated, FORMAT_UNKNOWN if the format is not supported. */
 export function decodeMembership(bytes: Uint8Array): Membership {
   try {
     return readMembership(new ByteReader(bytes));
   } catch (error) {
     if (!(error instanceof ShortBytes)) throw error;
-    throw themisError('DATA_CORRUPT', { message: 'the membership of the group is cut short' });
+    throw themisError('DATA_CORRUPT', { message: 'the membership of the group is truncated' });
   }
 }
 
@@ -89,26 +92,26 @@ function readMembership(reader: ByteReader): Membership {
       message: `the membership of the group has format ${format}; ${formats.current} is known`,
     });
   const confState = readConfState(reader);
-  return { confState, nodes: readPlaces(reader), nextReplica: reader.varint() };
+  return { confState, nodes: readPlacements(reader), nextReplica: reader.varint() };
 }
 
-/** What a change of members says beside replica ids: on which nodes the new ones stand. */
-export function encodePlaces(nodes: ReadonlyMap<number, number>): Uint8Array {
+/** Encodes the context of a membership change: the node of each new replica. */
+export function encodePlacements(nodes: ReadonlyMap<number, number>): Uint8Array {
   const out = new ByteWriter(16);
-  writePlaces(out, nodes);
+  writePlacements(out, nodes);
   return out.subarray();
 }
 
-/** A change from before there were replica ids has no `context`: its ids are those of nodes. */
-export function decodePlaces(
+/** Changes written before replica ids existed have no `context`, and their ids are node ids. */
+export function decodePlacements(
   context: Uint8Array | undefined,
   added: readonly number[],
 ): ReadonlyMap<number, number> {
   if (context === undefined) return new Map(added.map((id) => [id, id]));
-  return readPlaces(new ByteReader(context));
+  return readPlacements(new ByteReader(context));
 }
 
-function writePlaces(out: ByteWriter, nodes: ReadonlyMap<number, number>): void {
+function writePlacements(out: ByteWriter, nodes: ReadonlyMap<number, number>): void {
   out.varint(nodes.size);
   for (const [replica, node] of nodes) {
     out.varint(replica);
@@ -116,7 +119,7 @@ function writePlaces(out: ByteWriter, nodes: ReadonlyMap<number, number>): void 
   }
 }
 
-function readPlaces(reader: ByteReader): ReadonlyMap<number, number> {
+function readPlacements(reader: ByteReader): ReadonlyMap<number, number> {
   const nodes = new Map<number, number>();
   for (let left = reader.varint(); left > 0; left--) nodes.set(reader.varint(), reader.varint());
   return nodes;

@@ -48,7 +48,7 @@ function randomMessage(prng: Prng, from: number, to: number): Message {
   });
 }
 
-test.each(seeds)('a batch comes back as it was, seed %i', (seed) => {
+test.each(seeds)('a batch survives a round trip, seed %i', (seed) => {
   const prng = new Prng(seed);
   for (let round = 0; round < 100; round++) {
     const [from, to] = [number(prng), number(prng)];
@@ -80,7 +80,7 @@ test.each(seeds)('bytes that are cut or changed give an error or a message, seed
   }
 });
 
-test('the state of a replica comes back as it was', () => {
+test('a state record survives a round trip', () => {
   const confState = votersOnly([1, 2]);
   const states: ReplicaState[] = [
     {

@@ -11,19 +11,20 @@ import { decodeConfState, encodeConfState } from './conf-state.ts';
 import type { RaftBatch } from './contract.ts';
 
 /**
- * Raft messages as bytes, format 2. A batch is `[format u8][shard][from][to][incarnation]
+ * The wire encoding of Raft messages, format 2. A batch is `[format u8][shard][from][to][incarnation]
  * [to incarnation][count]`, then the messages; every integer is a varint. A message is
  *
  *     [type][term][log term][index][commit][vote][reject hint][flags u8]
  *     [context, optional][entry count][entries][snapshot, if flagged]
  *
  * An entry is `[term][index][type + 1, 0 = absent][data, optional]`, a snapshot `[index][term]
- * [configuration][data, optional]`. `responses` never travel: they are between a replica and its log.
- * Format 1 named no replicas in the batch; nodes that send it are not understood.
+ * [configuration][data, optional]`. `responses` are local to a replica and are never sent.
+ * Format 1, which had no replica ids, is rejected.
  */
 const format = 2;
 const flag = { reject: 1, snapshot: 2 } as const;
 
+/** Encodes a batch for the wire. */
 export function encodeBatch(batch: RaftBatch): Uint8Array {
   const { messages } = batch;
   const out = new ByteWriter(sizeHint(messages));
@@ -35,7 +36,10 @@ export function encodeBatch(batch: RaftBatch): Uint8Array {
   return out.subarray();
 }
 
-/** Entries are views of `bytes`. PROTOCOL_ERROR. */
+/**
+ * Decodes a batch. Entry data are views into `bytes`, not copies. @throws PROTOCOL_ERROR if the batch is
+ * malformed.
+ */
 export function decodeBatch(bytes: Uint8Array): RaftBatch {
   try {
     const reader = new ByteReader(bytes);
@@ -117,7 +121,7 @@ function readSnapshot(reader: ByteReader): Snapshot {
   return { metadata: { index, term, confState }, data: reader.optional() };
 }
 
-/** Each item takes a byte at least: a count beyond that is a lie, and must not make an array. */
+/** Each item takes at least one byte, so a larger count is corrupt and must not be allocated. */
 function checkedCount(count: number, bytes: Uint8Array): number {
   if (count > bytes.length) throw malformed('cut short');
   return count;

@@ -35,7 +35,7 @@ async function leadAll(group: SimGroup, node: number): Promise<readonly Replica[
   return Promise.all(shards.map((shard) => group.leader([node], shard)));
 }
 
-test('the shards of a node go on for themselves, over crashes and cuts', () =>
+test('the shards of a node recover independently from crashes and partitions', () =>
   withShards(141, async (group) => {
     group.crash(1);
     for (const shard of shards) await put(await group.leader([2, 3], shard), 'k', 10 * shard);
@@ -51,7 +51,7 @@ test('the shards of a node go on for themselves, over crashes and cuts', () =>
     }
   }));
 
-test('a replica that fails leaves the others of its node', () =>
+test('a failed replica does not stop the others on its node', () =>
   withShards(142, async (group) => {
     const replicas = await leadAll(group, 2);
     const terms = replicas.map((replica) => replica.status().term);
@@ -85,7 +85,7 @@ test('heartbeats of all shards leave in one turn', () =>
     expect(counts.reduce((sum, size) => sum + size, 0)).toBeGreaterThanOrEqual(36);
   }));
 
-test('a node that stood still offers its shards to others one after the other', () =>
+test('a stalled node transfers its leaderships one at a time', () =>
   withShards(144, async (group) => {
     const replicas = await leadAll(group, 3);
     await Promise.all(replicas.map((replica) => replica.awaitReadable(strong, soon)));

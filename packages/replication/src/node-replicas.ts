@@ -7,9 +7,9 @@ import type { Budgets, RaftReplica } from './replica.ts';
 import { defaultTiming, type Timing } from './timing.ts';
 
 export interface NodeReplicasOptions extends SharedOptions {
-  /** From 1; never used by another machine. Default 1. */
+  /** A positive id that no other machine has ever used. Default 1. */
   readonly nodeId?: number | undefined;
-  /** Needed unless the node stays alone. */
+  /** Required unless the node runs standalone. */
   readonly transport?: RaftTransport | undefined;
   readonly timing?: Partial<Timing> | undefined;
 }
@@ -17,8 +17,13 @@ export interface NodeReplicasOptions extends SharedOptions {
 const mebibyte: number = 1024 * 1024;
 
 /**
- * All replicas of a node. They share its engine, log and transport, and one ticker: heartbeats of all
- * groups leave in the same turn, and the channel sends what belongs to a turn in one write.
+ * All replicas of a node. They share the node's engine, WAL, transport and tick timer, so the heartbeats
+ * of all
+ * groups are sent in the same event loop iteration and the channel combines them into one write.
+ *
+ * @example
+ * const node = new NodeReplicas({ env, engine, wal, nodeId: 1, transport });
+ * const replica = await node.open({ shard: 1, members: [1, 2, 3] });
  */
 export class NodeReplicas {
   readonly #options: NodeReplicasOptions;
@@ -28,9 +33,9 @@ export class NodeReplicas {
   readonly #logReader: LogReader;
   readonly #budgets: Budgets;
   readonly #replicas = new Map<number, RaftReplica>();
-  /** Shards that were opened here, or named in the log because they never were. */
+  /** Shards that were opened here, or already logged as unknown. */
   readonly #known = new Set<number>();
-  /** Replicas that are to offer their leadership to others, one with each tick. */
+  /** Replicas waiting to transfer their leadership after a stall, one per tick. */
   #overloaded: RaftReplica[] = [];
   #tickTimer: TimerHandle | undefined;
   #lastTickMs = 0;
@@ -50,10 +55,12 @@ export class NodeReplicas {
   }
 
   /**
-   * Opens this node's replica of a shard. One that is alone in its group has applied its whole log, and
-   * leads, when this resolves; one with peers serves what it has and takes part in elections from then on.
+   * Opens this node's replica of a shard. A sole member has applied its whole log and is the leader when
+   * this resolves.
+   * A replica with peers starts serving its current state and taking part in elections.
    *
-   * FORMAT_UNKNOWN, LOG_CORRUPT, DATA_CORRUPT, CONFIG_INVALID.
+   * @throws FORMAT_UNKNOWN, LOG_CORRUPT or DATA_CORRUPT if the stored data cannot be read.
+   * @throws CONFIG_INVALID if the data belongs to another node.
    */
   async open(options: ReplicaOptions = {}): Promise<Replica> {
     const { shard = 1 } = options;
@@ -78,7 +85,7 @@ export class NodeReplicas {
     return this.#replicas;
   }
 
-  /** Closes all of them; not engine and log. */
+  /** Closes all replicas. The engine and the WAL stay open. */
   async close(): Promise<void> {
     await Promise.all([...this.#replicas.values()].map((replica) => replica.close()));
   }
@@ -101,12 +108,15 @@ export class NodeReplicas {
     };
   }
 
-  /** Nodes that were given different numbers of shards would otherwise lack replicas without a word. */
+  /**
+   * Warns once per shard. Otherwise nodes configured with different shard counts would silently lack
+   * replicas.
+   */
   #noteUnknown(node: number, shard: number): void {
     if (this.#known.has(shard)) return;
     this.#known.add(shard);
     const message =
-      'a peer has a shard that this node lacks: it is just being added, or they were given different numbers';
+      'a peer has a shard that this node lacks: either it is being added, or the nodes have different shard counts';
     this.#options.env.log.write('warn', message, { peer: node, shard });
   }
 
@@ -129,9 +139,9 @@ export class NodeReplicas {
   }
 
   /**
-   * One tick, however late it is: a node that stood still must not take its peers for dead. If it stood still
-   * for so long that others may lead, it offers them what it leads: one shard with each tick, so that they
-   * do not get all at the same moment.
+   * Advances every replica by exactly one tick, however late the timer fires, so that a stalled node
+   * does not consider its peers dead. After a stall longer than the election timeout, the node transfers
+   * its leaderships, one shard per tick to spread the load.
    */
   #tick(): void {
     const nowMs = this.#options.env.clock.monotonicMs();

@@ -14,44 +14,47 @@ import { RaftReplica, type Budgets } from './replica.ts';
 import { chunkBytesDefault } from './snapshot-chunks.ts';
 import type { Timing } from './timing.ts';
 
-/** What all replicas of a node have in common. */
+/** Options shared by all replicas of a node. */
 export interface SharedOptions extends Pick<OpenMachineOptions, 'env' | 'engine'> {
-  /** Opened by the caller and closed by him, after the replicas. */
+  /** The caller opens the WAL, and closes it after the replicas. */
   readonly wal: Wal;
-  /** Sent to one peer that needs a snapshot. Default 100 MB/s. */
+  /** The rate limit for sending a snapshot to one peer. Default 100 MB/s. */
   readonly snapshotBytesPerSecond?: number | undefined;
   /** Default 1 MiB. */
   readonly snapshotChunkBytes?: number | undefined;
-  /** Memory for records that scans have read. Default 512 MiB; 0 for none. */
+  /** The size of the page cache for scans. Default 512 MiB; 0 disables it. */
   readonly pageCacheBytes?: number | undefined;
-  /** Entries kept in memory for peers that are behind; one further behind gets a snapshot. Default 64 MiB. */
+  /**
+   * Memory for entries that lagging peers may need. A peer that lags further gets a snapshot. Default 64
+   * MiB.
+   */
   readonly logCacheBytes?: number | undefined;
-  /** Entries of one message to a peer; a single one may be longer. Default 1 MiB. */
+  /** The size limit for the entries of one message. A single entry may exceed it. Default 1 MiB. */
   readonly messageBytesMax?: number | undefined;
-  /** Entries handed to the store at once; a single one may be longer. Default 32 MiB. */
+  /** The size limit for the entries applied in one batch. A single entry may exceed it. Default 32 MiB. */
   readonly applyingBytesMax?: number | undefined;
-  /** Proposed here and not applied yet: commits wait while it is more. Default 128 MiB. */
+  /** Commits wait while more than this many bytes are proposed but not applied. Default 128 MiB. */
   readonly pendingBytesMax?: number | undefined;
 }
 
 export interface ReplicaOptions extends Omit<OpenMachineOptions, keyof SharedOptions> {
   /**
-   * Nodes of the first voters of a new group, the same list on each of them. Ignored once the replica has
-   * a membership of its own. Empty: this node waits to be added to a group. Default: this node alone.
+   * The node ids of a new group's initial voters, identical on each of them. Ignored once the replica
+   * has a stored membership. If empty, this node waits to be added to a group. Default: only this node.
    */
   readonly members?: readonly number[] | undefined;
   /**
-   * The engine was found damaged, or is new while the log is not: it is empty, and the state is fetched
-   * from a peer before anything else.
+   * Fetches the state from a peer before starting. Set it when the engine is empty but the WAL is not,
+   * because the engine was corrupt or lost.
    */
   readonly rebuild?: boolean | undefined;
-  /** Nodes to ask for the state, beside those with which this one is known to have shared the group. */
+  /** Further nodes to fetch the state from, in addition to the known members and peers. */
   readonly peers?: readonly number[] | undefined;
-  /** Gives up waiting for a peer's state. */
+  /** Aborts the wait for a peer's state. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a replica gets from the `NodeReplicas` it belongs to. */
+/** The resources that `NodeReplicas` provides to each replica. */
 export interface Host {
   readonly nodeId: number;
   readonly transport: RaftTransport;
@@ -67,7 +70,7 @@ const inflightMessagesMax = 256;
 const inflightBytesMax: number = 64 * 1024 * 1024;
 const snapshotIdleMs = 60_000;
 
-/** Opens the data of one shard and makes a replica of it, which is not started yet. See `NodeReplicas.open`. */
+/** Opens a shard's data and builds its replica without starting it. See `NodeReplicas.open`. */
 export async function makeReplica(
   { nodeId, transport, timing, logReader, budgets, onClosed }: Host,
   options: SharedOptions & ReplicaOptions,
@@ -102,9 +105,9 @@ export async function makeReplica(
     snapshot: () => outgoing.snapshot(log.firstIndex()),
   });
   const { installing } = log.state;
-  // Once an installation was begun, the state it replaces is of no use any more.
+  // Once an installation has begun the old state is unusable, so a lost snapshot file forces a rebuild.
   const isLost = installing !== undefined && !(await isSnapshotWhole(env.disk, installing.file));
-  // A replica that was never added to a group has had no state.
+  // A replica that was never added to a group has no state to rebuild.
   if (isLost || (rebuild && installing === undefined && log.state.replicaId > 0)) {
     const sources = [...new Set([...sourcesOf(log, membership()), ...(options.peers ?? [])])];
     await fetchState({ env, log, shard, transport, sources, signal });
@@ -159,7 +162,7 @@ function sourcesOf({ state }: ReplicaLog, { nodes }: Membership): readonly numbe
   return [...all];
 }
 
-/** The transport of a node that is on its own. */
+/** The transport of a standalone node. */
 export const noTransport: RaftTransport = {
   send() {},
   receive() {},

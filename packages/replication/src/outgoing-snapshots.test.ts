@@ -15,12 +15,12 @@ const entries: readonly StateEntry[] = Array.from({ length: 20 }, (_, n) => {
 /** A chunk an entry: 991 bytes of value, 1 of key, 8 of overhead. */
 const chunkBytes = 1000;
 
-/** A machine that counts the states it holds; its applied place moves on with each. */
+/** A state machine that counts its pinned snapshots. Its applied index advances with each one. */
 class HoldingMachine {
   readonly membership = undefined;
   readonly applied = { index: 7, term: 2, timestamp: 0n };
   held = 0;
-  /** What reading the state throws behind its entries. */
+  /** The error to throw after the last entry. */
   damage: Error | undefined;
 
   hold(): HeldState {
@@ -43,7 +43,7 @@ class HoldingMachine {
 
 async function withOutgoing(
   options: Partial<OutgoingOptions>,
-  body: (parts: {
+  body: (deps: {
     readonly env: SimEnv;
     readonly machine: HoldingMachine;
     readonly outgoing: OutgoingSnapshots;
@@ -65,7 +65,7 @@ async function withOutgoing(
 
 const never = new AbortController().signal;
 
-/** What was read: `each` is awaited between chunks. */
+/** Reads all chunks, awaiting `each` between them. */
 async function readAll(
   chunks: AsyncIterable<Uint8Array>,
   each: () => Promise<void> = async () => {},
@@ -82,7 +82,7 @@ function idOf(outgoing: OutgoingSnapshots): string {
   return utf8Decode(outgoing.snapshot(8).data!);
 }
 
-test('a state is sent no faster than its limit', () =>
+test('a snapshot transfer is rate-limited', () =>
   withOutgoing({ bytesPerSecond: 10_000 }, async ({ env, outgoing }) => {
     const id = idOf(outgoing);
     const found = await readAll(outgoing.serve({ id }, never));
@@ -92,7 +92,7 @@ test('a state is sent no faster than its limit', () =>
     expect(env.clock.monotonicMs()).toBeLessThan(2100);
   }));
 
-test('a reader that left does not wait for its turn', () =>
+test('an aborted reader does not wait for the rate limiter', () =>
   withOutgoing({ bytesPerSecond: 10 }, async ({ env, outgoing }) => {
     const stop = new AbortController();
     env.timers.after(1000, () => stop.abort(new Error('the reader left')));
@@ -102,7 +102,7 @@ test('a reader that left does not wait for its turn', () =>
     expect(env.clock.monotonicMs()).toBe(1000);
   }));
 
-test('who goes on gets what is behind the key, and the number of all entries', () =>
+test('a resumed transfer sends the entries after the key, and the total count', () =>
   withOutgoing({}, async ({ outgoing }) => {
     const id = idOf(outgoing);
     const found = await readAll(outgoing.serve({ id, after: Uint8Array.of(14) }, never));
@@ -112,7 +112,7 @@ test('who goes on gets what is behind the key, and the number of all entries', (
     expect(found.at(-1)).toEqual({ type: 'end', count: entries.length });
   }));
 
-test('a state that nobody reads is given up after its time, and is not there any more', () =>
+test('an idle snapshot is released', () =>
   withOutgoing({}, async ({ env, machine, outgoing }) => {
     const id = idOf(outgoing);
     await env.timers.sleep(idleMs - 1);
@@ -129,7 +129,7 @@ test('a state that nobody reads is given up after its time, and is not there any
     expect(idOf(outgoing)).not.toBe(id);
   }));
 
-test('a state is not given up while somebody reads it, however slowly', () =>
+test('a snapshot is not released while a peer reads it, however slowly', () =>
   withOutgoing({}, async ({ env, machine, outgoing }) => {
     const id = idOf(outgoing);
     const slow = readAll(outgoing.serve({ id }, never), () => env.timers.sleep(idleMs / 2));
@@ -143,7 +143,7 @@ test('a state is not given up while somebody reads it, however slowly', () =>
     expect(machine.held).toBe(0);
   }));
 
-test('one state is offered to all who need one that new; another is made for who needs a newer one', () =>
+test('a snapshot is shared between peers until one needs a newer one', () =>
   withOutgoing({}, async ({ machine, outgoing }) => {
     const id = idOf(outgoing);
     machine.applied.index = 9;
@@ -156,7 +156,7 @@ test('one state is offered to all who need one that new; another is made for who
     expect(machine.held).toBe(0);
   }));
 
-test('a reader whose state goes with the replica is told so, and nothing is released again', () =>
+test('closing fails an active reader and releases its snapshot only once', () =>
   withOutgoing({}, async ({ env, machine, outgoing }) => {
     const id = idOf(outgoing);
     const reading = readAll(outgoing.serve({ id }, never), () => env.timers.sleep(10));
@@ -173,7 +173,7 @@ test('a reader whose state goes with the replica is told so, and nothing is rele
     expect(machine.held).toBe(0);
   }));
 
-test('who asked for a damaged state is told, and so is the operator of this node', () =>
+test('a damaged snapshot is reported to the peer and logged', () =>
   withOutgoing({}, async ({ env, machine, outgoing }) => {
     machine.damage = themisError('DATA_CORRUPT', { message: 'block checksum mismatch' });
     await expect(readAll(outgoing.serve({}, never))).rejects.toMatchObject({

@@ -9,15 +9,15 @@ import { chunksOf, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 export interface OutgoingOptions {
   readonly env: Pick<Env, 'timers' | 'random' | 'log'>;
   readonly machine: StateMachine;
-  /** The membership to name as long as the store has none. */
+  /** The membership to report until the store has one. */
   readonly confState: ConfState;
   readonly bytesPerSecond: number;
   readonly chunkBytes: number;
-  /** A snapshot is given up when no peer has read from it for so long. */
+  /** A snapshot is released when no peer has read from it for this long. */
   readonly idleMs: number;
 }
 
-interface Held {
+interface PinnedSnapshot {
   readonly id: string;
   readonly state: HeldState;
   readonly snapshot: Snapshot;
@@ -26,22 +26,22 @@ interface Held {
 }
 
 /**
- * States this replica holds still for others to fetch. The core is handed the metadata at once; the
- * entries are read from the engine's snapshot when a peer asks, at a limited rate. A peer that broke off
- * goes on behind the last key it has, as long as the state is held.
+ * Snapshots that this replica pins for peers to fetch. The core gets the metadata immediately. The data
+ * is streamed from an engine snapshot on request, at a limited rate. An interrupted peer can resume
+ * after its last key for as long as the snapshot is pinned.
  */
 export class OutgoingSnapshots {
   readonly #options: OutgoingOptions;
-  readonly #held = new Map<string, Held>();
-  #latest: Held | undefined;
+  readonly #held = new Map<string, PinnedSnapshot>();
+  #latest: PinnedSnapshot | undefined;
 
   constructor(options: OutgoingOptions) {
     this.#options = options;
   }
 
   /**
-   * Returns the snapshot that is held if it reaches `firstIndex - 1` and the members are still the same,
-   * because a replica that joined since would refuse it. Otherwise makes one of the present state.
+   * Reuses the latest snapshot if it reaches `firstIndex - 1` and the membership is unchanged (a replica
+   * that joined later would reject it). Otherwise takes a new snapshot of the current state.
    */
   snapshot(firstIndex: number): Snapshot {
     const latest = this.#latest;
@@ -57,14 +57,17 @@ export class OutgoingSnapshots {
         : decodeMembership(state.membership).confState;
     const id = `${index}-${term}-${this.#options.env.random.u32().toString(36)}`;
     const snapshot = { metadata: { index, term, confState }, data: utf8Encode(id) };
-    const held: Held = { id, state, snapshot, readers: 0, timer: undefined };
+    const held: PinnedSnapshot = { id, state, snapshot, readers: 0, timer: undefined };
     this.#held.set(id, held);
     this.#latest = held;
-    this.#rest(held);
+    this.#armIdleTimer(held);
     return snapshot;
   }
 
-  /** Sends the chunks of a snapshot that is held; without an id, of the present state. SNAPSHOT_GONE. */
+  /**
+   * Streams a pinned snapshot, or the current state if `id` is absent. @throws SNAPSHOT_GONE if it was
+   * released.
+   */
   async *serve(
     { id, after }: Omit<SnapshotRequest, 'shard'>,
     signal: AbortSignal,
@@ -76,7 +79,7 @@ export class OutgoingSnapshots {
     held.timer?.cancel();
     try {
       yield encodeHead({ id: held.id, ...held.snapshot.metadata });
-      // The count includes the entries that a resuming reader has already.
+      // The count includes the entries that a resuming reader already has.
       let count = after === undefined ? 0 : await countUpTo(held.state, after);
       this.#mustHold(held);
       for await (const chunk of chunksOf(held.state.entries(after), this.#options.chunkBytes)) {
@@ -88,19 +91,23 @@ export class OutgoingSnapshots {
       }
       yield encodeEnd(count);
     } catch (error) {
-      // The replica keeps running: its copy may still be the best one there is.
+      // The replica keeps running, because its copy may still be the best one available.
       if (hasCode(error, 'DATA_CORRUPT'))
-        this.#options.env.log.write('error', 'the state that a peer asked for is damaged here', {
-          reason: error.message,
-        });
+        this.#options.env.log.write(
+          'error',
+          'the snapshot that a peer requested is damaged on this node',
+          {
+            reason: error.message,
+          },
+        );
       throw error;
     } finally {
       held.readers--;
-      this.#rest(held);
+      this.#armIdleTimer(held);
     }
   }
 
-  /** Whether a peer is reading the state of that index now. */
+  /** Whether a peer is currently reading the snapshot at `index`. */
   isRead(index: number): boolean {
     for (const { snapshot, readers } of this.#held.values())
       if (snapshot.metadata.index === index && readers > 0) return true;
@@ -117,12 +124,12 @@ export class OutgoingSnapshots {
     return env.timers.sleep((1000 * bytes) / bytesPerSecond, signal);
   }
 
-  /** Throws if the snapshot was released meanwhile, as when the replica closes. */
-  #mustHold({ id }: Held): void {
+  /** Throws if the snapshot has been released, for example because the replica closed. */
+  #mustHold({ id }: PinnedSnapshot): void {
     if (!this.#held.has(id)) throw gone(id);
   }
 
-  #rest(held: Held): void {
+  #armIdleTimer(held: PinnedSnapshot): void {
     if (!this.#held.has(held.id)) return;
     const { env, idleMs } = this.#options;
     held.timer?.cancel();
@@ -131,7 +138,7 @@ export class OutgoingSnapshots {
     });
   }
 
-  #drop(held: Held): void {
+  #drop(held: PinnedSnapshot): void {
     held.timer?.cancel();
     this.#held.delete(held.id);
     if (this.#latest === held) this.#latest = undefined;

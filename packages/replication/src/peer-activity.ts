@@ -1,12 +1,14 @@
 import type { Clock } from '@themisdb/base';
 
-/** Remembers which peers were heard from lately. Only those are asked to take over, or shown as active. */
+/**
+ * Tracks when each peer last sent a message. Only active peers are candidates for a leadership transfer.
+ */
 export class PeerActivity {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #withinMs: number;
   readonly #atMs = new Map<number, number>();
 
-  /** A peer counts as gone when it has been silent for `withinMs`. */
+  /** A peer counts as inactive once it has been silent for `withinMs`. */
   constructor(clock: Pick<Clock, 'monotonicMs'>, withinMs: number) {
     this.#clock = clock;
     this.#withinMs = withinMs;
@@ -16,7 +18,7 @@ export class PeerActivity {
     this.#atMs.set(id, this.#clock.monotonicMs());
   }
 
-  /** To be called when the connection to the peer broke. */
+  /** Marks a peer as inactive because its connection broke. */
   forget(id: number): void {
     this.#atMs.delete(id);
   }

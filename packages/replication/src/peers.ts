@@ -2,32 +2,35 @@ import type { ReplicaContext } from './context.ts';
 import type { RaftBatch } from './contract.ts';
 
 /**
- * Which incarnation of each peer may speak. The first one that does is remembered durably. One that comes
- * under the same id with another incarnation has lost its disk, and what it promised before with it: it
- * could help to elect a leader that lacks committed entries, so it is not listened to. Its node comes back
- * as a new replica, under a new id.
+ * Detects peers that have lost their disk. The first incarnation seen for each replica id is stored
+ * durably. A peer
+ * that returns with the same id but another incarnation has forgotten its votes and acknowledgements and
+ * could help
+ * to elect a leader that lacks committed entries, so it is ignored. Its node must rejoin under a new
+ * replica id.
  *
- * Members that do not know each other yet greet each other with an empty batch: one that was only ever
- * heard by its leader could come back empty, and find a peer that takes it for what it was.
+ * Members that have not met yet exchange empty batches. Otherwise a follower known only to its leader
+ * could return
+ * with an empty disk and be accepted by another follower.
  */
 export class Peers {
   readonly #context: Pick<ReplicaContext, 'log' | 'env' | 'group' | 'fail'>;
   readonly #refused = new Set<string>();
   readonly #learning = new Set<number>();
-  readonly #strangers = new Set<number>();
+  readonly #unintroduced = new Set<number>();
 
   constructor(context: Pick<ReplicaContext, 'log' | 'env' | 'group' | 'fail'>) {
     this.#context = context;
   }
 
   /**
-   * Whether messages of the batch may be taken, which came from that node. Those of a new peer are dropped
-   * until it is known durably.
+   * Whether a batch from `node` may be processed. Batches from a new peer are dropped until its
+   * incarnation is durable.
    */
   accepts(node: number, { from, incarnation, toIncarnation }: RaftBatch): boolean {
     const { log, group } = this.#context;
     if ((group.nodeOf(from) ?? node) !== node) return false;
-    if (toIncarnation === 0) this.#strangers.add(from);
+    if (toIncarnation === 0) this.#unintroduced.add(from);
     const known = log.state.peers.get(from);
     if (known?.incarnation === incarnation) return !this.#learning.has(from);
     if (known === undefined) this.#learn(from, { nodeId: node, incarnation });
@@ -35,12 +38,12 @@ export class Peers {
     return false;
   }
 
-  /** The members that this replica does not know, or that said they do not know it. */
+  /** Returns the members whose incarnation is unknown here, or that do not know this replica's. */
   toGreet(): readonly number[] {
     const { group, log } = this.#context;
     const { peers } = log.state;
-    const ids = group.others.filter((id) => !peers.has(id) || this.#strangers.has(id));
-    this.#strangers.clear();
+    const ids = group.others.filter((id) => !peers.has(id) || this.#unintroduced.has(id));
+    this.#unintroduced.clear();
     return ids;
   }
 
@@ -49,7 +52,7 @@ export class Peers {
     this.#learning.add(id);
     const { log, fail } = this.#context;
     const peers = new Map(log.state.peers).set(id, peer);
-    // A failure of the log is reported here, since there may be no other caller that waits for it.
+    // Report a WAL failure here, because no other caller may be waiting for this write.
     log.saveState({ peers }).then(() => this.#learning.delete(id), fail);
   }
 
@@ -58,9 +61,13 @@ export class Peers {
     if (this.#refused.has(name)) return;
     this.#refused.add(name);
     const { env, group } = this.#context;
-    env.log.write('error', 'a replica has lost its data and is ignored; add it anew', {
-      replica: id,
-      node: group.nodeOf(id),
-    });
+    env.log.write(
+      'error',
+      'a replica has lost its data and is ignored; remove its node and add it again',
+      {
+        replica: id,
+        node: group.nodeOf(id),
+      },
+    );
   }
 }

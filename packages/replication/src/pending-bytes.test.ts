@@ -7,7 +7,7 @@ import { SimGroup } from './testing/sim-group.ts';
 
 const mib: number = 1024 * 1024;
 
-/** Whether it resolves with what is to be done by now. */
+/** Whether the promise resolves once the currently queued work has run. */
 async function isThere(room: Promise<void> | undefined): Promise<boolean> {
   let found = false;
   void room?.then(() => (found = true));
@@ -35,7 +35,7 @@ test('there is room up to the bound, and again when enough is applied', async ()
   expect(pending.room()).toBeUndefined();
 });
 
-test('what is not ours any more is not waited for', async () => {
+test('waiters are released when leadership is lost', async () => {
   const pending = new PendingBytes(new MemoryBudget(10));
   pending.add(1, [new Uint8Array(11)]);
   const room = pending.room();
@@ -48,7 +48,7 @@ test('what is not ours any more is not waited for', async () => {
   expect(await isThere(pending.room())).toBe(false);
 });
 
-test('a leader takes 128 MiB that are not applied, and no more', async () => {
+test('a leader accepts at most 128 MiB of unapplied proposals', async () => {
   const group = new SimGroup(111);
   await group.run(async () => {
     const { store, proposals } = (await group.open(1, [1])) as RaftReplica;
@@ -59,7 +59,7 @@ test('a leader takes 128 MiB that are not applied, and no more', async () => {
     expect(proposals.reserve(1)).toBeUndefined();
     proposals.propose([new Uint8Array(200)]);
     expect(proposals.reserve(1)).toBeInstanceOf(Promise);
-    // All in one turn: neither log nor store have heard of that.
+    // Everything happened synchronously, so neither the WAL nor the store has seen it.
     group.crash(1);
   });
 });

@@ -1,13 +1,16 @@
 import type { MemoryBudget } from '@themisdb/base';
 
-/** Bytes that were proposed and are not applied yet: what keeps a leader from running ahead of its engine. */
+/**
+ * Counts bytes that are proposed but not yet applied, to apply backpressure when a leader outruns its
+ * engine.
+ */
 export class PendingBytes {
   readonly #budget: MemoryBudget;
   #queue: { readonly index: number; readonly bytes: number }[] = [];
   #bytes = 0;
   #waiters: (() => void)[] = [];
 
-  /** `budget` is shared by all replicas of the node: their commits go through one engine. */
+  /** `budget` is shared by all replicas of the node, because they share one engine. */
   constructor(budget: MemoryBudget) {
     this.#budget = budget;
     budget.join(this);
@@ -17,7 +20,7 @@ export class PendingBytes {
     return this.#bytes;
   }
 
-  /** `index` is that of the last entry. */
+  /** Records a proposal whose last entry has `index`. */
   add(index: number, datas: readonly Uint8Array[]): void {
     let bytes = 0;
     for (const data of datas) bytes += data.length;
@@ -33,7 +36,7 @@ export class PendingBytes {
     this.#wake();
   }
 
-  /** Forgets all proposals: another leader decides about them now. */
+  /** Forgets all proposals after leadership is lost. */
   clear(): void {
     this.#queue = [];
     this.#bytes = 0;
@@ -42,7 +45,7 @@ export class PendingBytes {
 
   /** Returns undefined if more may be proposed now, otherwise a promise that resolves when it may. */
   room(): Promise<void> | undefined {
-    if (!this.#isTooMuch) return undefined;
+    if (!this.#isOverBudget) return undefined;
     return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
@@ -51,12 +54,12 @@ export class PendingBytes {
     this.#budget.leave(this);
   }
 
-  get #isTooMuch(): boolean {
+  get #isOverBudget(): boolean {
     return this.#bytes > 0 && this.#bytes > this.#budget.bytesFor(this);
   }
 
   #wake(): void {
-    if (this.#isTooMuch) return;
+    if (this.#isOverBudget) return;
     for (const wake of this.#waiters.splice(0)) wake();
   }
 }

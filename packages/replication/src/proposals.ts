@@ -11,27 +11,30 @@ interface Waiter {
   readonly resolve: () => void;
 }
 
-/** The log as the store sees it: takes commands to be replicated, while this replica leads. */
+/**
+ * The store's interface to the Raft log. It accepts commands for replication while this replica is the
+ * leader.
+ */
 export class Proposals implements CommandLog {
   readonly #context: ReplicaContext;
   readonly #wal: Wal;
   readonly #retained: RetainedEntries;
   readonly #pending: PendingBytes;
-  /** Commits that wait until their entries are durable here. */
+  /** Commits waiting for their entries to become durable on this node. */
   #waiters: Waiter[] = [];
 
   constructor(
     context: ReplicaContext,
-    parts: {
+    deps: {
       readonly wal: Wal;
       readonly retained: RetainedEntries;
       readonly pending: PendingBytes;
     },
   ) {
     this.#context = context;
-    this.#wal = parts.wal;
-    this.#retained = parts.retained;
-    this.#pending = parts.pending;
+    this.#wal = deps.wal;
+    this.#retained = deps.retained;
+    this.#pending = deps.pending;
   }
 
   get nextIndex(): number {
@@ -43,10 +46,10 @@ export class Proposals implements CommandLog {
     const { state } = context;
     if (!state.isLeading || context.isStopped)
       return { type: 'dropped', error: notLeader(context) };
-    let isTaken = false;
-    context.step((core) => (isTaken = core.proposeAll(datas) === 'ok'));
+    let isAccepted = false;
+    context.step((core) => (isAccepted = core.proposeAll(datas) === 'ok'));
     if (context.isStopped) return { type: 'dropped', error: unknownOutcome(context) };
-    if (!isTaken) return { type: 'dropped', error: notLeader(context) };
+    if (!isAccepted) return { type: 'dropped', error: notLeader(context) };
     const { term, lastIndex } = state;
     this.#pending.add(lastIndex, datas);
     const stored = new Promise<void>((resolve) =>
@@ -59,7 +62,7 @@ export class Proposals implements CommandLog {
     this.#context.fail(cause);
   }
 
-  /** Also waits while much more is proposed than applied. */
+  /** Reserves WAL space, after waiting for the backlog of unapplied proposals to fit its budget. */
   reserve(bytes: number): Promise<void> | undefined {
     const room = this.#pending.room();
     return room === undefined
@@ -70,11 +73,11 @@ export class Proposals implements CommandLog {
   async release(index: number): Promise<void> {
     const { log } = this.#context;
     this.#retained.shrink();
-    // One entry more is kept, because its term is needed to check the next.
+    // Keep one extra entry, because its term is needed for the log matching check of the next.
     await log.truncateBefore(Math.min(index, log.cache.before.index));
   }
 
-  /** To be called when more entries are durable here. */
+  /** Wakes the commits whose entries have become durable on this node. */
   stored(): void {
     if (this.#waiters.length === 0) return;
     const last = this.#context.log.lastIndex();
@@ -87,16 +90,19 @@ export class Proposals implements CommandLog {
     this.#pending.applied(this.#context.machine.applied.index);
   }
 
-  /** This replica does not lead any more: nothing that was proposed is its own. */
+  /**
+   * Releases all waiters after leadership is lost. The next leader decides the outcome of their
+   * proposals.
+   */
   giveUp(): void {
     this.#pending.clear();
     for (const { resolve } of this.#waiters.splice(0)) resolve();
   }
 }
 
-/** The core failed while it took a command, which may have left for others before. */
+/** The core failed during a proposal, which may already have been sent to peers. */
 function unknownOutcome({ failure }: ReplicaContext): Error {
   return themisError('UNKNOWN_OUTCOME', {
-    message: `the replica stopped while it took the write: ${String(failure)}`,
+    message: `the replica stopped while proposing the write: ${String(failure)}`,
   });
 }

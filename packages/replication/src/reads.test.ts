@@ -31,7 +31,7 @@ test('a commit token is waited for', () =>
     expect(await get(follower, 'k')).toBe(2);
   }));
 
-test('a bounded read is served without asking while it is fresh enough, and not after', () =>
+test('a bounded read skips ReadIndex only within its staleness bound', () =>
   withGroup(72, async (group, leader, follower) => {
     await follower.awaitReadable(strong, soon);
     group.cut(follower.nodeId);
@@ -65,13 +65,13 @@ test('strong reads of one turn share one round', () =>
     expect(group.messagesFrom(leader.nodeId) - before).toBeGreaterThanOrEqual(2);
   }));
 
-test('with a lease a leader reads alone until it ends, and not a moment longer', () =>
+test('a leader reads locally until its lease expires, and no longer', () =>
   withGroup(
     75,
     async (group, leader) => {
       await leader.awaitReadable(strong, soon);
       group.cut(leader.nodeId);
-      // Within the lease: no answer from anybody is needed.
+      // Within the lease, no response from a peer is needed.
       await leader.awaitReadable(strong, { timeoutMs: 0 });
       await group.sleep(600);
       await expect(leader.awaitReadable(strong, { timeoutMs: 100 })).rejects.toMatchObject(
@@ -98,14 +98,14 @@ test('a lease ends with a hand-over', () =>
     { timing: { leaseMs: 500 } },
   ));
 
-/** Whether the leader still reads by its lease, now that others lead. */
+/** Waits for a new leader, then checks that the old one no longer reads by its lease. */
 async function expectLeaseOver(group: SimGroup, old: Replica): Promise<void> {
   const others = [1, 2, 3].filter((id) => id !== old.nodeId);
   await group.until(() => others.some((id) => group.replica(id).status().role === 'leader'));
   await expect(old.awaitReadable(strong, { timeoutMs: 0 })).rejects.toMatchObject(noLeader);
 }
 
-test.each([76, 77, 78, 79])('a restart does not vote a lease away, seed %i', (seed) =>
+test.each([76, 77, 78, 79])('a restarted voter respects the lease, seed %i', (seed) =>
   withGroup(
     seed,
     async (group, leader, follower) => {
@@ -123,7 +123,7 @@ test.each([76, 77, 78, 79])('a restart does not vote a lease away, seed %i', (se
   ),
 );
 
-test('broken connections do not vote a lease away', () =>
+test('broken connections cause no election during a lease', () =>
   withGroup(
     80,
     async (group, leader) => {
@@ -151,7 +151,7 @@ test('no lease in the rest of a term in which leadership was offered', () =>
     { timing: { leaseMs: 500 } },
   ));
 
-test('reads that gave up ask no more', () =>
+test('abandoned reads stop retrying', () =>
   withGroup(82, async (group, _leader, follower) => {
     group.cut(follower.nodeId);
     await group.sleep(3000);
@@ -164,7 +164,74 @@ test('reads that gave up ask no more', () =>
     const before = group.messagesFrom(follower.nodeId);
     group.heal();
     await group.sleep(2000);
-    // Answers to heartbeats and the like.
+    // Only routine traffic remains, such as heartbeat responses.
     expect(group.messagesFrom(follower.nodeId) - before).toBeLessThan(40);
     await follower.awaitReadable(strong, soon);
+  }));
+
+test('a partitioned leader fails the leadership check (ReadIndex) before it steps down', () =>
+  withGroup(83, async (group, leader) => {
+    await leader.awaitReadable(strong, soon);
+    group.cut(leader.nodeId);
+    await expect(leader.awaitReadable(strong, { timeoutMs: 100 })).rejects.toMatchObject(noLeader);
+    expect(leader.status().role).toBe('leader');
+  }));
+
+test('a deposed leader does not serve a stale strong read', () =>
+  withGroup(84, async (group, leader) => {
+    // The stall keeps the old leader from noticing that it has lost its quorum.
+    group.cut(leader.nodeId);
+    group.stall(leader.nodeId, 30_000);
+    await put(await group.leader([1, 2, 3].filter((id) => id !== leader.nodeId)), 'k', 2);
+    expect(leader.status().role).toBe('leader');
+    expect(await get(leader, 'k')).toBe(1);
+    await expect(leader.awaitReadable(strong, { timeoutMs: 100 })).rejects.toMatchObject(noLeader);
+  }));
+
+test('a read is not served by a round that started before it arrived', () =>
+  withGroup(85, async (group, leader, follower) => {
+    group.slowDown(follower.nodeId, 300);
+    await put(leader, 'k', 2);
+    const earlier = follower.awaitReadable(strong, soon);
+    await group.sleep(50);
+    await put(leader, 'k', 3);
+    await follower.awaitReadable(strong, soon);
+    expect(await get(follower, 'k')).toBe(3);
+    await earlier;
+  }));
+
+test.each([strong, { type: 'committed' } as const])(
+  'a $type read waits until the committed entries are applied',
+  (mode) =>
+    withGroup(86, async (group, leader, follower) => {
+      await follower.awaitReadable(strong, soon);
+      group.slowDown(follower.nodeId, 500);
+      await put(leader, 'k', 2);
+      await group.until(() => follower.status().commitIndex === leader.status().commitIndex);
+      expect(await get(follower, 'k')).toBe(1);
+      await follower.awaitReadable(mode, soon);
+      expect(await get(follower, 'k')).toBe(2);
+    }),
+);
+
+test('a membership change ends the lease', () =>
+  withGroup(
+    87,
+    async (group, leader, follower) => {
+      await leader.awaitReadable(strong, soon);
+      await leader.changeMembers({ type: 'remove', nodeId: follower.nodeId });
+      group.cut(leader.nodeId);
+      await expect(leader.awaitReadable(strong, { timeoutMs: 0 })).rejects.toMatchObject(noLeader);
+    },
+    { timing: { leaseMs: 800 } },
+  ));
+
+test('a newly elected leader accepts no writes until it has applied earlier terms', () =>
+  withGroup(88, async (group, leader, follower) => {
+    await follower.awaitReadable(strong, soon);
+    group.slowDown(follower.nodeId, 500);
+    await put(leader, 'k', 2);
+    await leader.transferLeadership(follower.nodeId);
+    await group.until(() => follower.status().role === 'leader');
+    expect(await get(follower, 'k')).toBe(2);
   }));

@@ -4,10 +4,10 @@ import type { ReadState } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { ReadMode, ReadOptions } from './contract.ts';
 
-/** A read that waits; `isOver` once it was given up. */
+/** A waiting read. It is abandoned when it times out or is aborted. */
 interface Waiter {
   readonly resolve: () => void;
-  isOver: boolean;
+  isAbandoned: boolean;
 }
 
 interface Round {
@@ -16,21 +16,32 @@ interface Round {
   readonly timer: TimerHandle;
 }
 
-/** Rounds under way at the same time; further requests wait for the next one. */
+/** The maximum number of concurrent ReadIndex rounds. Further reads queue for the next round. */
 const roundsMax = 4;
 
 /**
- * Finds out when a read may begin. Requests of one turn share one round of ReadIndex; while some are
- * under way others gather for the next. A round has a context of its own, and one that is not answered
- * within an election timeout is begun anew with another, for those who still wait. A round that succeeds
- * tells three things: the
- * index to wait for, since when this replica is known to be current (`bounded` reads), and, on a leader,
- * how long nobody else can lead (the lease, thesis section 6.4.1).
+ * The leadership check for reads: ReadIndex and leader leases (Raft thesis, sections 6.4 and 6.4.1).
+ *
+ * 1. Reads that arrive together are batched into a round, identified by a unique context.
+ * 2. The leader notes its commit index (the read index) and confirms its leadership with a quorum of
+ * heartbeats.
+ * 3. The reads proceed once this replica has applied the read index.
+ *
+ * A round without a response within an election timeout is retried under a new context. Nothing is
+ * persisted, so a
+ * crash only fails the waiting reads. A successful round also refreshes the staleness bound for
+ * `bounded` reads and,
+ * on a leader, extends the lease during which strong reads skip steps 1 and 2. Invariants:
+ *
+ * 1. A read is served only by a round that started after the read arrived.
+ * 2. No read proceeds before its read index is applied.
+ * 3. Leases and staleness bounds count from the start of a round, not from its response.
+ * 4. A lease ends on step-down, leadership transfer, membership change and event loop stall.
  */
 export class Reads {
   readonly #context: ReplicaContext;
   readonly #rounds = new Map<string, Round>();
-  #gathering: Waiter[] = [];
+  #queued: Waiter[] = [];
   #isStarting = false;
   #counter = 0;
   #freshMs = Number.NEGATIVE_INFINITY;
@@ -51,7 +62,7 @@ export class Reads {
       case 'eventual':
         return;
       case 'atLeast':
-        return this.#within(
+        return this.#waitWithTimeout(
           options,
           (waiter) => this.#whenApplied(() => this.#has(mode.timestamp), waiter),
           mode,
@@ -61,20 +72,24 @@ export class Reads {
         const { commitIndex } = state;
         const isReached = (): boolean => machine.applied.index >= commitIndex;
         if (isReached()) return;
-        return this.#within(options, (waiter) => this.#whenApplied(isReached, waiter), mode);
+        return this.#waitWithTimeout(
+          options,
+          (waiter) => this.#whenApplied(isReached, waiter),
+          mode,
+        );
       }
       case 'bounded':
         if (this.#now() - this.#freshMs <= mode.maxLagMs) return;
-        return this.#within(options, (waiter) => this.#round(waiter), mode);
+        return this.#waitWithTimeout(options, (waiter) => this.#round(waiter), mode);
       case 'strong':
         if (this.#readsByLease()) return probe('read by lease');
-        return this.#within(options, (waiter) => this.#round(waiter), mode);
+        return this.#waitWithTimeout(options, (waiter) => this.#round(waiter), mode);
     }
   }
 
-  /** Takes the answers of the core. */
+  /** Handles the core's ReadIndex results. */
   take(states: readonly ReadState[]): void {
-    for (const { index, context } of states) this.#answered(index, keyOf(context));
+    for (const { index, context } of states) this.#completeRound(index, keyOf(context));
   }
 
   applied(): void {
@@ -85,7 +100,7 @@ export class Reads {
     }
   }
 
-  /** To be called when another replica may lead from now on. */
+  /** Ends the lease. Call it whenever another replica may become the leader. */
   endLease(): void {
     this.#leaseEndMs = Number.NEGATIVE_INFINITY;
   }
@@ -105,7 +120,7 @@ export class Reads {
     return this.#context.machine.applied.timestamp >= timestamp;
   }
 
-  /** Looked at in the same turn as the read: a clock that jumped ahead ends the lease. */
+  /** Checks the lease synchronously with the read, so that a clock that jumped ahead ends the lease. */
   #readsByLease(): boolean {
     const { state, machine } = this.#context;
     const index = state.leaseIndex;
@@ -113,10 +128,10 @@ export class Reads {
   }
 
   #round(waiter: Waiter): void {
-    this.#gathering.push(waiter);
+    this.#queued.push(waiter);
     if (this.#isStarting) return;
     this.#isStarting = true;
-    // Further requests of this turn join the same round.
+    // Reads that arrive before this microtask runs join the same round.
     void Promise.resolve().then(() => {
       this.#isStarting = false;
       this.#start();
@@ -125,8 +140,8 @@ export class Reads {
 
   #start(): void {
     if (this.#isClosed || this.#rounds.size >= roundsMax) return;
-    const waiters = this.#gathering.filter(({ isOver }) => !isOver);
-    this.#gathering = [];
+    const waiters = this.#queued.filter(({ isAbandoned }) => !isAbandoned);
+    this.#queued = [];
     if (waiters.length === 0) return;
     const { env, timing, log, step } = this.#context;
     const out = new ByteWriter(24);
@@ -135,16 +150,16 @@ export class Reads {
     const context = out.subarray();
     const key = keyOf(context);
     const timer = env.timers.after(timing.electionMs, () => {
-      probe('read round begun anew');
+      probe('read round retried');
       this.#rounds.delete(key);
-      this.#gathering.push(...waiters);
+      this.#queued.push(...waiters);
       this.#start();
     });
     this.#rounds.set(key, { startMs: this.#now(), waiters, timer });
     step((core) => core.readIndex(context));
   }
 
-  #answered(index: number, key: string): void {
+  #completeRound(index: number, key: string): void {
     const round = this.#rounds.get(key);
     if (round === undefined) return;
     this.#rounds.delete(key);
@@ -166,13 +181,13 @@ export class Reads {
   #whenApplied(isReached: () => boolean, waiter: Waiter): void {
     if (isReached()) return waiter.resolve();
     this.#appliedWaiters.add({
-      isReached: () => waiter.isOver || isReached(),
+      isReached: () => waiter.isAbandoned || isReached(),
       resolve: waiter.resolve,
     });
   }
 
-  /** Resolves when `begin` lets the waiter go; rejects when the time is over. */
-  async #within(
+  /** Resolves when the waiter passed to `begin` is resolved. Rejects on timeout or abort. */
+  async #waitWithTimeout(
     options: ReadOptions,
     begin: (waiter: Waiter) => void,
     mode: ReadMode,
@@ -182,12 +197,12 @@ export class Reads {
     signal?.throwIfAborted();
     let stop = (): void => {};
     const waiting = new Promise<void>((resolve, reject) => {
-      const waiter: Waiter = { resolve, isOver: false };
+      const waiter: Waiter = { resolve, isAbandoned: false };
       const timer = timers.after(timeoutMs, () => reject(notReadable(mode, timeoutMs)));
       const aborted = (): void => reject(signal?.reason as Error);
       signal?.addEventListener('abort', aborted, { once: true });
       stop = () => {
-        waiter.isOver = true;
+        waiter.isAbandoned = true;
         timer.cancel();
         signal?.removeEventListener('abort', aborted);
       };
@@ -208,7 +223,7 @@ function keyOf(context: Uint8Array | undefined): string {
 function notReadable(mode: ReadMode, timeoutMs: number): Error {
   const what =
     mode.type === 'atLeast' || mode.type === 'committed'
-      ? 'a commit that the read needs was not applied here'
-      : 'no leader confirmed what is current';
+      ? 'this replica did not apply a commit that the read needs'
+      : 'no leader confirmed the read';
   return themisError('NO_LEADER', { message: `${what} within ${Math.round(timeoutMs)} ms` });
 }

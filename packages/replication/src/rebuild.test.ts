@@ -10,7 +10,10 @@ import type { PendingInstall, ReplicaState } from './state-record.ts';
 
 const confState = votersOnly([1, 2, 3]);
 
-/** Replica 1, whose log begins behind entry 7, asks peers that have applied so much, or nothing to give. */
+/**
+ * Rebuilds replica 1, whose log starts after entry 7, from peers with the given applied indexes or no
+ * snapshot.
+ */
 async function rebuild(
   indexes: ReadonlyMap<number, number>,
   env: SimEnv = makeSimEnv(1),
@@ -44,13 +47,13 @@ async function rebuild(
   return { installing, asked };
 }
 
-test('a state that the log follows is taken from the first peer that has one', async () => {
+test('the first snapshot that the log can continue from is used', async () => {
   const { installing, asked } = await rebuild(new Map([[3, 7]]));
   expect(asked).toEqual([2, 3]);
   expect(installing).toEqual({ index: 7, term: 2, confState, file: 'snapshots/1-rebuild' });
 });
 
-test('a state that ends before the log begins is of no use', async () => {
+test('a snapshot older than the start of the log is rejected', async () => {
   const indexes = new Map([
     [2, 6],
     [3, 9],
@@ -60,7 +63,7 @@ test('a state that ends before the log begins is of no use', async () => {
   expect(installing?.index).toBe(9);
 });
 
-test('a disk that fails is not taken for a peer that does', async () => {
+test('a local disk failure is not treated as a peer failure', async () => {
   const env = makeSimEnv(2);
   env.disk.fail({ operation: 'datasync', code: 'DISK_IO', nth: 1 });
   await expect(rebuild(new Map([[2, 9]]), env)).rejects.toMatchObject({ code: 'DISK_IO' });

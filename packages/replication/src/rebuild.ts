@@ -7,21 +7,21 @@ import type { ReplicaLog } from './replica-log.ts';
 const pauseMs = 500;
 
 /**
- * Fetches the state of a replica whose engine is damaged or gone while its log and votes are whole. It comes
- * from any peer, before the replica takes part in anything. A state that ends before the log begins is
- * useless; one that ends behind the log replaces it.
+ * Fetches a snapshot for a replica whose engine is corrupt or lost but whose log and votes are intact.
+ * Any peer can serve it, and the replica does not join the group until it is done. A snapshot older than
+ * the start of the log is rejected. One that is newer than the end of the log replaces the log.
  */
-export async function fetchState(parts: {
+export async function fetchState(deps: {
   readonly env: Env;
   readonly log: ReplicaLog;
   readonly shard: number;
   readonly transport: RaftTransport;
-  /** Numbers of nodes. */
+  /** The ids of the nodes to try. */
   readonly sources: readonly number[];
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
-  const { env, log, shard, transport, sources } = parts;
-  const signal = parts.signal ?? new AbortController().signal;
+  const { env, log, shard, transport, sources } = deps;
+  const signal = deps.signal ?? new AbortController().signal;
   if (sources.length === 0)
     throw themisError('DATA_CORRUPT', { message: 'the only copy of the data is damaged' });
   for (let attempt = 0; ; attempt++) {
@@ -30,14 +30,17 @@ export async function fetchState(parts: {
     try {
       const incoming = new IncomingSnapshot(env, { shard, id: undefined });
       const { index, term, confState } = await incoming.fetch(transport, from, signal);
-      // A node that is no member of the group has a state, too, in which nothing is applied.
+      // A node outside the group serves an empty snapshot at index 0.
       if (index > 0 && index >= log.cache.before.index) {
         await log.saveState({ installing: { index, term, confState, file: incoming.file } });
         return;
       }
     } catch (error) {
       if (hasCode(error, 'STORE_FAILED', 'DISK_IO')) throw error;
-      env.log.write('warn', 'a peer did not give its state', { from, error: String(error) });
+      env.log.write('warn', 'could not fetch the state from a peer', {
+        from,
+        error: String(error),
+      });
     }
     await env.timers.sleep(pauseMs, signal);
   }

@@ -52,7 +52,7 @@ async function withFullDisk(
   });
 }
 
-test('old states are kept while a newer one finds no space', async () => {
+test('old state records are kept while a newer one waits for space', async () => {
   const isFull = (index: number): boolean => index > 64;
   const { before, after } = await withFullDisk(isFull, async (log, env) => {
     for (let term = 1; term <= 62; term++) await log.append([], { term, vote: 1 });
@@ -64,7 +64,7 @@ test('old states are kept while a newer one finds no space', async () => {
   expect(after.state).toMatchObject({ incarnation: before.state.incarnation, term: 63, vote: 2 });
 });
 
-test('what waited for space does not come behind a later vote', async () => {
+test('a state record that waited for space is not written after a later vote', async () => {
   let refused = 0;
   const isFull = (index: number): boolean => index === 2 && refused++ === 0;
   const { after } = await withFullDisk(isFull, async (log) => {

@@ -10,52 +10,55 @@ import {
   type Storage,
   type Unavailable,
 } from '@themisdb/raft';
-import { recordKind, RecordReader, type AppliedPlace } from '@themisdb/storage';
+import { entryDataOf, entryRecordKind, type AppliedPosition } from '@themisdb/storage';
 import type { Wal, WalRecord } from '@themisdb/wal';
 import { EntryCache } from './entry-cache.ts';
 import type { LoggedGroups } from './log-reader.ts';
 import { decodeState, encodeState, type KnownPeer, type ReplicaState } from './state-record.ts';
 
-/** Kinds of log records beyond those of the store. */
+/** WAL record kinds in addition to those of the store. */
 const kind = { confChange: 16, confChangeV2: 17, state: 18 } as const;
-/** Records of a group of its own, so that entries keep their indexes. */
+/**
+ * State records use a separate WAL group, so that WAL indexes equal Raft indexes in the shard's own
+ * group.
+ */
 const stateGroupOf = (shard: number): number => (shard | 0x8000_0000) >>> 0;
-/** The groups of the node's log in which a replica of that shard has its records. */
+/** Returns the WAL groups that hold the records of a shard's replica. */
 export const logGroupsOf = (shard: number): readonly number[] => [shard, stateGroupOf(shard)];
 const stateRecordsMax = 64;
 const retryMs = 200;
-/** Payload of one append to the log; more is split. */
+/** The maximum payload of one WAL append. Larger writes are split. */
 const appendBytesMax: number = 128 * 1024 * 1024;
 
 export interface ReplicaLogOptions {
   readonly env: Env;
   readonly wal: Wal;
-  /** What the log holds of `logGroupsOf(shard)`. */
+  /** The WAL's records for `logGroupsOf(shard)`. */
   readonly logged: LoggedGroups;
   readonly shard: number;
   readonly nodeId: number;
-  /** The id of the replica if the log is new: that of a first member, or 0 for one that is to be added. */
+  /** The replica id to use if the log is new: the node id for an initial voter, otherwise 0. */
   readonly firstReplicaId: number;
-  /** How far the engine is, when it is asked. */
-  readonly applied: () => AppliedPlace;
-  /** Likewise: who is a member as of the applied place. */
+  /** Returns the engine's current applied position. */
+  readonly applied: () => AppliedPosition;
+  /** Returns the membership as of the applied position. */
   readonly confState: () => ConfState;
-  /** The engine holds nothing of use: it will be fetched, and the log goes on from there. */
+  /** Whether the engine is empty and its state will be fetched from a peer. */
   readonly isRebuilding: boolean;
-  /** The state to send to another replica; undefined while it is being made. */
+  /** Returns the snapshot to send to a peer, or undefined while it is being prepared. */
   readonly snapshot: () => Snapshot | undefined;
 }
 
 /**
- * The log of one replica: what the core reads (`Storage`), in memory, and what makes it durable, in the
- * log all replicas of this node share.
+ * The Raft log of one replica. The core reads it from memory (`Storage`), and it is persisted in the WAL
+ * that all replicas of the node share.
  */
 export class ReplicaLog implements Storage {
   readonly #options: ReplicaLogOptions;
   readonly cache: EntryCache;
   #state: ReplicaState;
   #stateIndex: number;
-  /** Index of the newest state record that is written. */
+  /** The index of the newest durable state record. */
   #writtenState = 0;
   #stateRecords = 0;
   #lastWrite: Promise<void> = Promise.resolve();
@@ -63,15 +66,18 @@ export class ReplicaLog implements Storage {
 
   private constructor(
     options: ReplicaLogOptions,
-    parts: { cache: EntryCache; state: ReplicaState; stateIndex: number },
+    deps: { cache: EntryCache; state: ReplicaState; stateIndex: number },
   ) {
     this.#options = options;
-    this.cache = parts.cache;
-    this.#state = parts.state;
-    this.#stateIndex = parts.stateIndex;
+    this.cache = deps.cache;
+    this.#state = deps.state;
+    this.#stateIndex = deps.stateIndex;
   }
 
-  /** LOG_CORRUPT; CONFIG_INVALID when the log belongs to another replica. */
+  /**
+   * @throws LOG_CORRUPT if the log does not match the engine, CONFIG_INVALID if it belongs to another
+   * node.
+   */
   static async open(options: ReplicaLogOptions): Promise<ReplicaLog> {
     const { logged, shard, env, nodeId } = options;
     const applied = options.applied();
@@ -82,12 +88,12 @@ export class ReplicaLog implements Storage {
         message: `the data belongs to node ${found.state.nodeId}; configured is node ${nodeId}`,
       });
     const isWithoutState = options.isRebuilding || found?.state.installing !== undefined;
-    const cache = isWithoutState ? looseCache(entries) : cacheOf(entries, applied);
+    const cache = isWithoutState ? uncheckedCache(entries) : cacheOf(entries, applied);
     const state = found?.state ?? {
       nodeId,
       replicaId: options.firstReplicaId,
       incarnation: env.random.u32() * 0x1_0000 + (env.random.u32() & 0xffff),
-      // A log from before there were replicas: its entries were all of term 1.
+      // A log written before replication existed has no state record, and all its entries have term 1.
       term: entries.at(-1)?.term ?? applied.term,
       vote: 0,
       installing: undefined,
@@ -107,9 +113,9 @@ export class ReplicaLog implements Storage {
 
   initialState(): { hardState: HardState; confState: ConfState } {
     const { term, vote } = this.#state;
-    // What was applied was committed; the commit index itself is not worth a write of its own.
+    // The commit index is not persisted. Applied entries are known to be committed.
     const known = Math.max(this.#options.applied().index, this.cache.before.index);
-    // A change of members that was in force counts too.
+    // So is a membership change that was applied before the restart.
     const commit = Math.max(known, Math.min(this.#state.changedAt, this.cache.lastIndex));
     return { hardState: { term, vote, commit }, confState: this.#options.confState() };
   }
@@ -137,15 +143,15 @@ export class ReplicaLog implements Storage {
   // Called by the replica.
 
   /**
-   * Makes runs of entries and the hard state durable, waiting for space where there is none. A run may
-   * replace the end of one before it.
+   * Persists runs of entries and the hard state, waiting if the disk is full. A run may overwrite the
+   * tail of an earlier one.
    */
   async append(
     runs: readonly (readonly Entry[])[],
     hardState: { readonly term: number; readonly vote: number } | undefined,
   ): Promise<void> {
     const records: WalRecord[] = [];
-    // The state goes first: after a crash there must be no entry of a term that the state does not know.
+    // Write the hard state first, so that after a crash no entry has a term newer than the stored term.
     if (hardState !== undefined && this.#isNew(hardState))
       records.push(this.#stateRecord({ ...this.#state, ...hardState }));
     for (const run of runs) for (const entry of run) records.push(this.#entryRecord(entry));
@@ -159,8 +165,8 @@ export class ReplicaLog implements Storage {
   }
 
   /**
-   * A snapshot up to `before` has taken the place of the entries up to there. Those behind it stay if
-   * they follow it: they may have been acknowledged. None follow a state in which nothing was applied.
+   * Drops the entries covered by a snapshot at `before`. Later entries are kept if the log matches the
+   * snapshot, because they may have been acknowledged. An empty snapshot (index 0) drops all entries.
    */
   async startFrom(before: { readonly index: number; readonly term: number }): Promise<void> {
     const { wal, shard } = this.#options;
@@ -174,7 +180,7 @@ export class ReplicaLog implements Storage {
     this.cache.restart(before);
   }
 
-  /** Entries below `index` are needed neither by the engine nor by a peer. */
+  /** Truncates the entries below `index`, which neither the engine nor a peer may still need. */
   async truncateBefore(index: number): Promise<void> {
     const { wal, shard } = this.#options;
     const bounds = wal.bounds(shard);
@@ -185,7 +191,7 @@ export class ReplicaLog implements Storage {
     return this.#isGivenUp;
   }
 
-  /** The replica closes: a full disk is not waited for any more. */
+  /** Stops waiting for disk space, because the replica is closing. */
   giveUp(): void {
     this.#isGivenUp = true;
   }
@@ -213,17 +219,20 @@ export class ReplicaLog implements Storage {
       return { group, index, term, kind: kind.confChange, payload };
     if (type === EntryType.ConfChangeV2)
       return { group, index, term, kind: kind.confChangeV2, payload };
-    return { group, index, term, kind: recordKind.entry, payload };
+    return { group, index, term, kind: entryRecordKind, payload };
   }
 
   async #trimState(): Promise<void> {
     if (this.#stateRecords < stateRecordsMax) return;
     this.#stateRecords = 0;
-    // Newer records may be under way and fail, so only a written one makes older ones superfluous.
+    // Newer records may be in flight and could fail, so truncate only up to the newest durable one.
     await this.#options.wal.truncateBefore(stateGroupOf(this.#options.shard), this.#writtenState);
   }
 
-  /** Writes in the order of calls: a state that waits for space must not come behind a newer one. */
+  /**
+   * Serializes writes, so that a state record waiting for disk space cannot be written after a newer
+   * one.
+   */
   #write(records: readonly WalRecord[]): Promise<void> {
     const written = this.#lastWrite.then(() => this.#writeNow(records));
     this.#lastWrite = written.catch(() => undefined);
@@ -237,7 +246,10 @@ export class ReplicaLog implements Storage {
     if (last !== undefined) this.#writtenState = last.index;
   }
 
-  /** Waits while the disk is full: entries that a leader has taken cannot be refused any more. */
+  /**
+   * Retries while the disk is full, because entries that a leader has accepted can no longer be
+   * rejected.
+   */
   async #writePortion(records: readonly WalRecord[]): Promise<void> {
     const { env, wal } = this.#options;
     for (let isFirst = true; ; isFirst = false) {
@@ -266,11 +278,10 @@ function stateIn(
 }
 
 function entriesIn(records: readonly WalRecord[]): Entry[] {
-  const reader = new RecordReader();
-  return records.map((record) => entryOf(record, reader));
+  return records.map(entryOf);
 }
 
-function entryOf(record: WalRecord, reader: RecordReader): Entry {
+function entryOf(record: WalRecord): Entry {
   const { index, term, payload } = record;
   if (record.kind === kind.confChange)
     return { index, term, type: EntryType.ConfChange, data: payload };
@@ -278,11 +289,11 @@ function entryOf(record: WalRecord, reader: RecordReader): Entry {
     const data = payload.length === 0 ? undefined : payload;
     return { index, term, type: EntryType.ConfChangeV2, data };
   }
-  return { index, term, type: undefined, data: reader.data(record) };
+  return { index, term, type: undefined, data: entryDataOf(record) };
 }
 
-/** The first record that is kept serves only to tell the term before the second. */
-function cacheOf(entries: readonly Entry[], applied: AppliedPlace): EntryCache {
+/** If the first retained record is already applied, it only supplies the term that precedes the second. */
+function cacheOf(entries: readonly Entry[], applied: AppliedPosition): EntryCache {
   const first = entries[0];
   const last = entries.at(-1);
   if (first === undefined || last === undefined)
@@ -292,14 +303,14 @@ function cacheOf(entries: readonly Entry[], applied: AppliedPlace): EntryCache {
       message: `the engine has applied the log up to index ${applied.index}, but the log holds ${first.index} to ${last.index}: they do not belong together`,
       details: { applied: applied.index, first: first.index, last: last.index },
     });
-  const startsBehind = first.index === applied.index + 1;
-  const cache = new EntryCache(startsBehind ? applied : first);
-  cache.append(startsBehind ? entries : entries.slice(1));
+  const startsAfterApplied = first.index === applied.index + 1;
+  const cache = new EntryCache(startsAfterApplied ? applied : first);
+  cache.append(startsAfterApplied ? entries : entries.slice(1));
   return cache;
 }
 
-/** A cache for entries whose state is still to be fetched. */
-function looseCache(entries: readonly Entry[]): EntryCache {
+/** Builds a cache without checking it against the engine, whose state has yet to be fetched. */
+function uncheckedCache(entries: readonly Entry[]): EntryCache {
   const [first, ...rest] = entries;
   const cache = new EntryCache(first ?? { index: 0, term: 0 });
   cache.append(rest);

@@ -4,7 +4,7 @@ import { verify } from '@themisdb/storage';
 import { expectEqual, get, put, soon, strong } from './testing/group-use.ts';
 import { SimGroup } from './testing/sim-group.ts';
 
-test('a replica alone leads at once and keeps what it acknowledged over power cuts', async () => {
+test('a sole member leads immediately and keeps acknowledged writes across power failures', async () => {
   const group = new SimGroup(1);
   await group.run(async () => {
     await group.open(1, [1]);
@@ -24,7 +24,7 @@ test('a replica alone leads at once and keeps what it acknowledged over power cu
   });
 });
 
-test('three replicas come to hold the same; any of them reads strongly', async () => {
+test('three replicas converge, and each serves strong reads', async () => {
   const group = new SimGroup(2);
   await group.run(async () => {
     await group.start([1, 2, 3]);
@@ -92,9 +92,9 @@ test.each([11, 12, 13])(
       const { prng } = group.member(1).env;
       const acknowledged = new Map<string, number>();
       const attempted = new Map<string, number>();
-      let isOver = false;
+      let isAbandoned = false;
       const writer = async (w: number): Promise<void> => {
-        for (let n = 1; !isOver; n++) {
+        for (let n = 1; !isAbandoned; n++) {
           const key = `w${w}`;
           attempted.set(key, n);
           const replica = group.members.get(prng.pick(ids))?.replica;
@@ -126,7 +126,7 @@ test.each([11, 12, 13])(
           group.heal();
         }
       }
-      isOver = true;
+      isAbandoned = true;
       await Promise.all(writers);
       const leader = await group.leader();
       for (const [key, n] of acknowledged) {
@@ -140,9 +140,9 @@ test.each([11, 12, 13])(
   },
 );
 
-// Found by power cuts of a whole cluster: a leader that had not applied its log yet answered from what
-// its engine happened to hold, and said that a collection does not exist.
-test('an elected replica is no leader before it has applied what was committed', async () => {
+// Found by cluster-wide power failures: a leader that had not yet applied its log served reads from a
+// stale engine, and reported that a collection did not exist.
+test('an elected replica is not the leader until it has applied all earlier commits', async () => {
   const group = new SimGroup(5);
   await group.run(async () => {
     await group.start([1, 2, 3]);

@@ -37,13 +37,13 @@ import { statusOf } from './status.ts';
 export interface Budgets {
   /** For entries that peers may still need. */
   readonly logCache: MemoryBudget;
-  /** For commands that are proposed and not applied. */
+  /** For commands that are proposed but not yet applied. */
   readonly pending: MemoryBudget;
-  /** For records that scans have read. */
+  /** For the page cache. */
   readonly pages: MemoryBudget;
 }
 
-export interface ReplicaParts extends Pick<
+export interface ReplicaDeps extends Pick<
   ReplicaContext,
   'env' | 'shard' | 'nodeId' | 'timing' | 'transport' | 'machine' | 'log' | 'outgoing'
 > {
@@ -57,29 +57,37 @@ export interface ReplicaParts extends Pick<
 }
 
 const memberChangeTimeoutMs = 120_000;
-/** The core's id while no group has given this replica one. No message is sent or taken under it. */
+/** The core's placeholder id until a group assigns one. No message is sent or accepted under it. */
 const idUntilAdded: number = 2 ** 50;
 
 /**
- * One replica of one shard: puts its parts together, and begins and ends them. `CoreLoop` tells what
- * happens when something comes in.
+ * One Raft replica of one shard. This class wires the components together, and starts and stops them.
  *
- * Numbered promises, cited by the tests:
- * 1. Nothing is acknowledged or voted that is not durable.
- * 2. The store applies what is committed and stored here, each entry once, in order.
- * 3. The store is told to lead only when everything before the term's first entry is applied.
- * 4. A snapshot takes the place of the state only when all of it is here and checked; a crash in between
- *    is taken up where it was.
- * 5. After an error that cannot be judged the replica stops, and says why; it never goes on.
+ * A write is proposed (`Proposals`), appended to the WAL and sent to the followers (`CoreLoop`), and
+ * applied to the
+ * store (`Applier`). Its commit point is when a quorum has synced the entry in the leader's term. If the
+ * leader crashes
+ * before that, the next leader may keep or discard the entry, so the outcome is unknown to the client.
+ * After the commit
+ * point every future leader has the entry, and a restarted replica replays it from the engine's applied
+ * index.
+ *
+ * Invariants, which the tests cite by number:
+ * 1. No acknowledgement or vote is sent before it is durable.
+ * 2. The store applies each entry exactly once, in order, after it is committed and locally durable.
+ * 3. The store accepts writes only after every entry before the leader's term is applied.
+ * 4. A snapshot replaces the state only when it is complete and verified. A crashed installation is
+ * resumed.
+ * 5. After an unexpected error the replica stops and reports the cause.
  */
 export class RaftReplica implements Replica {
   readonly nodeId: number;
   readonly store: Store;
-  /** The log as the store sees it. */
+  /** The store's interface to the Raft log. */
   readonly proposals: Proposals;
-  /** The replica alone writes to it. */
+  /** Mutable only within this class. */
   readonly #context: { -readonly [Part in keyof ReplicaContext]: ReplicaContext[Part] };
-  readonly #parts: ReplicaParts;
+  readonly #deps: ReplicaDeps;
   readonly #reads: Reads;
   readonly #roles: Roles;
   readonly #handover: Handover;
@@ -94,24 +102,24 @@ export class RaftReplica implements Replica {
   #isClosing = false;
   #isClosed = false;
 
-  constructor(parts: ReplicaParts) {
-    this.#parts = parts;
-    this.nodeId = parts.nodeId;
-    this.store = parts.store;
+  constructor(deps: ReplicaDeps) {
+    this.#deps = deps;
+    this.nodeId = deps.nodeId;
+    this.store = deps.store;
     const context = (this.#context = this.#makeContext());
     const sentSnapshots = new SentSnapshots(context);
-    const { logCache, pending } = parts.budgets;
+    const { logCache, pending } = deps.budgets;
     const retained = new RetainedEntries(context, sentSnapshots, logCache);
     this.#retained = retained;
     this.#pending = new PendingBytes(pending);
     this.#reads = new Reads(context);
-    this.proposals = new Proposals(context, { wal: parts.wal, retained, pending: this.#pending });
+    this.proposals = new Proposals(context, { wal: deps.wal, retained, pending: this.#pending });
     this.#roles = new Roles(context, { reads: this.#reads, proposals: this.proposals });
-    context.group.onChange = () => this.#roles.tellListeners();
+    context.group.onChange = () => this.#roles.notifyListeners();
     this.#handover = new Handover(context, this.#reads);
     const applier = new Applier(context, this.#reads);
     this.#members = new Members(context, {
-      forceSnapshot: () => applier.cutFirstEntries(),
+      forceSnapshot: () => applier.compactInitialEntries(),
       transferLeadership: () => this.transferLeadership(),
     });
     this.#peers = new Peers(context);
@@ -132,9 +140,9 @@ export class RaftReplica implements Replica {
     });
   }
 
-  /** A group of one leads when this resolves. */
+  /** Starts the replica. A sole member is the leader when this resolves. */
   async start(): Promise<void> {
-    const { machine, env } = this.#parts;
+    const { machine, env } = this.#deps;
     machine.attach(this.proposals);
     if (!this.isAlone) return;
     this.#loop.step((core) => void core.campaign());
@@ -154,7 +162,7 @@ export class RaftReplica implements Replica {
 
   async awaitReadable(mode: ReadMode, options: ReadOptions): Promise<void> {
     this.#mustRun();
-    // Nobody else can have committed anything.
+    // A sole member needs no leadership check, because no other replica can commit.
     if (mode.type === 'strong' && this.#context.state.isLeading && this.isAlone) return;
     await this.#reads.await(mode, options);
     this.#mustRun();
@@ -194,21 +202,24 @@ export class RaftReplica implements Replica {
       this.#roles.endCommits();
     }
     this.#isClosing = true;
-    this.#parts.log.giveUp();
-    await this.#parts.store.close();
+    this.#deps.log.giveUp();
+    await this.#deps.store.close();
     this.#isClosed = this.#context.isStopped = true;
     this.#fetching.close();
     this.#reads.close();
-    this.#parts.outgoing.close();
+    this.#deps.outgoing.close();
     await this.#loop.idle();
     this.#retained.close();
     this.#pending.close();
-    this.#parts.onClosed();
+    this.#deps.onClosed();
   }
 
   // Called by `NodeReplicas`.
 
-  /** One unit of the core's time. `hasStalled`: the node's event loop stood still before it. */
+  /**
+   * Advances the core's logical clock by one tick. `hasStalled` means that the event loop was blocked
+   * before it.
+   */
   tick(nowMs: number, hasStalled: boolean): void {
     if (this.#context.isStopped) return;
     if (hasStalled) this.#reads.endLease();
@@ -219,7 +230,7 @@ export class RaftReplica implements Replica {
     });
   }
 
-  /** Whether the group has elected this replica, as far as it knows. */
+  /** Whether this replica believes that it is the elected leader. */
   get isElected(): boolean {
     return this.#context.state.leading !== undefined;
   }
@@ -234,9 +245,10 @@ export class RaftReplica implements Replica {
   }
 
   /**
-   * The connection to that node broke. If its replica leads, it is likely to be gone. Campaigning is safe
-   * at any time, and a peer that still hears the leader refuses; so one of those who do not need not wait
-   * for its timeout. Not with leases: what broke may be the connection alone, and all have promised to wait.
+   * Handles a broken connection. If the peer was the leader it has probably crashed, so this replica
+   * campaigns without waiting for the election timeout. That is safe, because peers that still hear from
+   * the leader reject the pre-vote. With leases it is not safe: the leader may be alive, and its lease
+   * relies on followers waiting out the timeout.
    */
   peerDown(node: number): void {
     const { env, timing, group, state } = this.#context;
@@ -255,21 +267,21 @@ export class RaftReplica implements Replica {
     });
   }
 
-  /** SNAPSHOT_GONE. */
+  /** @throws SNAPSHOT_GONE if the snapshot was released or the replica has stopped. */
   serveSnapshot(request: SnapshotRequest, signal: AbortSignal): AsyncIterable<Uint8Array> {
     if (this.#context.isStopped)
       throw themisError('SNAPSHOT_GONE', { message: 'this replica has stopped' });
-    return this.#parts.outgoing.serve(request, signal);
+    return this.#deps.outgoing.serve(request, signal);
   }
 
-  // Its own.
+  // Internals.
 
   #makeContext(): ReplicaContext {
-    const { env, log, timing, membership } = this.#parts;
+    const { env, log, timing, membership } = this.#deps;
     const group = new Group({ clock: env.clock, log, membership, silenceMs: timing.electionMs });
     const core = this.#makeCore();
     return {
-      ...this.#parts,
+      ...this.#deps,
       group,
       state: new CoreState(core.basicStatus(), log.lastIndex()),
       core,
@@ -282,15 +294,15 @@ export class RaftReplica implements Replica {
   }
 
   #makeCore(): RawNode {
-    const { core, log, machine } = this.#parts;
+    const { core, log, machine } = this.#deps;
     const id = log.state.replicaId || idUntilAdded;
     return new RawNode({ ...core, id, applied: machine.applied.index });
   }
 
   /**
-   * The group has removed this node's replica and added the node anew, or adds it for the first time. The
-   * state and log that are here are as good a start as any: a new replica may have been sent them. Under
-   * its new id it has not voted.
+   * Adopts the replica id that the group assigned when it added this node. Any existing state and log
+   * are kept, because a new replica could have received the same data. The vote is reset, because the
+   * new id has not voted.
    */
   async #becomeReplica(id: number): Promise<void> {
     if (this.#isRenewing) return;
@@ -300,7 +312,7 @@ export class RaftReplica implements Replica {
     env.log.write('info', 'the group has a new replica on this node', { shard, id, before });
   }
 
-  /** Changes what log and state say of this replica, and begins anew with that. */
+  /** Pauses the Ready loop, runs `change` on the persistent state, and restarts with a new core. */
   async #renew(change: () => Promise<void>): Promise<void> {
     this.#isRenewing = true;
     const { log, group, state, machine } = this.#context;
@@ -312,14 +324,15 @@ export class RaftReplica implements Replica {
     const { membership } = machine;
     group.set(membership === undefined ? group.membership : decodeMembership(membership));
     this.#roles.follow();
-    this.#roles.tellListeners();
+    this.#roles.notifyListeners();
     this.#isRenewing = false;
     this.#loop.resume();
   }
 
   /**
-   * The core proposes that by itself, but only once, with what is applied next: not while leadership is
-   * being handed over, and not again where nothing is written.
+   * Proposes leaving a joint configuration that has lasted an election timeout. The core proposes this
+   * automatically, but only when it applies entries: a proposal dropped during a leadership transfer is
+   * never retried in an idle group.
    */
   #leaveJointMembers(core: RawNode, nowMs: number): void {
     const { group, state, timing } = this.#context;
@@ -335,21 +348,21 @@ export class RaftReplica implements Replica {
     this.#context.isStopped = true;
     this.#context.state.leading = undefined;
     this.#logFailure(cause);
-    this.#parts.machine.fail(cause);
+    this.#deps.machine.fail(cause);
     this.proposals.giveUp();
     this.#reads.close();
-    this.#roles.tellListeners();
+    this.#roles.notifyListeners();
   }
 
   #logFailure(cause: unknown): void {
-    const { env, shard } = this.#parts;
-    const isDefect = cause instanceof InvariantError;
-    if (this.#isClosing && !isDefect) {
-      const message = 'closing without what waits for the disk; it is done at the next start';
+    const { env, shard } = this.#deps;
+    const isBug = cause instanceof InvariantError;
+    if (this.#isClosing && !isBug) {
+      const message = 'closing with disk writes pending; they will be completed at the next start';
       return env.log.write('warn', message, { shard, reason: String(cause) });
     }
     const error = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
-    env.log.write('error', 'the replica stopped', { shard, isDefect, error });
+    env.log.write('error', 'the replica stopped', { shard, isBug, error });
   }
 
   #mustRun(): void {

@@ -2,10 +2,10 @@ import type { MemoryBudget } from '@themisdb/base';
 import type { ReplicaContext } from './context.ts';
 import type { SentSnapshots } from './sent-snapshots.ts';
 
-/** How much more is kept in memory while a peer fetches and installs a snapshot. */
+/** The factor by which the cache may exceed its budget while a peer fetches and installs a snapshot. */
 const snapshotFactor = 4;
 
-/** Decides which entries stay in memory, for peers that are behind. */
+/** Decides which entries stay in memory for lagging peers. */
 export class RetainedEntries {
   readonly #context: Pick<ReplicaContext, 'log' | 'machine' | 'group'>;
   readonly #sent: Pick<SentSnapshots, 'lowestIndex'>;
@@ -25,12 +25,12 @@ export class RetainedEntries {
   shrink(): void {
     const { log, machine, group } = this.#context;
     const { cache } = log;
-    // Entries stay until they are stored here and the store has them.
+    // Entries stay cached until they are both durable and applied.
     const to = Math.min(machine.applied.index, cache.lastIndex);
     if (group.isAlone) return cache.compact(to);
     const bytesMax = this.#budget.bytesFor(cache);
     if (cache.bytes <= bytesMax) return;
-    // A peer that gets a snapshot needs the entries behind it.
+    // A peer that is receiving a snapshot will need the entries that follow it.
     cache.shrink(Math.min(to, this.#sent.lowestIndex), bytesMax);
     cache.shrink(to, snapshotFactor * bytesMax);
   }

@@ -4,7 +4,7 @@ import type { ReplicaContext } from './context.ts';
 import type { Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
 
-/** What changes when this replica begins or ceases to lead, or hears of another leader. */
+/** Handles role transitions: becoming the leader, stepping down, and learning of a new leader. */
 export class Roles {
   readonly #context: ReplicaContext;
   readonly #reads: Reads;
@@ -13,11 +13,11 @@ export class Roles {
 
   constructor(
     context: ReplicaContext,
-    parts: { readonly reads: Reads; readonly proposals: Proposals },
+    deps: { readonly reads: Reads; readonly proposals: Proposals },
   ) {
     this.#context = context;
-    this.#reads = parts.reads;
-    this.#proposals = parts.proposals;
+    this.#reads = deps.reads;
+    this.#proposals = deps.proposals;
   }
 
   onChange(listener: () => void): () => void {
@@ -25,11 +25,11 @@ export class Roles {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Takes role, term and commit index over from the core. */
+  /** Copies the role, term and commit index from a `Ready`. */
   take({ softState, hardState }: Pick<Ready, 'softState' | 'hardState'>): void {
     const { state } = this.#context;
-    // The role first: entries that our own term had not committed may be another leader's by now, and
-    // must not count as committed by the new commit index.
+    // Update the role first. A new leader may have overwritten our uncommitted entries, and the new
+    // commit index must not make those proposals look committed.
     const term = hardState?.term ?? state.term;
     if (softState !== undefined) this.#changed(softState, term);
     const ledTerm = state.leading?.term ?? term;
@@ -40,26 +40,26 @@ export class Roles {
   }
 
   /**
-   * Tells the store to lead once everything before the term's first entry is applied (promise 3 of
-   * `replica.ts`). To be called whenever something was applied.
+   * Lets the store accept writes once every entry before this term is applied (invariant 3 in
+   * `replica.ts`). Call it after each apply.
    */
-  tellStore(): void {
+  enableWrites(): void {
     const { state, machine, fail } = this.#context;
     const { leading } = state;
-    if (leading === undefined || leading.isTold || machine.applied.index < leading.index) return;
-    leading.isTold = true;
-    this.tellListeners();
+    if (leading === undefined || leading.isReady || machine.applied.index < leading.index) return;
+    leading.isReady = true;
+    this.notifyListeners();
     machine.lead(state.term).catch((error: unknown) => fail(error));
   }
 
-  /** Calls the listeners later in this turn, when everything else that belongs to the change is done. */
-  tellListeners(): void {
+  /** Calls the listeners in a microtask, after the rest of the change has been made. */
+  notifyListeners(): void {
     void Promise.resolve().then(() => {
       for (const listener of this.#listeners) listener();
     });
   }
 
-  /** This replica does not lead, or not any more. */
+  /** Switches to the follower role. */
   follow(): void {
     this.#context.state.leading = undefined;
     this.#reads.endLease();
@@ -67,7 +67,7 @@ export class Roles {
     this.endCommits();
   }
 
-  /** The store takes no more commits, and those under way end. */
+  /** Makes the store reject new commits and settle those in flight. */
   endCommits(): void {
     const { state, group, machine } = this.#context;
     const leader = state.leader === 0 ? undefined : group.nodeOf(state.leader);
@@ -79,17 +79,17 @@ export class Roles {
     const hasLed = state.leading !== undefined;
     state.leader = lead;
     if (raftState === StateType.Leader)
-      state.leading ??= { term, index: state.lastIndex, isTold: false };
+      state.leading ??= { term, index: state.lastIndex, isReady: false };
     else this.follow();
     if (hasLed !== (state.leading !== undefined)) this.#logChange(hasLed);
-    this.tellStore();
-    this.tellListeners();
+    this.enableWrites();
+    this.notifyListeners();
   }
 
   #logChange(hasLed: boolean): void {
     const { env, group, shard, state } = this.#context;
     if (group.isAlone) return;
     const leader = group.nodeOf(state.leader);
-    env.log.write('info', hasLed ? 'leads no more' : 'leads', { shard, leader });
+    env.log.write('info', hasLed ? 'lost leadership' : 'became leader', { shard, leader });
   }
 }

@@ -7,7 +7,7 @@ function othersThan({ nodeId }: Replica): number[] {
   return [1, 2, 3].filter((id) => id !== nodeId);
 }
 
-test('what one step has for a peer leaves in one batch', () =>
+test('the messages of one step are sent in one batch per peer', () =>
   withTrio(
     121,
     async (group, leader) => {
@@ -21,7 +21,7 @@ test('what one step has for a peer leaves in one batch', () =>
       await Promise.all(Array.from({ length: 100 }, (_, n) => put(leader, `k${n}`, n)));
       const all = [...batches.values()];
       expect(all.filter((sent) => sent.length > 1)).toEqual([]);
-      // Entries of one answer are sent in many messages here.
+      // One response triggers many append messages here.
       expect(Math.max(...all.map(([messages]) => messages!.length))).toBeGreaterThan(5);
     },
     { messageBytesMax: 500 },
@@ -37,7 +37,7 @@ test('commits of one turn travel in one message', () =>
         for (const { index } of entries) sent.set(index, entries.length);
     };
     const before = leader.status().lastIndex;
-    // The first goes alone, as nothing is under way.
+    // The first commit is sent alone, because nothing is in flight.
     await Promise.all(Array.from({ length: 50 }, (_, n) => put(leader, `k${n}`, n)));
     expect(leader.status().lastIndex).toBe(before + 50);
     expect(Math.max(...sent.values())).toBeGreaterThanOrEqual(49);
@@ -60,12 +60,12 @@ test.each([131, 132, 133, 134])(
     }),
 );
 
-test('a connection that breaks and comes again costs a leader that is heard nothing', () =>
+test('a connection that breaks and recovers does not depose a live leader', () =>
   withTrio(135, async (group, leader) => {
     const { term } = leader.status();
-    let isOver = false;
+    let isAbandoned = false;
     const writing = (async () => {
-      for (let n = 0; !isOver; n++) {
+      for (let n = 0; !isAbandoned; n++) {
         await put(leader, 'k', n);
         await group.sleep(10);
       }
@@ -75,12 +75,12 @@ test('a connection that breaks and comes again costs a leader that is heard noth
       group.hangUp(leader.nodeId);
     }
     await group.sleep(300);
-    isOver = true;
+    isAbandoned = true;
     await writing;
     expect(leader.status()).toMatchObject({ role: 'leader', term });
   }));
 
-test('a broken connection to somebody else than the leader starts no election', () =>
+test('a broken connection to a follower starts no election', () =>
   withTrio(136, async (group, leader) => {
     const { term } = leader.status();
     const [gone, left] = othersThan(leader) as [number, number];
@@ -101,7 +101,7 @@ test.each([
   { what: 'for a later replica that others have heard', alter: { to: 9 }, isTaken: false },
   { what: 'of another incarnation of its sender', alter: { incarnation: 5 }, isTaken: false },
   { what: 'of its sender', alter: {}, isTaken: true },
-])('a message $what is taken: $isTaken', ({ alter, isTaken }) =>
+])('a message $what is taken: $isTaken', ({ alter, isTaken: isAccepted }) =>
   withTrio(137, async (group, leader) => {
     const [peer, other] = othersThan(leader) as [number, number];
     let batch: RaftBatch | undefined;
@@ -112,6 +112,6 @@ test.each([
     const messages = [{ ...batch!.messages[0]!, term: 50 }];
     const altered = alter.from === 'other' ? { from: other } : alter;
     group.transport(peer).receive(leader.nodeId, { ...batch!, ...altered, messages } as RaftBatch);
-    expect(group.replica(peer).status().term === 50).toBe(isTaken);
+    expect(group.replica(peer).status().term === 50).toBe(isAccepted);
   }),
 );

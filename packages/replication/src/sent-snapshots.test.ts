@@ -10,7 +10,7 @@ const patienceMs = 2000;
 
 /** One peer, 2, and what the leader and the sender of states know of it. */
 async function withPeer(
-  body: (parts: {
+  body: (deps: {
     readonly env: SimEnv;
     readonly sent: SentSnapshots;
     readonly failed: readonly number[];
@@ -28,14 +28,14 @@ async function withPeer(
     env,
     timing: { ...defaultTiming, electionMs: patienceMs / 2 },
     outgoing: { isRead: (index) => peer.isReading && index === 7 } as OutgoingSnapshots,
-    state: { leading: { term: 1, index: 1, isTold: true } } as CoreState,
+    state: { leading: { term: 1, index: 1, isReady: true } } as CoreState,
     core,
     step: (run) => run(core),
   });
   await env.run(() => body({ env, sent, failed, peer }));
 }
 
-test('a peer that does not begin to read is tried again in time', () =>
+test('a snapshot that the peer does not start reading is retried', () =>
   withPeer(async ({ env, sent, failed }) => {
     expect(sent.lowestIndex).toBe(Number.POSITIVE_INFINITY);
     sent.sent(2, { index: 7 });
@@ -47,7 +47,7 @@ test('a peer that does not begin to read is tried again in time', () =>
     expect(sent.lowestIndex).toBe(Number.POSITIVE_INFINITY);
   }));
 
-test('a peer that reads is waited for, and what comes behind its state kept, however long', () =>
+test('later entries are retained for as long as the peer reads', () =>
   withPeer(async ({ env, sent, failed, peer }) => {
     sent.sent(2, { index: 7 });
     peer.isReading = true;
@@ -68,7 +68,7 @@ test('a peer that is done has not failed', () =>
     expect(sent.lowestIndex).toBe(Number.POSITIVE_INFINITY);
   }));
 
-test('a newer state is not given up with the older one', () =>
+test('a newer snapshot is not abandoned with the older one', () =>
   withPeer(async ({ env, sent, failed, peer }) => {
     sent.sent(2, { index: 7 });
     await env.timers.sleep(patienceMs / 2);

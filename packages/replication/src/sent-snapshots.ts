@@ -7,9 +7,9 @@ export type SnapshotSender = Pick<
 >;
 
 /**
- * The snapshots that were announced to peers and may still be needed. The core learns from the
- * follower's answer that one is installed. Where a peer does not begin to read in time, the core is told
- * that it failed, and tries again from what it knows.
+ * Tracks snapshots that were announced to peers. The core learns of a successful installation from the
+ * follower's response. If a peer does not start reading in time, the snapshot is reported as failed and
+ * the core retries.
  */
 export class SentSnapshots {
   readonly #context: SnapshotSender;
@@ -19,27 +19,27 @@ export class SentSnapshots {
     this.#context = context;
   }
 
-  /** Some peer needs the entries after this index; infinite when no snapshot is on its way. */
+  /** The lowest index of any snapshot in transit, or infinity. A peer will need the entries after it. */
   get lowestIndex(): number {
     return Math.min(...this.#indexes.values());
   }
 
   sent(to: number, { index }: Pick<SnapshotMetadata, 'index'>): void {
     this.#indexes.set(to, index);
-    this.#lookLater(to, index);
+    this.#scheduleCheck(to, index);
   }
 
-  #lookLater(to: number, index: number): void {
+  #scheduleCheck(to: number, index: number): void {
     const { env, timing } = this.#context;
-    // A peer may take so long to begin to read.
-    env.timers.after(2 * timing.electionMs, () => this.#look(to, index));
+    // The peer has two election timeouts to start reading.
+    env.timers.after(2 * timing.electionMs, () => this.#checkProgress(to, index));
   }
 
-  #look(to: number, index: number): void {
+  #checkProgress(to: number, index: number): void {
     const { outgoing, state, core, step } = this.#context;
     const member = state.leading === undefined ? undefined : core.status().progress.get(to);
     const isNeeded = member?.state === 'snapshot' && member.pendingSnapshot === index;
-    if (isNeeded && outgoing.isRead(index)) return this.#lookLater(to, index);
+    if (isNeeded && outgoing.isRead(index)) return this.#scheduleCheck(to, index);
     if (this.#indexes.get(to) === index) this.#indexes.delete(to);
     if (isNeeded) step((node) => node.reportSnapshot(to, 'failed'));
   }

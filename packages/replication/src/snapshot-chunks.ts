@@ -5,11 +5,11 @@ import type { StateEntry } from '@themisdb/storage';
 import { decodeConfState, encodeConfState } from './conf-state.ts';
 
 /**
- * A snapshot travels, and lies on disk, as chunks: `[crc32c u32][kind u8]`, then
+ * A snapshot is sent and stored as a sequence of chunks. Each is `[crc32c u32][kind u8]`, followed by:
  *
  * - kind 3, the first chunk of every fetch: id, index, term, membership;
- * - kind 1: entries of key and value, each behind its length;
- * - kind 2, the last chunk: the number of entries in all.
+ * - kind 1: length-prefixed keys and values;
+ * - kind 2, the last chunk: the total number of entries.
  */
 const kind = { entries: 1, end: 2, head: 3 } as const;
 export const chunkBytesDefault: number = 1024 * 1024;
@@ -56,7 +56,7 @@ export function encodeEnd(count: number): Uint8Array {
   return sealed(out);
 }
 
-/** DATA_CORRUPT when a bit is wrong. Entries are views of `bytes`. */
+/** Decodes a chunk. Entries are views into `bytes`. @throws DATA_CORRUPT if the checksum does not match. */
 export function decodeChunk(bytes: Uint8Array): Chunk {
   if (bytes.length < 5 || new ByteReader(bytes).u32() !== crc32c(bytes, 4)) throw corrupt();
   const reader = new ByteReader(bytes.subarray(4));
@@ -74,7 +74,7 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   }
 }
 
-/** Entries of a held state as chunks of about `chunkBytes`; head and end are the caller's. */
+/** Groups entries into chunks of about `chunkBytes`. The caller adds the first and last chunks. */
 export async function* chunksOf(
   batches: AsyncIterable<readonly StateEntry[]>,
   chunkBytes: number,

@@ -15,7 +15,7 @@ interface Fetch extends SnapshotRequest {
 
 /** States of one entry, whose entry comes after 10 ms and whose end after another 10. */
 async function withFetch(
-  body: (parts: {
+  body: (deps: {
     readonly env: SimEnv;
     readonly fetching: SnapshotFetch;
     readonly fetches: readonly Fetch[];
@@ -64,7 +64,7 @@ async function withFetch(
   await env.run(() => body({ env, fetching, fetches, told, announce, breakNext }));
 }
 
-test('a state that is announced again while it is fetched is fetched once, and told twice after', () =>
+test('a snapshot announced twice is fetched once', () =>
   withFetch(async ({ env, fetches, told, announce }) => {
     announce(5);
     await env.timers.sleep(15);
@@ -77,7 +77,7 @@ test('a state that is announced again while it is fetched is fetched once, and t
     expect(fetches.length).toBe(1);
   }));
 
-test('another state takes the place of the one that is fetched', () =>
+test('a newer announcement replaces the current download', () =>
   withFetch(async ({ env, fetches, told, announce }) => {
     announce(5);
     await env.timers.sleep(15);
@@ -89,7 +89,7 @@ test('another state takes the place of the one that is fetched', () =>
     expect(told).toEqual([6]);
   }));
 
-test('what broke off is gone on with when it is announced again', () =>
+test('an interrupted download resumes when it is announced again', () =>
   withFetch(async ({ env, fetches, told, announce, breakNext }) => {
     breakNext();
     announce(5);
@@ -101,7 +101,7 @@ test('what broke off is gone on with when it is announced again', () =>
     expect(told).toEqual([5]);
   }));
 
-test('nothing is fetched during an installation, nor told after the end', () =>
+test('nothing is fetched during an installation or delivered after closing', () =>
   withFetch(async ({ env, fetching, fetches, told, announce }) => {
     await fetching.installing('4', async (keep) => {
       expect(keep).toBeUndefined();

@@ -3,7 +3,7 @@ import type { Message, Snapshot } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 
-/** A fetch. One that broke off is kept, so that the next one can resume it. */
+/** A download. An interrupted one is kept so that it can be resumed. */
 interface Incoming {
   readonly id: string;
   readonly snapshot: IncomingSnapshot;
@@ -12,8 +12,8 @@ interface Incoming {
 }
 
 /**
- * Fetches the snapshots that a leader announces, before the core hears of them: one at a time, the last
- * one announced.
+ * Downloads the snapshot that a leader announces, before the core sees the announcement. A newer
+ * announcement cancels the current download.
  */
 export class SnapshotFetch {
   readonly #context: Pick<ReplicaContext, 'env' | 'shard' | 'transport' | 'step'>;
@@ -25,16 +25,18 @@ export class SnapshotFetch {
     this.#context = context;
   }
 
-  /** Node `from` announced a snapshot; the core is given the message once all of it is here. */
+  /**
+   * Handles an announcement from node `from`. The core receives `message` once the download is complete.
+   */
   take(from: number, message: Message, snapshot: Snapshot): void {
     const { env, shard, transport } = this.#context;
-    // The leader hears when the installation is done, and may find that nothing more is needed.
+    // The leader is notified when the installation finishes, and may then find this snapshot unnecessary.
     if (this.#isInstalling) return;
     const id = utf8Decode(snapshot.data!);
     const previous = this.#incoming;
     if (previous?.id === id && previous.state === 'fetching') return;
     if (previous?.id === id && previous.state === 'fetched') {
-      this.#tellCore(message);
+      this.#deliverToCore(message);
       return;
     }
     previous?.stop.abort();
@@ -49,7 +51,7 @@ export class SnapshotFetch {
       .then(() => {
         if (this.#incoming !== current || this.#isClosed) return undefined;
         current.state = 'fetched';
-        this.#tellCore(message);
+        this.#deliverToCore(message);
         return undefined;
       })
       .catch((error: unknown) => {
@@ -59,7 +61,10 @@ export class SnapshotFetch {
       });
   }
 
-  /** Runs an installation; resolves with the file of another snapshot that is here or on its way. */
+  /**
+   * Runs an installation. `run` receives the file of any other snapshot being downloaded, which it must
+   * keep.
+   */
   async installing(id: string, run: (keep: string | undefined) => Promise<void>): Promise<void> {
     this.#isInstalling = true;
     try {
@@ -71,7 +76,7 @@ export class SnapshotFetch {
     }
   }
 
-  /** Drops the fetch under way: it was meant for a replica that this node does not hold any more. */
+  /** Cancels the current download, which was meant for a replica that this node no longer holds. */
   giveUp(): void {
     this.#incoming?.stop.abort();
     this.#incoming = undefined;
@@ -82,7 +87,7 @@ export class SnapshotFetch {
     this.#incoming?.stop.abort();
   }
 
-  #tellCore(message: Message): void {
+  #deliverToCore(message: Message): void {
     this.#context.step((core) => void core.step(message));
   }
 }

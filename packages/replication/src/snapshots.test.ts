@@ -6,7 +6,7 @@ import { expectEqual, get, makeCollection, put, soon, strong } from './testing/g
 
 const small = { logCacheBytes: 2000, checkpointBytes: 10_000, snapshotChunkBytes: 1000 };
 
-/** Group of three of which one was down while far more was written than is kept for it. */
+/** A group of three in which one replica was down while the writes overflowed the entry cache. */
 async function withStraggler(
   seed: number,
   body: (group: SimGroup, straggler: number) => Promise<void>,
@@ -33,7 +33,7 @@ function snapshotFiles(group: SimGroup, id: number): string[] {
   return paths.filter((path) => path.startsWith('snapshots/'));
 }
 
-test('one far behind gets a snapshot, reads it strongly, and goes on with the log', () =>
+test('a lagging replica installs a snapshot, serves strong reads and resumes the log', () =>
   withStraggler(21, async (group, straggler) => {
     const replica = await group.open(straggler, [1, 2, 3]);
     await replica.awaitReadable(strong, soon);
@@ -50,7 +50,7 @@ test('one far behind gets a snapshot, reads it strongly, and goes on with the lo
   }));
 
 test.each(Array.from({ length: 12 }, (_, i) => 31 + i))(
-  'a crash at any moment of a snapshot is taken up, seed %i',
+  'a crash at any point of a snapshot transfer is recovered, seed %i',
   (seed) =>
     withStraggler(seed, async (group, straggler) => {
       for (let crashes = 0; crashes < 4; crashes++) {
@@ -64,7 +64,7 @@ test.each(Array.from({ length: 12 }, (_, i) => 31 + i))(
     }),
 );
 
-test('a fetch that breaks off goes on where it was', () =>
+test('an interrupted fetch resumes where it stopped', () =>
   withStraggler(50, async (group, straggler) => {
     const leader = (await group.leader()).nodeId;
     group.breakSnapshots = 3;
@@ -92,7 +92,8 @@ test('a fetch that breaks off goes on where it was', () =>
     expect(group.replica(leader).status().failure).toBeUndefined();
   }));
 
-// What `outgoing-snapshots.test.ts` shows of the limit, with the limit that the replica was opened with.
+// Checks that the replica passes its configured rate limit on. `outgoing-snapshots.test.ts` tests the
+// limit itself.
 test.each([
   { snapshotBytesPerSecond: 20_000, perSecond: 20_000 },
   { snapshotBytesPerSecond: undefined, perSecond: 100_000_000 },
@@ -115,7 +116,7 @@ test.each([
   }),
 );
 
-test('a state is held for a minute after it was read', () =>
+test('a snapshot stays pinned for a minute after it was read', () =>
   withStraggler(54, async (group) => {
     const { serveSnapshot } = group.transport((await group.leader()).nodeId);
     const never = new AbortController().signal;
@@ -159,7 +160,7 @@ test('the only copy is not rebuilt from nothing', async () => {
   });
 });
 
-test('an installation that outlasts the patience of the leader, under writes', () =>
+test('an installation may outlast the timeout of the leader, under writes', () =>
   withStraggler(21, async (group, straggler) => {
     group.slowDown(straggler, 400);
     const replica = await group.open(straggler, [1, 2, 3]);
@@ -201,11 +202,11 @@ test('an engine that is full for a while is waited for during an installation', 
   withStraggler(28, async (group, straggler) => {
     const replica = await group.open(straggler, [1, 2, 3]);
     const { log } = group.member(straggler).env;
-    const isTold = (what: string): boolean =>
+    const isReady = (what: string): boolean =>
       log.lines.some(({ message }) => message.startsWith(what));
-    await group.until(() => isTold('fetching a snapshot'));
+    await group.until(() => isReady('fetching a snapshot'));
     group.fillEngine(straggler, 10_000);
-    await group.until(() => isTold('the engine has no space left for'));
+    await group.until(() => isReady('the engine has no space left for'));
     await group.sleep(5000);
     expect(replica.status().failure).toBeUndefined();
     await expectEqual(group, [1, 2, 3]);
@@ -224,7 +225,7 @@ test('what is left of a fetch is removed at the next start; other shards have th
     expect(snapshotFiles(group, straggler)).toEqual(['snapshots/2-other']);
   }));
 
-test('a replica that closed gives no state, and the one that was being read ends with it', () =>
+test('a closed replica serves no snapshot and ends the current transfer', () =>
   withStraggler(55, async (group) => {
     const { nodeId } = await group.leader();
     const { signal } = new AbortController();
@@ -241,7 +242,7 @@ test('a replica that closed gives no state, and the one that was being read ends
     await group.sleep(120_000);
   }));
 
-test('a replica that has stopped gives no state: what it holds may be what is damaged', () =>
+test('a failed replica serves no snapshot, because its data may be corrupt', () =>
   withStraggler(57, async (group) => {
     const leader = await group.leader();
     leader.quarantine(new Error('planted'));

@@ -3,21 +3,27 @@ import { themisError } from '@themisdb/protocol';
 import type { ConfState } from '@themisdb/raft';
 import { decodeConfState, encodeConfState } from './conf-state.ts';
 
-/** What a replica remembers beside its entries. Each record holds all of it, and the latest counts. */
+/**
+ * A replica's persistent state apart from its entries. Each record holds the full state, and the latest
+ * one wins.
+ */
 export interface ReplicaState {
-  /** The node whose log this is. */
+  /** The node that owns this log. */
   readonly nodeId: number;
-  /** The id of the replica in its group; 0 until a group has taken it in. */
+  /** The replica's id in its group, or 0 until a group adds it. */
   readonly replicaId: number;
-  /** Drawn when the log was made: tells a replica from one that lost its disk and took the same id. */
+  /**
+   * A random number chosen when the log is created. It distinguishes this replica from one with the same
+   * id and a new disk.
+   */
   readonly incarnation: number;
   readonly term: number;
   readonly vote: number;
-  /** A snapshot whose installation is under way: to be finished before anything else. */
+  /** A snapshot installation in progress, which must be finished first at startup. */
   readonly installing: PendingInstall | undefined;
   /**
-   * Index of the last change of members that was applied here. The state may fall back behind it in a
-   * power cut; without this the replica would act by a membership that the group has left behind.
+   * The index of the last applied membership change. A power failure can roll the engine back before it,
+   * and without this index the replica would act on an obsolete membership.
    */
   readonly changedAt: number;
   /** The replicas this one has heard from, by id. */
@@ -26,7 +32,7 @@ export interface ReplicaState {
 
 export interface KnownPeer {
   readonly nodeId: number;
-  /** The one it first spoke with. */
+  /** The incarnation in the peer's first message. */
   readonly incarnation: number;
 }
 
@@ -34,11 +40,11 @@ export interface PendingInstall {
   readonly index: number;
   readonly term: number;
   readonly confState: ConfState;
-  /** Where the whole snapshot lies, on the replica's disk. */
+  /** The path of the complete snapshot file. */
   readonly file: string;
 }
 
-/** In format 1 replicas had the numbers of their nodes, and `changedAt` could be absent. */
+/** In format 1, replica ids were node ids and `changedAt` was optional. */
 const formats = { nodesAreReplicas: 1, current: 2 } as const;
 
 /**
@@ -63,13 +69,13 @@ export function encodeState(state: ReplicaState): Uint8Array {
   return out.subarray();
 }
 
-/** LOG_CORRUPT, FORMAT_UNKNOWN. */
+/** @throws LOG_CORRUPT if the record is truncated, FORMAT_UNKNOWN if the format is not supported. */
 export function decodeState(bytes: Uint8Array): ReplicaState {
   try {
     return readState(new ByteReader(bytes));
   } catch (error) {
     if (!(error instanceof ShortBytes)) throw error;
-    throw themisError('LOG_CORRUPT', { message: 'the state of the replica is cut short' });
+    throw themisError('LOG_CORRUPT', { message: 'the state of the replica is truncated' });
   }
 }
 

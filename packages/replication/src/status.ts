@@ -6,7 +6,7 @@ import type { MemberStatus, ReplicaStatus, Role } from './contract.ts';
 export function statusOf(context: ReplicaContext): ReplicaStatus {
   const { shard, nodeId, log, machine, group, state, core, failure } = context;
   const { hardState, softState } = core.basicStatus();
-  // An elected replica that has not applied what was committed before does not lead anybody yet.
+  // An elected replica is not reported as the leader until it has applied all earlier commits.
   const isElectedOnly = softState.lead === log.state.replicaId && !state.isLeading;
   return {
     shard,

@@ -1,11 +1,14 @@
-/** In milliseconds of the monotonic clock. */
+/** Raft timing, in milliseconds of the monotonic clock. */
 export interface Timing {
   readonly tickMs: number;
   /** A leader sends heartbeats this often. */
   readonly heartbeatMs: number;
   /** A replica campaigns when it has not heard from a leader for this long, or up to twice as long. */
   readonly electionMs: number;
-  /** How long one confirmed round lets a leader read alone; 0 switches lease reads off. */
+  /**
+   * How long after a confirmed ReadIndex round a leader may serve strong reads locally. 0 disables lease
+   * reads.
+   */
   readonly leaseMs: number;
 }
 

@@ -7,11 +7,11 @@ export function isVoteRequest({ type }: Message): boolean {
 }
 
 /**
- * Holds a candidate's requests back until its own vote is durable; the core would send them at once. If the
- * replica crashed in between and forgot its vote, it could win the same term twice, and put other entries in
- * the places of those it had sent.
+ * Defers a candidate's vote requests until its own vote is durable, whereas the core would send them
+ * immediately. A replica that crashed in between would forget its vote, could win the same term twice,
+ * and could then write different entries at indexes that it had already replicated.
  */
-export function withVotesBehind(messages: readonly Message[]): readonly Message[] {
+export function deferVoteRequests(messages: readonly Message[]): readonly Message[] {
   if (!messages.some(({ type }) => type === MessageType.Vote)) return messages;
   const requests = messages.filter(({ type }) => type === MessageType.Vote);
   const others = messages.filter(({ type }) => type !== MessageType.Vote);

@@ -1,19 +1,19 @@
-export interface WorkLoopParts<Item> {
+export interface WorkLoopDeps<Item> {
   readonly isStopped: () => boolean;
   readonly run: (batch: readonly Item[]) => Promise<void>;
   readonly done: (batch: readonly Item[]) => void;
-  /** Called with an error of `run`. The loop ends, and the items that wait are dropped. */
+  /** Called when `run` fails. The loop then stops without running the queued items. */
   readonly failed: (error: unknown) => void;
 }
 
 /** Runs one batch at a time; items that arrive meanwhile form the next one. */
 export class WorkLoop<Item> {
-  readonly #parts: WorkLoopParts<Item>;
+  readonly #deps: WorkLoopDeps<Item>;
   #queue: Item[] = [];
   #running: Promise<void> | undefined;
 
-  constructor(parts: WorkLoopParts<Item>) {
-    this.#parts = parts;
+  constructor(deps: WorkLoopDeps<Item>) {
+    this.#deps = deps;
   }
 
   push(item: Item): void {
@@ -24,13 +24,13 @@ export class WorkLoop<Item> {
     if (this.#queue.length > 0) this.#running ??= this.#loop();
   }
 
-  /** Resolves when the batches under way are done. */
+  /** Resolves when the loop has no more batches to run. */
   async idle(): Promise<void> {
     await this.#running;
   }
 
   async #loop(): Promise<void> {
-    const { isStopped, run, done, failed } = this.#parts;
+    const { isStopped, run, done, failed } = this.#deps;
     while (this.#queue.length > 0 && !isStopped()) {
       const batch = this.#queue;
       this.#queue = [];

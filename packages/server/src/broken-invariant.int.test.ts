@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { assert, InvariantError, silentLog } from '@themisdb/base';
 import { afterAll, expect, test } from 'vitest';
 import { makeConfig } from './config/config.ts';
-import { open } from './node-data/open.ts';
-import { defectExitCode } from './defect-exit.ts';
+import { open } from './node/storage/open.ts';
+import { bugExitCode } from './node/bug-exit.ts';
 import { brokenInvariant } from './http/routing/broken-invariant.ts';
 import { startServer } from './server.ts';
 import { startServerProcess } from './testing/server-process.ts';
@@ -14,14 +14,14 @@ import { testClient } from './testing/test-server.ts';
 const folder = mkdtempSync(join(tmpdir(), 'themis-broken-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('a broken invariant is answered, logged, and the end of the process', async () => {
+test('a broken invariant is logged, returns an error and exits the process', async () => {
   const server = await startServerProcess(folder);
   await server.send('POST', '/collections', { json: { name: 'c' } });
   expect((await server.send('PUT', '/entity/c/kept', { json: {} })).status).toBe(201);
   const answer = await server.send('PUT', '/entity/c/x', { json: { broken: true } });
   expect([answer.status, answer.code]).toEqual([500, 'INTERNAL']);
   expect(answer.text).not.toContain('ever broken');
-  expect(await server.ended).toBe(defectExitCode);
+  expect(await server.ended).toBe(bugExitCode);
   const told = server.log().at(-1);
   expect(told).toMatchObject({ level: 'error', requestId: answer.json.request_id });
   expect(told?.error).toContain('InvariantError: no document is ever broken');
@@ -37,7 +37,7 @@ const broken = (): never => {
   throw new Error('never');
 };
 
-test('open() rejects with it, and the process that embeds us decides', async () => {
+test('open() rejects instead, and leaves the decision to the embedding process', async () => {
   const database = await open(folder, {
     engine: 'memory',
     rules: () => ({ prepare: broken }),
@@ -69,7 +69,7 @@ test.each<[string, string, string, object]>([
   expect(met.map(({ message }) => message)).toEqual(['a defect']);
 });
 
-test('it is found however it was wrapped, and nothing else is', () => {
+test('a broken invariant is recognized inside wrapping errors, and other errors are not', () => {
   const error = new InvariantError('x');
   expect(brokenInvariant(new Error('a', { cause: new Error('b', { cause: error }) }))).toBe(error);
   const loop = new Error('loop');

@@ -3,9 +3,9 @@ import { mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { open } from './node-data/open.ts';
+import { open } from './node/storage/open.ts';
 import { startServerProcess, type ServerProcess } from './testing/server-process.ts';
-import type { TestAnswer } from './testing/test-server.ts';
+import type { TestResponse } from './testing/test-server.ts';
 
 // A whole server on a file system of 128 MiB that fills up. It needs the right to mount one.
 
@@ -31,11 +31,11 @@ const freeBytes = (): number => {
 };
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Writes one after the other until one is refused, and says which were not. */
+/** Writes sequentially until a write is rejected, and returns the successful ones. */
 async function writeUntilRefused(
   server: ServerProcess,
   acknowledged: Set<string>,
-): Promise<TestAnswer> {
+): Promise<TestResponse> {
   for (let n = 0; n < 1000; n++) {
     const key = `k${acknowledged.size}`;
     const json = { n: acknowledged.size, pad: 'x'.repeat(200_000) };
@@ -65,7 +65,7 @@ test.skipIf(!isMounted)(
     expect(acknowledged.size).toBeGreaterThan(10);
 
     // Every kind of write is refused, for as long as there is no room.
-    const refused: TestAnswer[] = [
+    const refused: TestResponse[] = [
       await server.aql('FOR i IN 1..10 INSERT { _key: CONCAT("q", i), pad: @pad } INTO docs', {
         pad: 'y'.repeat(100_000),
       }),
@@ -78,16 +78,16 @@ test.skipIf(!isMounted)(
       [507, 'DISK_FULL'],
     ]);
 
-    // Reads are alive, of one entity, of a query, of the feed; so is the server.
+    // Point reads, queries and the change feed still work.
     expect((await server.send('GET', '/entity/docs/k3')).json.n).toBe(3);
     expect((await keysOf(server)).sort()).toEqual([...acknowledged].sort());
     const feed = await server.send('GET', '/changefeed?limit=10000');
     expect(feed.json.changes).toHaveLength(acknowledged.size);
     expect((await server.send('GET', '/readyz')).status).toBe(200);
 
-    // Room again: nobody restarts anything.
+    // Once space is freed, the server recovers without a restart.
     rmSync(ballast);
-    let resumed: TestAnswer;
+    let resumed: TestResponse;
     do {
       await pause(50);
       resumed = await server.send('PUT', '/entity/docs/after', { json: { n: -1 } });

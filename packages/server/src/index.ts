@@ -1,5 +1,5 @@
-export { AuditCheck, type AuditHead } from './audit/audit-chain.ts';
-export { makePassword } from './access/password.ts';
+export { AuditCheck, type AuditHead } from '@themisdb/auth';
+export { makePassword } from '@themisdb/auth';
 export { loadConfig, makeConfig, type ConfigInput, type LoadedConfig } from './config/config.ts';
 export {
   configKeys,
@@ -10,8 +10,8 @@ export {
   type ConfigName,
 } from './config/keys.ts';
 export type { ServerConfig, ServerLimits, ServerQueryLimits } from './config/server-config.ts';
-export { open, type OpenOptions } from './node-data/open.ts';
-export { restoreInto, type RestoreIntoOptions } from './node-data/restore.ts';
+export { open, type OpenOptions } from './node/storage/open.ts';
+export { restoreInto, type RestoreIntoOptions } from './node/storage/restore.ts';
 export type {
   AqlText,
   ChangesOptions,
@@ -24,11 +24,11 @@ export type {
   TransactOptions,
   VersionOptions,
 } from '@themisdb/database';
-export { defectExitCode } from './defect-exit.ts';
-export { openApiOf } from './http/observing/openapi.ts';
+export { bugExitCode } from './node/bug-exit.ts';
+export { openApiOf } from './http/routes/admin/openapi.ts';
 export { routes } from './http/routes/index.ts';
 export type { Route } from './http/routing/route.ts';
-export { processesForCores } from './processes/supervisor.ts';
+export { processesForCores } from './process/supervisor.ts';
 export { startServer, type RunningServer, type StartOptions, type StopOptions } from './server.ts';
 export { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 export { isRouter } from './config/cluster.ts';

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { failedReplicaExitCode } from './node-data/failed-replica.ts';
+import { failedReplicaExitCode } from './node/storage/failed-replica.ts';
 import { startServerProcess } from './testing/server-process.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-lost-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a server without peers whose folder goes away ends, and a restart has what was acknowledged', async () => {
+test('a standalone server exits if its folder disappears, and keeps acknowledged writes across a restart', async () => {
   const data = join(folder, 'data');
   const server = await startServerProcess(data);
   await server.send('POST', '/collections', { json: { name: 'docs' } });

@@ -10,7 +10,7 @@ describe('start', () => {
     await expect(startServer(config)).rejects.toMatchObject({ code: 'UNSAFE_BIND' });
   });
 
-  test('a taken port is told, and the data is closed again', async () => {
+  test('reports a port that is in use, and closes the data again', async () => {
     const server = await startTestServer();
     const { port } = server.running;
     await expect(startServer(makeConfig({ engine: 'memory', port }))).rejects.toMatchObject({
@@ -25,7 +25,7 @@ describe('stop', () => {
   test('ends long polls at once, and rolls open transactions back', async () => {
     const server = await startTestServer();
     const poll = server.send('GET', '/changefeed?after=now&wait_ms=60000');
-    await underWay(server);
+    await untilBusy(server);
     await server.send('POST', '/transaction/begin');
     const stopped = server.running.stop();
     const { status, json } = await poll;
@@ -35,7 +35,7 @@ describe('stop', () => {
     expect(() => server.running.database.collections()).toThrow(/closed/);
   });
 
-  test('lets requests under way finish, then closes their connections', async () => {
+  test('lets in-flight requests finish, then closes their connections', async () => {
     const server = await startTestServer();
     const query = server.aql('RETURN LENGTH(FOR i IN 1..2000000 FILTER i % 2 == 0 RETURN i)');
     const socket = connect(server.running.port, '127.0.0.1');
@@ -56,7 +56,7 @@ describe('stop', () => {
     expect(chunks.join('')).toMatch(/connection: close/i);
   });
 
-  test('cuts off what takes longer than the grace', async () => {
+  test('aborts requests that exceed the grace period', async () => {
     const server = await startTestServer();
     const endless = server
       .aql('FOR i IN 1..100000000 FILTER i < 0 RETURN i')
@@ -66,14 +66,14 @@ describe('stop', () => {
     expect(await endless).toBe('cut off');
   });
 
-  test('is the same stop when asked twice', async () => {
+  test('is idempotent', async () => {
     const server = await startTestServer();
     await Promise.all([server.running.stop(), server.running.stop()]);
   });
 });
 
-/** Until the server is at work on a request besides the one that asks. */
-async function underWay(server: TestServer): Promise<void> {
+/** Waits until the server is handling a request other than the polling one. */
+async function untilBusy(server: TestServer): Promise<void> {
   const pattern = /^themis_http_requests_in_flight 2$/m;
   while (!pattern.test((await server.send('GET', '/metrics')).text));
 }

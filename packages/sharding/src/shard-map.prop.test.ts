@@ -1,13 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import {
-  decodeShardMap,
-  encodeShardMap,
-  equalArcs,
-  ShardMap,
-  tokensEnd,
-  type OwnedRange,
-} from './shard-map.ts';
+import { equalArcs, ShardMap, tokensEnd, type OwnedRange } from './shard-map.ts';
 
 const last = tokensEnd - 1n;
 
@@ -44,18 +37,6 @@ describe.each([1, 2, 3])('random maps, seed %i', (seed) => {
     }
   });
 
-  test('bytes give the map back; whatever else they hold, the answer is a typed error', () => {
-    const random = new Prng(seed);
-    for (let round = 0; round < 100; round++) {
-      const map = randomMap(random);
-      const bytes = encodeShardMap(map);
-      expect(decodeShardMap(bytes)).toEqual(map);
-      expect(() => decodeShardMap(bytes.subarray(0, random.below(bytes.length)))).toThrow(
-        expect.objectContaining({ code: 'DATA_CORRUPT' }),
-      );
-    }
-  });
-
   test('a map that misses a range, or has one twice, is refused', () => {
     const random = new Prng(seed);
     for (let round = 0; round < 100; round++) {
@@ -87,17 +68,11 @@ test.each([
   ['no range at all', [], 'no shard owns 0x0000000000000000 to 0xffffffffffffffff'],
   ['a gap', [range(0n, 5n), range(half, tokensEnd)], 'owns 0x0000000000000005 to 0x7ffff'],
   ['an overlap', [range(0n, half), range(5n, tokensEnd, 2)], 'shard 2 is not the only owner'],
-  ['a range upside down', [range(half, 0n)], 'is upside down'],
+  ['a reversed range', [range(half, 0n)], 'is reversed'],
   ['tokens of more than 64 bits', [range(0n, tokensEnd + 1n)], 'past all tokens'],
   ['shard 0', [range(0n, tokensEnd, 0)], 'ids start at 1'],
 ])('%s is refused, and the message says where', (_name, ranges, message) => {
   expect(() => new ShardMap(ranges)).toThrow(
     expect.objectContaining({ code: 'DATA_CORRUPT', message: expect.stringContaining(message) }),
   );
-});
-
-test('a map of a later program is refused as such', () => {
-  const bytes = encodeShardMap(equalArcs(2));
-  bytes[0] = 9;
-  expect(() => decodeShardMap(bytes)).toThrow(/format 9; this program reads format 1/);
 });

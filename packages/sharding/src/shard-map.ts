@@ -1,11 +1,11 @@
-import { assert, ByteReader, ByteWriter, ShortBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { tokenText } from './token.ts';
 
-/** The number of tokens there are: the end of the last range. */
+/** The size of the token ring, and the exclusive end of the last range. */
 export const tokensEnd: bigint = 2n ** 64n;
 
-/** The tokens from `start` up to, but without, `end`. */
+/** The ring tokens from `start` (inclusive) to `end` (exclusive). */
 export interface TokenRange {
   readonly start: bigint;
   readonly end: bigint;
@@ -14,22 +14,27 @@ export interface TokenRange {
 export interface OwnedRange extends TokenRange {
   /** Id of the shard, from 1. */
   readonly shard: number;
-  /** Rises with every change of owner; of two answers about a range the one with the higher epoch holds. */
+  /** Increases with every change of owner. If two sources disagree about a range, the higher epoch wins. */
   readonly epoch: number;
 }
 
 /**
- * Says which shard owns which tokens. Its ranges are in ascending order, and every token is in exactly one of
- * them. Immutable: a change makes a map with a higher version.
+ * Maps ring tokens to shards. The ranges are sorted, and every token is in exactly one of them. A map is
+ * immutable:
+ * a change creates a new map with a higher version.
+ *
+ * @example
+ * const hash = await loadTokenHash();
+ * const { shard } = equalArcs(4).rangeOf(hash(uuid));
  */
 export class ShardMap {
   readonly version: number;
   readonly ranges: readonly OwnedRange[];
-  /** Ids of all shards that own something, in ascending order. */
+  /** The ids of all shards that own a range, in ascending order. */
   readonly shards: readonly number[];
   readonly #starts: readonly bigint[];
 
-  /** DATA_CORRUPT when the ranges are not in order, overlap, or leave a gap. */
+  /** @throws DATA_CORRUPT if the ranges are out of order, overlap, or leave a gap. */
   constructor(ranges: readonly OwnedRange[], version = 1) {
     mustCoverAll(ranges);
     this.version = version;
@@ -42,7 +47,7 @@ export class ShardMap {
     return this.rangeOf(token).shard;
   }
 
-  /** The range that holds the token, an unsigned number of 64 bits. */
+  /** Returns the range that contains `token`, an unsigned 64-bit integer. */
   rangeOf(token: bigint): OwnedRange {
     assert(token >= 0n && token < tokensEnd, () => `${token} is not a token`);
     let low = 0;
@@ -65,7 +70,7 @@ export function sizeOf(ranges: readonly TokenRange[]): bigint {
   return ranges.reduce((sum, { start, end }) => sum + end - start, 0n);
 }
 
-/** What people read: `shard-001`. */
+/** The display name of a shard, such as `shard-001`. */
 export function shardName(shard: number): string {
   return `shard-${String(shard).padStart(3, '0')}`;
 }
@@ -83,56 +88,11 @@ export function equalArcs(count: number): ShardMap {
   return new ShardMap(ranges);
 }
 
-const format = 1;
-
-/** `[format u8][version][count]`, then `[start u64][shard u32][epoch]` a range; a range ends where the next begins. */
-export function encodeShardMap({ version, ranges }: ShardMap): Uint8Array {
-  const out = new ByteWriter();
-  out.u8(format);
-  out.varint(version);
-  out.varint(ranges.length);
-  for (const { start, shard, epoch } of ranges) {
-    out.u64(start);
-    out.u32(shard);
-    out.varint(epoch);
-  }
-  return out.slice();
-}
-
-/** FORMAT_UNKNOWN for the bytes of a later program, DATA_CORRUPT for what is no map. */
-export function decodeShardMap(bytes: Uint8Array): ShardMap {
-  try {
-    return readMap(new ByteReader(bytes));
-  } catch (error) {
-    if (!(error instanceof ShortBytes)) throw error;
-    throw refused('it is cut short');
-  }
-}
-
-function readMap(input: ByteReader): ShardMap {
-  const found = input.u8();
-  if (found !== format) {
-    throw themisError('FORMAT_UNKNOWN', {
-      message: `the shard map has format ${found}; this program reads format ${format}`,
-    });
-  }
-  const version = input.varint();
-  const count = input.varint();
-  const starts: Omit<OwnedRange, 'end'>[] = [];
-  while (starts.length < count) {
-    const start = (BigInt(input.u32()) << 32n) | BigInt(input.u32());
-    starts.push({ start, shard: input.u32(), epoch: input.varint() });
-  }
-  if (!input.isAtEnd) throw refused(`${input.left} bytes follow its last range`);
-  const ranges = starts.map((range, n) => ({ ...range, end: starts[n + 1]?.start ?? tokensEnd }));
-  return new ShardMap(ranges, version);
-}
-
 function mustCoverAll(ranges: readonly OwnedRange[]): void {
   let covered = 0n;
   for (const range of ranges) {
     const { start, end, shard } = range;
-    if (start >= end) throw refused(`the range ${print(range)} of shard ${shard} is upside down`);
+    if (start >= end) throw refused(`the range ${print(range)} of shard ${shard} is reversed`);
     if (start > covered) {
       throw refused(`it has a gap: no shard owns ${print({ start: covered, end: start })}`);
     }
@@ -149,7 +109,7 @@ function mustCoverAll(ranges: readonly OwnedRange[]): void {
   }
 }
 
-/** For people: `0x0000000000000000 to 0x7fffffffffffffff`, both included. */
+/** Formats a range with inclusive bounds: `0x0000000000000000 to 0x7fffffffffffffff`. */
 function print({ start, end }: TokenRange): string {
   return `${hex(start)} to ${hex(end - 1n)}`;
 }

@@ -3,7 +3,7 @@ import xxhash from 'xxhash-wasm';
 /** Hashes a uuid's 36-character lower-case text to its 64-bit token: xxh64, seed 0. */
 export type TokenHash = (uuid: string) => bigint;
 
-/** A token as people and clients see it: 16 hexadecimal digits. */
+/** Formats a ring token as 16 hexadecimal digits, as in the API. */
 export function tokenText(token: bigint): string {
   return token.toString(16).padStart(16, '0');
 }
@@ -20,7 +20,7 @@ export function loadTokenHash(): Promise<TokenHash> {
   return loaded;
 }
 
-/** The token of a uuid whose text is at hand as bytes; `loadTokenHash` must have resolved before. */
+/** Computes the ring token from the text of a UUID as bytes. `loadTokenHash` must have resolved first. */
 export function tokenOfBytes(text: Uint8Array): bigint {
   if (hashBytes === undefined) throw new Error('loadTokenHash() comes first');
   return hashBytes(text);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runSeed } from './run/run-seed.ts';
-import { drawSettings } from './run/settings.ts';
+import { drawSettings } from './config/settings.ts';
 import { reportOf, Tally } from './run/tally.ts';
 
 const models = { texts: 1, vectors: 1, edges: 1, places: 1, series: 2, clients: 5, seconds: 15 };

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runSeed } from './run/run-seed.ts';
-import { formatScenario, parseScenario } from './run/settings.ts';
+import { formatScenario, parseScenario } from './config/settings.ts';
 
 const folder = join(import.meta.dirname, '..', 'scenario');
 const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));

@@ -2,30 +2,29 @@ import { assert, concatBytes, hasCode } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import type { SchemaChanges } from './catalog/schema-changes.ts';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
-import type { StoreContext } from './context.ts';
 import type {
-  AppliedPlace,
+  AppliedPosition,
   CommandLog,
   HeldState,
   LogEntry,
   StateEntry,
   StateMachine,
 } from './contract/command-log.ts';
-import { metaName, rangeOf } from './keys.ts';
-import type { Checkpointer } from './log/checkpoint.ts';
+import { metaName, rangeOf } from './format/keys.ts';
+import type { StoreContext } from './log/context.ts';
 import { readPrepared, recover } from './log/recovery.ts';
 import { sharedFlush } from './log/shared-flush.ts';
+import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
-import { View } from './transaction/views.ts';
 
 const zero = new Uint8Array(1);
 
-/** See the contract `StateMachine`. The store's face to its log. */
+/** Implements `StateMachine`, the interface through which the log drives a shard. */
 export class ShardMachine implements StateMachine {
   readonly #context: StoreContext;
   readonly #schema: SchemaChanges;
   readonly #changes: ChangeLog;
-  readonly #checkpointer: Checkpointer;
+
   readonly #participant: Participant;
 
   constructor(
@@ -34,17 +33,16 @@ export class ShardMachine implements StateMachine {
       readonly participant: Participant;
       readonly schema: SchemaChanges;
       readonly changes: ChangeLog;
-      readonly checkpointer: Checkpointer;
     },
   ) {
     this.#context = context;
     this.#schema = parts.schema;
     this.#changes = parts.changes;
-    this.#checkpointer = parts.checkpointer;
+
     this.#participant = parts.participant;
   }
 
-  get applied(): AppliedPlace {
+  get applied(): AppliedPosition {
     return this.#context.pipeline.applied;
   }
 
@@ -58,7 +56,7 @@ export class ShardMachine implements StateMachine {
 
   async lead(): Promise<void> {
     this.#context.pipeline.lead();
-    // With several shards the catalogue belongs to all of them: `SpanningStore` sees to it.
+    // In a sharded database, `Coordinator` removes unfinished indexes on all shards at once.
     if (this.#context.pipeline.states !== undefined) return;
     await this.#removeUnfinishedIndexes();
   }
@@ -79,7 +77,7 @@ export class ShardMachine implements StateMachine {
   hold(): HeldState {
     const { views, engine, keys, pipeline } = this.#context;
     const view = views.hold();
-    // Taken now: the engine may be written to before anybody reads.
+    // Take the snapshot now, because the engine may be written to before the first read.
     const snapshot = view.snapshot();
     const { applied, membership } = pipeline;
     return {
@@ -110,47 +108,46 @@ export class ShardMachine implements StateMachine {
     return [{ key: this.#context.keys.meta(metaName.membership), value: membership }];
   }
 
-  /** Memory is brought up to an engine that holds another state now. */
+  /** Rebuilds all in-memory state after a Raft snapshot was installed. */
   async #reload(): Promise<void> {
     const {
-      env,
       engine,
       keys,
       clock,
       counters,
-      presence,
+      keyFilters,
       pages,
       recent,
       statistics,
       views,
       pipeline,
-      residents,
+      inMemoryIndexes,
       prepared,
     } = this.#context;
-    const recovered = await recover(engine, keys, env.log);
+    const recovered = await recover(engine, keys);
     const { applied, catalog } = recovered;
     clock.observe(applied.timestamp);
-    clock.observe(recovered.horizon);
+    clock.observe(recovered.readLimit);
     await readPrepared(engine, keys, prepared);
     counters.replace(recovered.counters);
     statistics.replace(recovered.statistics);
-    presence.clear();
+    keyFilters.clear();
     pages.clear();
-    this.#context.editions.clear();
+    this.#context.collectionVersions.clear();
     recent.restart(applied.index);
-    this.#schema.setIds(recovered.ids);
-    this.#checkpointer.setRetained(recovered.retained);
-    // Plans and results are kept by the version of their catalog, so none may come twice.
+    this.#context.ids.set(recovered.ids);
+    this.#context.retained.current = recovered.retained;
+    // Plans and results are cached by catalog version, so a version must never be reused.
     const renumbered = catalog.asVersion(views.current.catalog.version + 1);
     const { index, timestamp } = applied;
     this.#context.catalogs.restart(applied.index, renumbered);
-    views.replace(new View(engine, { index, timestamp, catalog: renumbered }));
-    residents.restart();
+    views.replace(new ReadView(engine, { index, timestamp, catalog: renumbered }));
+    inMemoryIndexes.restart();
     pipeline.restart(applied, recovered.membership);
     this.#changes.noteApplied(await lastChange(engine, keys));
   }
 
-  /** A builder that ended in the middle: nobody was told that the index exists, so it goes. */
+  /** Removes indexes whose build was interrupted. Their creation was never acknowledged. */
   async #removeUnfinishedIndexes(): Promise<void> {
     const { views, env } = this.#context;
     for (const collection of views.current.catalog.all()) {
@@ -160,16 +157,17 @@ export class ShardMachine implements StateMachine {
           collection: collection.name,
           index: index.name,
         });
-        await this.#schema.dropIndex(index).catch((error: unknown) => {
-          // It stays unfinished and unused; asking for it again builds it, the next leader removes it.
-          if (!hasCode(error, ...passing)) throw error;
+        await this.#schema.removeIndex(index).catch((error: unknown) => {
+          // The index stays unused until a repeated `createIndex` finishes it or the next leader
+          // removes it.
+          if (!hasCode(error, ...transientErrors)) throw error;
         });
       }
     }
   }
 }
 
-const passing = [
+const transientErrors = [
   'DISK_FULL',
   'NOT_LEADER',
   'UNKNOWN_OUTCOME',

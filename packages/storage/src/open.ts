@@ -2,60 +2,64 @@ import { MemoryBudget, type Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { loadTokenHash } from '@themisdb/sharding';
 import type { Wal } from '@themisdb/wal';
-import { Editions } from './cache/editions.ts';
-import { PageCache } from './cache/page-cache.ts';
 import { CatalogHistory } from './catalog/catalog-history.ts';
+import { IndexKinds } from './catalog/index-kinds.ts';
 import { cachedRules } from './catalog/rules.ts';
 import { SchemaChanges } from './catalog/schema-changes.ts';
+import { StoredIds } from './catalog/stored-ids.ts';
 import { ChangeLog, lastChange } from './changes/change-log.ts';
-import { defaultRetention, type Retention, type StoreContext } from './context.ts';
 import type { IndexInfo } from './contract/catalog.ts';
 import type { StateMachine } from './contract/command-log.ts';
 import type { IdSource } from './contract/id-source.ts';
 import type { IndexKind } from './contract/index-kind.ts';
 import type { RulesFactory, Store } from './contract/store.ts';
+import { KeySpace, space } from './format/keys.ts';
+import { defaultLimits, type StoreLimits } from './format/limits.ts';
+import { HybridClock } from './format/timestamp.ts';
 import { EntryEncoder } from './index/entries.ts';
-import { IndexKinds } from './index/kinds.ts';
-import { KeySpace, space } from './keys.ts';
-import { defaultLimits, type StoreLimits } from './limits.ts';
+import { InMemoryIndexes } from './index/memory/in-memory-indexes.ts';
+import { InMemoryReader } from './index/memory/in-memory-reader.ts';
+import type { IndexReader } from './index/memory/index-reader.ts';
 import { Checkpointer } from './log/checkpoint.ts';
+import type { StoreContext } from './log/context.ts';
 import { LocalLog } from './log/local-log.ts';
 import { CommitPipeline } from './log/pipeline.ts';
 import { readPrepared, recover, type Recovered } from './log/recovery.ts';
 import { ShardMachine } from './machine.ts';
-import type { IndexReader } from './resident/index-reader.ts';
-import { ResidentReader } from './resident/resident-reader.ts';
-import { ResidentIndexes } from './resident/resident-indexes.ts';
+import { CollectionVersions } from './mvcc/collection-versions.ts';
+import { KeyFilters } from './mvcc/key-filter.ts';
+import { PageCache } from './mvcc/page-cache.ts';
+import { ReadView, ReadViews } from './mvcc/read-views.ts';
+import { RecentWrites } from './mvcc/recent-writes.ts';
+import { defaultRetention, type Retention } from './mvcc/shard-state.ts';
 import { Participant } from './participant/participant.ts';
+import { PreparedTransactions } from './participant/prepared-transactions.ts';
 import { locksOfChange } from './participant/proposals.ts';
-import { PreparedBook } from './participant/prepared-book.ts';
+import { SchemaWriter } from './participant/schema-writer.ts';
 import { Sealer } from './series/sealer.ts';
 import { ShardStore } from './store.ts';
-import { HybridClock } from './timestamp.ts';
-import { BodyArena } from './transaction/document.ts';
-import { PresenceBook } from './transaction/key-filter.ts';
-import { KeyMaker } from './transaction/key-maker.ts';
 import { TransactionProposal } from './transaction/commit.ts';
-import { RecentWrites } from './transaction/recent-writes.ts';
-import { RightOfWay } from './transaction/right-of-way.ts';
-import { View, Views } from './transaction/views.ts';
+import { BodyArena } from './transaction/document.ts';
+import { buildIndex } from './transaction/index-build.ts';
+import { KeyMaker } from './transaction/key-maker.ts';
+import { RetryPriority } from './transaction/retry-priority.ts';
 
 export interface OpenMachineOptions {
   readonly env: Env;
-  /** Opened by the caller and closed by him, after the store. */
+  /** The caller opens the engine, and closes it after the store. */
   readonly engine: KvEngine;
   /** u32; first part of every key, and the group in the log. Default 1. */
   readonly shard?: number | undefined;
   readonly rules?: RulesFactory | undefined;
-  /** Kinds of index beside `persistent`. */
+  /** The index kinds available in addition to `persistent`. */
   readonly indexKinds?: readonly IndexKind[] | undefined;
-  /** For ids that several shards share. Default: the store counts for itself. */
+  /** The source of ids shared by all shards. Default: the store's own counters. */
   readonly ids?: IdSource | undefined;
   /**
-   * Whether this is one of several shards: the states of the last few seconds are kept then, so that all can be read at
-   * one moment. Default false.
+   * Whether this is one of several shards. If so, the last few seconds of states are kept, so that all
+   * shards can be read at one timestamp. Default false.
    */
-  readonly spans?: boolean | undefined;
+  readonly isSharded?: boolean | undefined;
   readonly limits?: Partial<StoreLimits> | undefined;
   readonly retention?: Partial<Retention> | undefined;
   /** Bytes logged between automatic checkpoints. Default 64 MiB. */
@@ -66,8 +70,8 @@ export interface OpenMachineOptions {
    */
   readonly pageCacheBytes?: number | MemoryBudget | undefined;
   /**
-   * Memory for indexes that live in it, or a budget shared with other stores. What does not fit is given up: searches end
-   * with INDEX_OVER_MEMORY. Default 4 GiB.
+   * The memory limit for in-memory indexes, or a budget shared with other stores. Indexes that do not
+   * fit are evicted, and searching them fails with INDEX_MEMORY_EXCEEDED. Default 4 GiB.
    */
   readonly indexMemoryBytes?: number | MemoryBudget | undefined;
   /** Time between automatic checkpoints, if anything was logged. Default ten minutes. */
@@ -80,14 +84,18 @@ export interface OpenMachineOptions {
 }
 
 export interface OpenStoreOptions extends OpenMachineOptions {
-  /** Opened by the caller and closed by him, after the store. */
+  /** The caller opens the WAL, and closes it after the store. */
   readonly wal: Wal;
 }
 
 /**
- * Opens the data of one shard on a log of its own, without replicas: checks the format, replays the log
- * from the applied index, cleans up what a crash interrupted. FORMAT_UNKNOWN, LOG_CORRUPT, DATA_CORRUPT
- * and errors of engine and log.
+ * Opens one shard with an unreplicated log: checks the format, replays the log from the applied index,
+ * and cleans up interrupted work.
+ * @throws FORMAT_UNKNOWN, LOG_CORRUPT, DATA_CORRUPT, and errors of the engine or WAL.
+ * @example
+ * const wal = await openWal(env, { directory: 'wal' });
+ * const store = await openStore({ env, engine: makeMemoryEngine(), wal });
+ * const books = await store.createCollection('default', { name: 'books' });
  */
 export async function openStore(options: OpenStoreOptions): Promise<Store> {
   const { env, wal, shard = 1 } = options;
@@ -97,8 +105,9 @@ export async function openStore(options: OpenStoreOptions): Promise<Store> {
 }
 
 /**
- * Opens the data of one shard as far as the engine holds it. The store takes commits once a log is
- * attached to the machine and has told it to lead. FORMAT_UNKNOWN, DATA_CORRUPT.
+ * Opens one shard in the state that the engine holds. The store accepts commits once a log has called
+ * `attach` and `lead` on the machine.
+ * @throws FORMAT_UNKNOWN, DATA_CORRUPT
  */
 export async function openMachine(
   options: OpenMachineOptions,
@@ -106,26 +115,33 @@ export async function openMachine(
   const { engine, shard = 1 } = options;
   const keys = new KeySpace(shard);
   const tokenOf = await loadTokenHash();
-  const recovered = await recover(engine, keys, options.env.log);
+  const recovered = await recover(engine, keys);
   const context = makeContext(options, { keys, tokenOf, recovered });
-  const { memory, prepared, pipeline } = context;
+  const { prepared, pipeline } = context;
   await readPrepared(engine, keys, prepared);
-  const schema = new SchemaChanges(context, recovered.ids, options.ids);
+  const writer = new SchemaWriter(context);
+  const count = (id: number): number => context.counters.get(id);
+  const schema = new SchemaChanges({
+    indexKinds: context.indexKinds,
+    ids: options.ids ?? context.ids,
+    catalog: () => context.views.current.catalog,
+    isLeading: () => pipeline.isLeading,
+    commit: (step) => writer.commit(step),
+    fillIndex: (index, onProgress) => buildIndex({ context, count }, index, onProgress),
+    indexLoaded: (index) => context.inMemoryIndexes.loaded(index),
+  });
   const every = {
     everyBytes: options.checkpointBytes ?? 64 * 1024 * 1024,
     everyMs: options.checkpointMs ?? 10 * 60 * 1000,
   };
-  const checkpointer = new Checkpointer(context, every, recovered.retained);
-  prepared.changeLocks = (part) => locksOfChange(context, schema, part);
-  memory.setIds = (ids) => schema.setIds(ids);
-  memory.setRetained = (retained) => checkpointer.setRetained(retained);
-  const changes = new ChangeLog(context, checkpointer, await lastChange(engine, keys));
-  const participant = new Participant(context, schema, changes);
-  if (options.spans === true) pipeline.states = participant.states;
-  pipeline.onApplied = (last) => {
+  const checkpointer = new Checkpointer(context, every);
+  const changes = new ChangeLog(context, await lastChange(engine, keys));
+  const participant = new Participant(context, changes);
+  if (options.isSharded === true) pipeline.states = participant.states;
+  pipeline.onApplied((last) => {
     if (last !== undefined) changes.noteApplied(last);
     checkpointer.runWhenDue();
-  };
+  });
   const parts = { schema, changes, checkpointer, participant };
   return { store: new ShardStore(context, parts), machine: new ShardMachine(context, parts) };
 }
@@ -142,14 +158,14 @@ function makeContext(
     readonly recovered: Recovered;
   },
 ): StoreContext {
-  const { env, engine, spans = false } = options;
+  const { env, engine, isSharded = false } = options;
   const { keys, tokenOf, recovered } = parts;
   const { applied, catalog, counters, membership } = recovered;
-  const clock = new HybridClock(env.clock, spans ? keys.shard : undefined);
+  const clock = new HybridClock(env.clock, isSharded ? keys.shard : undefined);
   clock.observe(applied.timestamp);
-  clock.observe(recovered.horizon);
+  clock.observe(recovered.readLimit);
   const { index, timestamp } = applied;
-  const views = new Views(new View(engine, { index, timestamp, catalog }));
+  const views = new ReadViews(new ReadView(engine, { index, timestamp, catalog }));
   const catalogs = new CatalogHistory();
   catalogs.restart(index, catalog);
   const limits = { ...defaultLimits, ...options.limits };
@@ -168,7 +184,7 @@ function makeContext(
     clock,
     views,
     recent: new RecentWrites(),
-    rightOfWay: new RightOfWay(env),
+    retryPriority: new RetryPriority(env),
     limits,
     arena: new BodyArena(limits),
     retention: { ...defaultRetention, ...options.retention },
@@ -176,18 +192,19 @@ function makeContext(
     counters,
     statistics: recovered.statistics,
     keyMaker: new KeyMaker(env.random),
-    presence: presenceOf(recovered),
+    keyFilters: keyFiltersOf(recovered),
     pages: new PageCache(options.pageCacheBytes ?? 512 * 1024 * 1024),
-    editions: new Editions(),
-    memory: { setIds() {}, setRetained() {} },
+    collectionVersions: new CollectionVersions(),
+    ids: new StoredIds(recovered.ids),
+    retained: { current: recovered.retained },
     conflicts: 0,
-    prepared: new PreparedBook(),
+    prepared: new PreparedTransactions((part) => locksOfChange(whole, part)),
     catalogs,
     mustBeAlive: () => whole.pipeline.mustBeAlive(),
-    visibleUpTo: (moment) => whole.pipeline.visibleUpTo(moment),
+    visibleUpTo: (readTimestamp) => whole.pipeline.visibleUpTo(readTimestamp),
     commit: (state) => whole.pipeline.submit(new TransactionProposal(whole, state)),
     indexKinds,
-    residents: new ResidentIndexes({
+    inMemoryIndexes: new InMemoryIndexes({
       env,
       engine,
       keys,
@@ -206,18 +223,18 @@ function makeContext(
   };
   const whole = context as StoreContext;
   context.shard = whole;
-  context.indexReader = new ResidentReader(whole);
+  context.indexReader = new InMemoryReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);
   return whole;
 }
 
-function presenceOf({ catalog, counters }: Recovered): PresenceBook {
-  const presence = new PresenceBook();
+function keyFiltersOf({ catalog, counters }: Recovered): KeyFilters {
+  const keyFilters = new KeyFilters();
   for (const { id, indexes } of catalog.all()) {
     if (counters.get(id) > 0) continue;
-    presence.start(space.record, id);
-    for (const index of indexes) if (index.unique) presence.start(space.placed, index.claimsId);
+    keyFilters.start(space.record, id);
+    for (const index of indexes) if (index.unique) keyFilters.start(space.placed, index.claimsId);
   }
-  return presence;
+  return keyFilters;
 }

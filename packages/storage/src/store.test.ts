@@ -31,7 +31,7 @@ test('an entity is written, read, changed, removed', async () => {
   });
 });
 
-test('indexes answer ranges, follow updates and refuse duplicates', async () => {
+test('indexes serve ranges, follow updates and reject duplicates', async () => {
   await withStore(2, async ({ store }) => {
     let users = await store.createCollection('default', { name: 'users' });
     await write(store, (t) =>

@@ -1,58 +1,52 @@
 import type { Value, ValueObject } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { IndexProgress, SchemaChanges } from './catalog/schema-changes.ts';
+import type { ChangeLog } from './changes/change-log.ts';
+import { idempotencySuffix, decodeIdempotencyRecord } from './changes/idempotency-records.ts';
 import type {
-  Catalog,
   AlterableSpec,
+  AnalyzerInfo,
+  Catalog,
   CollectionInfo,
   CollectionSpec,
-  AnalyzerInfo,
   GraphInfo,
   GraphSpec,
   IndexInfo,
   IndexSpec,
   IndexStatistics,
 } from './contract/catalog.ts';
+import type { Shard } from './contract/shard.ts';
 import type {
   ChangesPage,
   ChangesRequest,
-  ChangeToken,
+  ResumeToken,
   Store,
   StoreStats,
 } from './contract/store.ts';
 import type {
-  RememberedAnswer,
+  IdempotencyRecord,
   RowEncoder,
   RowEncoderOptions,
   Timestamp,
   Transaction,
   TransactionOptions,
-  Turn,
+  PriorityLock,
 } from './contract/transaction.ts';
-import { themisError } from '@themisdb/protocol';
-import { makeRowEncoder } from './bulk/row-encoder.ts';
-import { belongsToCollection } from './catalog/definition.ts';
-import type { SchemaChanges } from './catalog/schema-changes.ts';
-import { answerPlace, decodeAnswer } from './changes/answers.ts';
-import type { ChangeLog } from './changes/change-log.ts';
-import type { StoreContext } from './context.ts';
-import { buildIndex, type IndexProgress } from './index/build.ts';
+import { formatTimestamp } from './format/timestamp.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
+import type { StoreContext } from './log/context.ts';
 import type { Participant } from './participant/participant.ts';
-import { formatTimestamp } from './timestamp.ts';
-import { waitUntil, type Holder } from './transaction/right-of-way.ts';
+import { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
+import { waitUntil, type PriorityHolder } from './transaction/retry-priority.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
 
-/** See the contract `Store`. This class joins the parts; `openStore` makes them. */
+/** Implements `Store` for one shard by delegating to the components that `openMachine` creates. */
 export class ShardStore implements Store {
   readonly context: StoreContext;
   readonly #changes: ChangeLog;
   readonly #checkpointer: Checkpointer;
   readonly participant: Participant;
   readonly schema: SchemaChanges;
-  readonly #builds = new Map<number, Promise<IndexInfo>>();
-  /** Fills an index over what is there; a store over several shards does it for all of them. */
-  fillIndex: (index: IndexInfo, onProgress: IndexProgress | undefined) => Promise<void>;
-  /** Resolves when a new resident index answers. INDEX_OVER_MEMORY. */
-  indexLoaded: (index: IndexInfo) => Promise<void>;
 
   constructor(
     context: StoreContext,
@@ -68,9 +62,6 @@ export class ShardStore implements Store {
     this.#changes = parts.changes;
     this.#checkpointer = parts.checkpointer;
     this.participant = parts.participant;
-    const count = (id: number): number => context.counters.get(id);
-    this.fillIndex = (index, onProgress) => buildIndex({ context, count }, index, onProgress);
-    this.indexLoaded = (index) => context.residents.loaded(index);
   }
 
   catalog(): Catalog {
@@ -83,7 +74,7 @@ export class ShardStore implements Store {
 
   begin(options: TransactionOptions = {}): Transaction {
     this.context.pipeline.mustTakeMore();
-    if (options.asOf !== undefined) this.checkMoment(options.asOf);
+    if (options.asOf !== undefined) this.checkReadTimestamp(options.asOf);
     return new StoreTransaction(this.context, options);
   }
 
@@ -91,44 +82,38 @@ export class ShardStore implements Store {
     return undefined;
   }
 
-  awaitTurn(
+  acquirePriority(
     conflicted: Transaction,
-    before?: Turn,
+    before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
-  ): Promise<Turn> {
+  ): Promise<PriorityLock> {
     const { footprint } = conflicted as StoreTransaction;
-    const holder = before as Holder | undefined;
-    return this.context.rightOfWay.take(footprint, holder, waitUntil(signal));
+    const holder = before as PriorityHolder | undefined;
+    return this.context.retryPriority.take(footprint, holder, waitUntil(signal));
   }
 
-  /** SNAPSHOT_IN_FUTURE, SNAPSHOT_TOO_OLD. */
-  checkMoment(moment: Timestamp): void {
+  /** @throws SNAPSHOT_IN_FUTURE, SNAPSHOT_TOO_OLD */
+  checkReadTimestamp(readTimestamp: Timestamp): void {
     const { clock } = this.context;
-    if (moment > clock.now())
+    if (readTimestamp > clock.now())
       throw themisError('SNAPSHOT_IN_FUTURE', {
-        message: `the moment ${formatTimestamp(moment)} has not happened yet`,
+        message: `the timestamp ${formatTimestamp(readTimestamp)} is in the future`,
       });
-    const start = this.#checkpointer.historyStart;
-    if (moment < start)
+    const start = this.context.retained.current.historyStart;
+    if (readTimestamp < start)
       throw themisError('SNAPSHOT_TOO_OLD', {
-        message: `history is kept from ${formatTimestamp(start)} on; asked for was ${formatTimestamp(moment)}`,
+        message: `history is kept from ${formatTimestamp(start)} on, but ${formatTimestamp(readTimestamp)} was requested`,
         details: { oldest: formatTimestamp(start) },
       });
-    clock.observe(moment);
+    clock.observe(readTimestamp);
   }
 
   createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
     return this.schema.createCollection(namespace, spec);
   }
 
-  async alterCollection(
-    collection: CollectionInfo,
-    change: AlterableSpec,
-  ): Promise<CollectionInfo> {
-    await this.schema.alterCollection(collection, change);
-    for (const spec of this.schema.missingIndexes(collection))
-      await this.createIndex(collection, spec);
-    return this.context.views.current.catalog.byId(collection.id)!;
+  alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
+    return this.schema.alterCollection(collection, change);
   }
 
   dropCollection(collection: CollectionInfo): Promise<void> {
@@ -139,35 +124,12 @@ export class ShardStore implements Store {
     return this.schema.truncateCollection(collection);
   }
 
-  async createIndex(
+  createIndex(
     collection: CollectionInfo,
     spec: IndexSpec,
     onProgress?: IndexProgress,
   ): Promise<IndexInfo> {
-    const index = await this.schema.addIndex(collection, spec);
-    if (index.state === 'ready') return index;
-    let build = this.#builds.get(index.id);
-    if (build === undefined) {
-      build = this.#build(index, onProgress).finally(() => this.#builds.delete(index.id));
-      this.#builds.set(index.id, build);
-    }
-    return build;
-  }
-
-  async #build(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<IndexInfo> {
-    try {
-      const { indexKinds } = this.context;
-      if (indexKinds.checks(index) || !indexKinds.isResident(index))
-        await this.fillIndex(index, onProgress);
-      await this.indexLoaded(index);
-      return await this.schema.finishIndex(index);
-    } catch (error) {
-      const collection = this.context.views.current.catalog.byId(index.collectionId);
-      const isThere = collection?.indexes.some(({ id }) => id === index.id);
-      // If this replica no longer leads, the next leader removes the unfinished index.
-      if (isThere && this.context.pipeline.isLeading) await this.schema.dropIndex(index);
-      throw error;
-    }
+    return this.schema.createIndex(collection, spec, onProgress);
   }
 
   createGraph(namespace: string, spec: GraphSpec): Promise<GraphInfo> {
@@ -186,12 +148,8 @@ export class ShardStore implements Store {
     return this.schema.dropAnalyzer(namespace, name);
   }
 
-  async dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void> {
-    if (belongsToCollection(collection, index))
-      throw themisError('INVALID_INDEX', {
-        message: `index "${index.name}" belongs to collection "${collection.name}" and cannot be dropped`,
-      });
-    await this.schema.dropIndex(index);
+  dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void> {
+    return this.schema.dropIndex(collection, index);
   }
 
   rowEncoder(collection: CollectionInfo, options: RowEncoderOptions = {}): RowEncoder | undefined {
@@ -203,21 +161,21 @@ export class ShardStore implements Store {
   }
 
   estimateSearch(index: IndexInfo, query: Value): number | undefined {
-    return this.context.residents.estimate(index, query);
+    return this.context.inMemoryIndexes.estimate(index, query);
   }
 
   indexStatistics(index: IndexInfo): IndexStatistics {
-    const resident = this.context.residents.statistics(index);
-    if (resident !== undefined) return { entries: resident.entities, selectivity: 1, resident };
+    const inMemory = this.context.inMemoryIndexes.statistics(index);
+    if (inMemory !== undefined) return { entries: inMemory.entities, selectivity: 1, inMemory };
     return this.context.statistics.of(index);
   }
 
-  async findAnswer(key: string): Promise<RememberedAnswer | undefined> {
+  async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
     const { engine, keys, clock, pipeline } = this.context;
     pipeline.mustBeAlive();
-    const stored = await engine.get(keys.answer(answerPlace(key)));
+    const stored = await engine.get(keys.idempotencyRecord(idempotencySuffix(key)));
     if (stored === undefined) return undefined;
-    const { fingerprint, body, timestamp, expires } = decodeAnswer(stored);
+    const { fingerprint, body, timestamp, expires } = decodeIdempotencyRecord(stored);
     return expires > clock.now() ? { fingerprint, body, timestamp } : undefined;
   }
 
@@ -225,7 +183,7 @@ export class ShardStore implements Store {
     return this.#changes.read(request);
   }
 
-  waitForChange(token: ChangeToken, signal: AbortSignal): Promise<void> {
+  waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void> {
     return this.#changes.wait(token, signal);
   }
 
@@ -234,11 +192,11 @@ export class ShardStore implements Store {
     return this.#changes.last.timestamp;
   }
 
-  changesEnd(): ChangeToken {
+  changesEnd(): ResumeToken {
     return this.#changes.end();
   }
 
-  hasReached(token: ChangeToken): boolean {
+  hasReached(token: ResumeToken): boolean {
     return this.#changes.hasReached(token);
   }
 
@@ -260,12 +218,24 @@ export class ShardStore implements Store {
   async close(): Promise<void> {
     await this.context.sealer.close();
     await this.context.pipeline.close();
-    // A build under way was refused its next commit; what it left is removed at the next opening.
-    await Promise.allSettled(this.#builds.values());
+    // A running index build fails at its next commit. Its index is removed when the store reopens.
+    await this.schema.idle();
     await this.#checkpointer.close();
     this.#changes.close();
-    await this.context.residents.close();
+    await this.context.inMemoryIndexes.close();
     this.context.views.close();
     this.context.pages.close();
   }
+}
+
+/** Returns the shard's participant in distributed transactions. */
+export function participantOf(
+  store: Store,
+): Shard & Pick<ShardStore['participant'], 'checkTransfer'> {
+  return (store as ShardStore).participant;
+}
+
+/** The ids of the transactions that hold locks on a replica. */
+export function preparedOn(store: Store): readonly string[] {
+  return (store as ShardStore).context.prepared.all.map(({ id }) => id);
 }

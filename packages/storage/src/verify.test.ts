@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { concatBytes } from '@themisdb/base';
 import { encodeTuple, type KvOperation } from '@themisdb/kv';
-import { keyText, metaName, rangeOf, space, type Space } from './keys.ts';
-import { encodeCount } from './log/counters.ts';
+import { keyText, metaName, rangeOf, space, type Space } from './format/keys.ts';
+import { encodeCount } from './format/counters.ts';
 import { allOf, doc, withStore, write, type TestStore } from './testing/test-store.ts';
 import { verify } from './verify.ts';
 

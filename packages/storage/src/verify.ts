@@ -2,17 +2,17 @@ import { crc32c, equalBytes } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import type { CollectionInfo, IndexInfo } from './contract/catalog.ts';
 import type { Store } from './contract/store.ts';
-import { decodeValue } from './codec/decode.ts';
-import type { StoreContext } from './context.ts';
-import { checkEnvelope, envelopeBytes } from './envelope.ts';
+import { decodeValue } from './format/codec/decode.ts';
+import { decodeCount } from './format/counters.ts';
+import { checkEnvelope, envelopeBytes } from './format/envelope.ts';
+import { idAtEnd, metaName, ownerOf, rangeOf, space } from './format/keys.ts';
+import { onShard } from './format/ring-keys.ts';
 import { ownerOfEntry, type RawEntry } from './index/entries.ts';
-import { idAtEnd, metaName, ownerOf, rangeOf, space } from './keys.ts';
-import { decodeCount } from './log/counters.ts';
-import { onShard } from './spanning/route.ts';
+import type { StoreContext } from './log/context.ts';
+import type { ReadView } from './mvcc/read-views.ts';
 import { ShardStore } from './store.ts';
-import type { View } from './transaction/views.ts';
 
-/** One thing that does not hold. `what` names places, never values. */
+/** One inconsistency. `what` describes its location and never contains user data. */
 export interface VerifyFault {
   readonly collection: string;
   readonly index?: string | undefined;
@@ -25,7 +25,7 @@ export interface VerifyReport {
   readonly faults: readonly VerifyFault[];
 }
 
-/** Faults listed; more are only counted as "and so on". */
+/** The maximum number of faults listed. */
 const faultsMax = 100;
 
 /**
@@ -34,8 +34,8 @@ const faultsMax = 100;
  * have is there with the right value; there are no others; counts are exact. Building indexes are
  * skipped.
  *
- * Of a database with several shards, all must be given, as claims stand on other shards than their
- * entities, and nobody may write meanwhile.
+ * For a sharded database, pass all shards, because a claim may be on a different shard from its entity.
+ * There must be no concurrent writes.
  */
 export async function verify(...stores: readonly Store[]): Promise<VerifyReport> {
   const shards = stores.map((store): Shard => {
@@ -55,16 +55,16 @@ export async function verify(...stores: readonly Store[]): Promise<VerifyReport>
 }
 
 export interface ReplicaReport extends VerifyReport {
-  /** The place in the log of the shard at which all this was so. */
+  /** The log index at which the replica was checked. */
   readonly index: number;
-  /** Over all records, as 8 hexadecimal digits: equal for all replicas that stand at the same place. */
+  /**
+   * A checksum of all records, as 8 hexadecimal digits. Replicas at the same log index have the same
+   * one.
+   */
   readonly checksum: string;
 }
 
-/**
- * Checks one replica, beside writes, as `verify` does; but not the claims of unique values, which may stand on other
- * shards. An aborted `signal` ends it.
- */
+/** Like `verify` for one replica, and safe during writes. Skips claims, which may be on other shards. */
 export async function verifyReplica(store: Store, signal: AbortSignal): Promise<ReplicaReport> {
   if (!(store instanceof ShardStore)) throw new TypeError('a replica has a store of openStore()');
   const { context } = store;
@@ -81,7 +81,7 @@ export async function verifyReplica(store: Store, signal: AbortSignal): Promise<
 
 interface Shard {
   readonly context: StoreContext;
-  readonly view: View;
+  readonly view: ReadView;
 }
 
 interface ExpectedClaims {
@@ -151,7 +151,10 @@ class Verifier {
     await this.#checkHistory(shard, collection);
   }
 
-  /** Claims stand in one space for all indexes. Those of a building index, and void ones, are skipped. */
+  /**
+   * Counts the claims of all indexes, which share one key space. Skips void claims and those of
+   * unfinished indexes.
+   */
   async claims(): Promise<void> {
     const counts = new Map<number, number>();
     for (const shard of this.#shards)

@@ -3,7 +3,7 @@ import type {
   CallContext,
   ChannelHandlers,
   ChannelLimits,
-  DuplexAnswer,
+  DuplexResponse,
   ShardChannel,
 } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
@@ -17,9 +17,9 @@ export interface ChannelSide {
 export interface ChannelFixture {
   /** Opens a channel; the first end is node 1, the second node 2, both of cluster `test`, role `node`. */
   open(first: ChannelSide, second: ChannelSide): Promise<[ShardChannel, ShardChannel]>;
-  /** Runs a test body; a carrier on virtual time drives it here. */
+  /** Runs a test body. A simulated transport advances virtual time here. */
   run(body: () => Promise<void>): Promise<void>;
-  /** Lets so much time pass that whatever has been sent has arrived. */
+  /** Waits until everything sent so far has arrived. */
   settle(): Promise<void>;
   /** Lines both sides have logged. */
   readonly logged: { readonly level: LogLevel; readonly message: string }[];
@@ -28,7 +28,7 @@ export interface ChannelFixture {
 
 type Check = (title: string, body: (fixture: ChannelFixture) => Promise<void>) => void;
 
-/** The contract of `ShardChannel` as tests. Every carrier runs it. */
+/** Declares the contract tests of `ShardChannel`, which every transport runs. */
 export function runChannelContract(name: string, make: () => Promise<ChannelFixture>): void {
   describe(`${name} keeps the channel contract`, () => {
     let fixture: ChannelFixture;
@@ -73,7 +73,7 @@ function aborted(signal: AbortSignal): Promise<unknown> {
   });
 }
 
-/** A place where a handler leaves what it saw for the test to wait for. */
+/** Returns a slot through which a handler passes a value to the waiting test. */
 function makeSlot<T>(): { put(value: T): void; readonly value: Promise<T> } {
   let put!: (value: T) => void;
   const value = new Promise<T>((resolve) => (put = resolve));
@@ -81,7 +81,7 @@ function makeSlot<T>(): { put(value: T): void; readonly value: Promise<T> } {
 }
 
 function calls(check: Check): void {
-  check('an answer is what the handler made of the body', async ({ open }) => {
+  check('the response is the result of the handler', async ({ open }) => {
     const reverse = async (body: Uint8Array): Promise<Uint8Array> => body.slice().reverse();
     const [a] = await open({}, { handlers: { call: { reverse, same: (body) => body } } });
     expect(await a.call('reverse', bytes(1, 2, 3))).toEqual(bytes(3, 2, 1));
@@ -97,16 +97,16 @@ function calls(check: Check): void {
     expect(await b.call('who', bytes())).toEqual(bytes(2));
   });
 
-  check('answers come as they are ready, each to its call', async ({ open, settle }) => {
+  check('responses arrive out of order and match their calls', async ({ open, settle }) => {
     const waiting: (() => void)[] = [];
     const hold = (body: Uint8Array): Promise<Uint8Array> =>
       new Promise((resolve) => waiting.push(() => resolve(body)));
     const [a] = await open({}, { handlers: { call: { hold } } });
     const order: number[] = [];
     const all = [0, 1, 2, 3].map(async (i) => {
-      const answer = await a.call('hold', bytes(i));
+      const response = await a.call('hold', bytes(i));
       order.push(i);
-      return answer[0];
+      return response[0];
     });
     while (waiting.length < 4) await settle();
     for (const i of [2, 0, 3, 1]) {
@@ -128,7 +128,7 @@ function calls(check: Check): void {
     expect(seen).toEqual(Array.from({ length: 200 }, (_, i) => i));
   });
 
-  check('a handler may call back before it answers', async ({ open }) => {
+  check('a handler may call back before it responds', async ({ open }) => {
     const ends: ShardChannel[] = [];
     const double = (body: Uint8Array): Uint8Array => body.map((byte) => byte * 2);
     const ask = async (body: Uint8Array): Promise<Uint8Array> => ends[1]!.call('double', body);
@@ -153,9 +153,9 @@ function calls(check: Check): void {
       return body;
     };
     const [a] = await open({}, { handlers: { call: { run } } });
-    const answer = a.call('run', bytes());
+    const response = a.call('run', bytes());
     expect(ran).toBe(false);
-    await answer;
+    await response;
     expect(ran).toBe(true);
   });
 }
@@ -186,7 +186,7 @@ function errors(check: Check): void {
     }
   });
 
-  check('a code this build does not know is taken as it comes', async ({ open }) => {
+  check('an unknown error code is passed through', async ({ open }) => {
     const newer = (): never => {
       throw new ThemisError({
         code: 'FROM_TOMORROW',
@@ -200,7 +200,7 @@ function errors(check: Check): void {
     await expect(a.call('newer', bytes())).rejects.toMatchObject(expected);
   });
 
-  check('a defect arrives without its words, and is logged', async ({ open, logged }) => {
+  check('an internal error is logged and sent without its message', async ({ open, logged }) => {
     const broken = (): never => {
       throw new TypeError('secret of the row');
     };
@@ -211,7 +211,7 @@ function errors(check: Check): void {
     expect(logged.filter(({ level }) => level === 'error')).toHaveLength(1);
   });
 
-  check('details too large to send stay behind', async ({ open }) => {
+  check('oversized error details are omitted', async ({ open }) => {
     const wordy = (): never => {
       throw themisError('BAD_REQUEST', { message: 'm', details: { text: 'x'.repeat(100_000) } });
     };
@@ -220,7 +220,7 @@ function errors(check: Check): void {
     expect(error).toMatchObject({ code: 'BAD_REQUEST', details: {} });
   });
 
-  check('what the other side does not serve is NOT_IMPLEMENTED', async ({ open }) => {
+  check('an unknown method fails with NOT_IMPLEMENTED', async ({ open }) => {
     const [a] = await open({}, { handlers: { call: { echo: (body) => body } } });
     const missing = { code: 'NOT_IMPLEMENTED' };
     await expect(a.call('other', bytes())).rejects.toMatchObject(missing);
@@ -278,16 +278,16 @@ function endings(check: Check): void {
     };
     const [a] = await open({}, { handlers: { call: { hang } } });
     const controller = new AbortController();
-    const answer = a.call('hang', bytes(), { signal: controller.signal });
-    answer.catch(() => {});
+    const response = a.call('hang', bytes(), { signal: controller.signal });
+    response.catch(() => {});
     await begun.value;
     const reason = new Error('enough');
     controller.abort(reason);
-    await expect(answer).rejects.toBe(reason);
+    await expect(response).rejects.toBe(reason);
     expect(await ended.value).toMatchObject({ code: 'REQUEST_CANCELLED' });
   });
 
-  check('a signal that has aborted keeps the call at home', async ({ open, settle }) => {
+  check('a call with an aborted signal is not sent', async ({ open, settle }) => {
     let runs = 0;
     const count = (body: Uint8Array): Uint8Array => (runs++, body);
     const [a] = await open({}, { handlers: { call: { count } } });
@@ -297,17 +297,17 @@ function endings(check: Check): void {
     expect(runs).toBe(0);
   });
 
-  check('an answer that comes too late is nobody’s', async ({ open, settle }) => {
+  check('a late response is ignored', async ({ open, settle }) => {
     const slot = makeSlot<(body: Uint8Array) => void>();
     const late = (body: Uint8Array): Promise<Uint8Array> =>
       body.length === 0 ? new Promise((resolve) => slot.put(resolve)) : Promise.resolve(body);
     const [a, b] = await open({}, { handlers: { call: { late } } });
     const controller = new AbortController();
-    const answer = a.call('late', bytes(), { signal: controller.signal });
-    answer.catch(() => {});
+    const response = a.call('late', bytes(), { signal: controller.signal });
+    response.catch(() => {});
     const finish = await slot.value;
     controller.abort(new Error('x'));
-    await expect(answer).rejects.toThrow('x');
+    await expect(response).rejects.toThrow('x');
     await settle();
     expect([a.stats().callsOut, b.stats().callsIn]).toEqual([1, 1]);
     finish(bytes(9));
@@ -318,23 +318,26 @@ function endings(check: Check): void {
 }
 
 function limits(check: Check): void {
-  check('calls beyond the limit are refused, and taken again later', async ({ open, settle }) => {
-    const waiting: (() => void)[] = [];
-    const hold = (body: Uint8Array): Promise<Uint8Array> =>
-      new Promise((resolve) => waiting.push(() => resolve(body)));
-    const [a] = await open({}, { handlers: { call: { hold } }, limits: { callsMax: 3 } });
-    const held = [0, 1, 2].map((i) => a.call('hold', bytes(i)));
-    const refusal = { code: 'TOO_MANY_REQUESTS', retryable: true };
-    await expect(a.call('hold', bytes(3))).rejects.toMatchObject(refusal);
-    while (waiting.length < 3) await settle();
-    waiting.shift()!();
-    expect(await held[0]).toEqual(bytes(0));
-    const next = a.call('hold', bytes(4));
-    while (waiting.length < 3) await settle();
-    for (const answer of waiting) answer();
-    expect(await next).toEqual(bytes(4));
-    await Promise.all(held);
-  });
+  check(
+    'calls beyond the limit are refused, and accepted again later',
+    async ({ open, settle }) => {
+      const waiting: (() => void)[] = [];
+      const hold = (body: Uint8Array): Promise<Uint8Array> =>
+        new Promise((resolve) => waiting.push(() => resolve(body)));
+      const [a] = await open({}, { handlers: { call: { hold } }, limits: { callsMax: 3 } });
+      const held = [0, 1, 2].map((i) => a.call('hold', bytes(i)));
+      const refusal = { code: 'TOO_MANY_REQUESTS', retryable: true };
+      await expect(a.call('hold', bytes(3))).rejects.toMatchObject(refusal);
+      while (waiting.length < 3) await settle();
+      waiting.shift()!();
+      expect(await held[0]).toEqual(bytes(0));
+      const next = a.call('hold', bytes(4));
+      while (waiting.length < 3) await settle();
+      for (const response of waiting) response();
+      expect(await next).toEqual(bytes(4));
+      await Promise.all(held);
+    },
+  );
 
   check('a body above the limit is refused on either side', async ({ open }) => {
     const grow = (body: Uint8Array): Uint8Array => filled(body[0]! * 1000);
@@ -362,7 +365,7 @@ function limits(check: Check): void {
 }
 
 function streams(check: Check): void {
-  check('chunks keep order and borders, empty ones too', async ({ open }) => {
+  check('chunks keep their order and boundaries, even empty ones', async ({ open }) => {
     const count = async function* (body: Uint8Array): AsyncGenerator<Uint8Array> {
       for (let i = 0; i < body[0]!; i++) yield filled(i % 5, i);
     };
@@ -388,7 +391,7 @@ function streams(check: Check): void {
     expect([at, bad]).toEqual([35, 0]);
   });
 
-  check('it starts when it is read', async ({ open, settle }) => {
+  check('a stream starts when it is first read', async ({ open, settle }) => {
     let runs = 0;
     const one = (): AsyncIterable<Uint8Array> => (runs++, give(bytes(1)));
     const [a] = await open({}, { handlers: { stream: { one } } });
@@ -398,7 +401,7 @@ function streams(check: Check): void {
     expect(await collect(stream)).toEqual([[1]]);
   });
 
-  check('who produces waits for who reads', async ({ open, settle }) => {
+  check('a slow reader applies backpressure to the producer', async ({ open, settle }) => {
     let made = 0;
     const endless = async function* (): AsyncGenerator<Uint8Array> {
       for (;;) {
@@ -457,7 +460,7 @@ function streams(check: Check): void {
     expect(await iterator.next()).toEqual({ done: true, value: undefined });
   });
 
-  check('signal and deadline are for all of it', async ({ open }) => {
+  check('the signal and the deadline cover the whole stream', async ({ open }) => {
     const slow = async function* (): AsyncGenerator<Uint8Array> {
       yield bytes(1);
       await forever();
@@ -480,13 +483,13 @@ function duplexes(check: Check): void {
   const echo = async (
     head: Uint8Array,
     chunks: AsyncIterable<Uint8Array>,
-  ): Promise<DuplexAnswer> => ({ head, chunks });
+  ): Promise<DuplexResponse> => ({ head, chunks });
 
   check('head and chunks go both ways', async ({ open }) => {
     const [a] = await open({}, { handlers: { duplex: { echo } } });
-    const answer = await a.duplex('echo', bytes(7), give(bytes(1, 2), bytes(), bytes(3)));
-    expect(answer.head).toEqual(bytes(7));
-    expect(await collect(answer.chunks)).toEqual([[1, 2], [], [3]]);
+    const response = await a.duplex('echo', bytes(7), give(bytes(1, 2), bytes(), bytes(3)));
+    expect(response.head).toEqual(bytes(7));
+    expect(await collect(response.chunks)).toEqual([[1, 2], [], [3]]);
   });
 
   check('long bodies go both ways through small windows', async ({ open, settle }) => {
@@ -501,8 +504,11 @@ function duplexes(check: Check): void {
     expect([a.stats().callsOut, b.stats().callsIn]).toEqual([0, 0]);
   });
 
-  check('a handler may read all before it answers', async ({ open }) => {
-    const sum = async (_: Uint8Array, chunks: AsyncIterable<Uint8Array>): Promise<DuplexAnswer> => {
+  check('a handler may read the whole request before it responds', async ({ open }) => {
+    const sum = async (
+      _: Uint8Array,
+      chunks: AsyncIterable<Uint8Array>,
+    ): Promise<DuplexResponse> => {
       let total = 0;
       for await (const chunk of chunks) total += chunk.length;
       return { head: Uint8Array.from(String(total), (c) => c.charCodeAt(0)), chunks: give() };
@@ -514,7 +520,7 @@ function duplexes(check: Check): void {
     expect(await collect(chunks)).toEqual([]);
   });
 
-  check('who sends waits for a handler that does not read', async ({ open, settle }) => {
+  check('the sender waits for a handler that does not read', async ({ open, settle }) => {
     let made = 0;
     const left = makeSlot<void>();
     const endless = async function* (): AsyncGenerator<Uint8Array> {
@@ -528,7 +534,7 @@ function duplexes(check: Check): void {
       }
     };
     const gate = makeSlot<void>();
-    const lazy = async (): Promise<DuplexAnswer> => {
+    const lazy = async (): Promise<DuplexResponse> => {
       await gate.value;
       return { head: bytes(1), chunks: give(bytes(2)) };
     };
@@ -539,15 +545,15 @@ function duplexes(check: Check): void {
     expect(made).toBeGreaterThan(5);
     expect(made).toBeLessThan(14);
     gate.put();
-    const answer = await pending;
-    expect(await collect(answer.chunks)).toEqual([[2]]);
+    const response = await pending;
+    expect(await collect(response.chunks)).toEqual([[2]]);
     await left.value;
     await settle();
     expect([a.stats().callsOut, b.stats().callsIn]).toEqual([0, 0]);
   });
 
   check('a handler that refuses gives its error, whatever else was sent', async ({ open }) => {
-    const refuse = async (): Promise<DuplexAnswer> => {
+    const refuse = async (): Promise<DuplexResponse> => {
       throw themisError('BAD_REQUEST', { message: 'no' });
     };
     const [a] = await open({}, { handlers: { duplex: { refuse, echo } } });
@@ -558,12 +564,12 @@ function duplexes(check: Check): void {
     expect(await collect(chunks)).toEqual([[5]]);
   });
 
-  check('a request that fails on its way is cancelled there', async ({ open }) => {
+  check('a request body that fails cancels the handler', async ({ open }) => {
     const failed = makeSlot<unknown>();
     const read = async (
       _: Uint8Array,
       chunks: AsyncIterable<Uint8Array>,
-    ): Promise<DuplexAnswer> => {
+    ): Promise<DuplexResponse> => {
       await collect(chunks).catch((error: unknown) => {
         failed.put(error);
         throw error;
@@ -579,9 +585,9 @@ function duplexes(check: Check): void {
     expect(await failed.value).toMatchObject({ code: 'REQUEST_CANCELLED' });
   });
 
-  check('leaving the answer cancels', async ({ open }) => {
+  check('abandoning the response cancels the call', async ({ open }) => {
     const cleaned = makeSlot<void>();
-    const endless = async (): Promise<DuplexAnswer> => ({
+    const endless = async (): Promise<DuplexResponse> => ({
       head: bytes(),
       chunks: (async function* () {
         try {
@@ -597,8 +603,8 @@ function duplexes(check: Check): void {
     await cleaned.value;
   });
 
-  check('an error after the head comes to who reads the chunks', async ({ open }) => {
-    const half = async (): Promise<DuplexAnswer> => ({
+  check('an error after the head reaches the reader of the chunks', async ({ open }) => {
+    const half = async (): Promise<DuplexResponse> => ({
       head: bytes(1),
       chunks: (async function* () {
         yield bytes(2);
@@ -636,7 +642,7 @@ function messages(check: Check): void {
     expect(await slot.value).toBe(2);
   });
 
-  check('a handler that throws is a defect of its own only', async ({ open, settle, logged }) => {
+  check('a handler that throws does not affect the channel', async ({ open, settle, logged }) => {
     let seen = 0;
     const note = (): void => {
       if (seen++ === 0) throw new Error('once');
@@ -671,7 +677,7 @@ function closings(check: Check): void {
     await b.close();
   });
 
-  check('calls under way are lost, later ones are not begun', async ({ open, settle }) => {
+  check('in-flight calls fail, and later ones are not sent', async ({ open, settle }) => {
     const reasons: Promise<unknown>[] = [];
     const hang = (_: Uint8Array, { signal }: CallContext): Promise<Uint8Array> => {
       reasons.push(aborted(signal));
@@ -698,7 +704,7 @@ function closings(check: Check): void {
     expect(a.send('hang', bytes())).toBe(false);
   });
 
-  check('what was said before the close arrives', async ({ open, settle }) => {
+  check('messages sent before the close arrive', async ({ open, settle }) => {
     let seen = 0;
     const note = (): void => void seen++;
     const [a, b] = await open({}, { handlers: { message: { note } } });

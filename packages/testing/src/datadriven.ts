@@ -1,5 +1,5 @@
 /**
- * Scripts as tests. A script is a text of commands, each followed by the output it must give:
+ * Data-driven tests. A script is a text file of commands, each followed by its expected output:
  *
  *     # A comment.
  *     add-nodes 3 voters=(1,2,3) index=10
@@ -7,8 +7,8 @@
  *     ----
  *     expected output, up to the first empty line
  *
- * An output with empty lines stands between two pairs of separators (`----` twice before it, `----`
- * twice after it). A directive line that ends in a backslash goes on in the next line. An argument is
+ * An output that contains empty lines is enclosed in double separators (`----` twice before it and twice
+ * after it). A directive line that ends in a backslash continues on the next line. An argument is
  * `key`, `key=value` or `key=(value, value)`.
  *
  * The format is that of the Go package `datadriven`, so that scripts written for it run here.
@@ -24,7 +24,7 @@ export interface ScriptArg {
 
 export interface ScriptCommand {
   readonly file: string;
-  /** Line of the directive, from 1. */
+  /** The 1-based line number of the directive. */
   readonly line: number;
   readonly name: string;
   readonly args: readonly ScriptArg[];
@@ -32,7 +32,7 @@ export interface ScriptCommand {
   readonly input: string;
   /** Every line ends in a newline; empty for no output. */
   readonly expected: string;
-  /** Lines [from, to) of the file, from 0: first separator up to the end of the expected output. */
+  /** The 0-based line range [from, to) from the first separator to the end of the expected output. */
   readonly block: { readonly from: number; readonly to: number };
 }
 
@@ -43,7 +43,7 @@ export interface ScriptMismatch {
 
 export type ScriptHandler = (command: ScriptCommand) => string;
 
-/** Runs every command in order, also past a difference, and returns the differences. */
+/** Runs every command in order, continuing after mismatches, and returns the mismatches. */
 export function runScript(
   commands: readonly ScriptCommand[],
   run: ScriptHandler,
@@ -56,7 +56,7 @@ export function runScript(
   return mismatches;
 }
 
-/** The script with what its commands really print in place of what it expected. */
+/** Returns the script with each expected output replaced by the actual output. */
 export function rewriteScript(text: string, file: string, run: ScriptHandler): string {
   const lines = text.split('\n');
   const out: string[] = [];
@@ -68,7 +68,7 @@ export function rewriteScript(text: string, file: string, run: ScriptHandler): s
   return [...out, ...lines.slice(copied)].join('\n');
 }
 
-/** Throws with file and line where the text is no script. */
+/** Parses a script. @throws An error with the file and line if the text is malformed. */
 export function parseScript(text: string, file: string): ScriptCommand[] {
   const lines = text.split('\n');
   const commands: ScriptCommand[] = [];
@@ -85,12 +85,12 @@ export function parseScript(text: string, file: string): ScriptCommand[] {
   return commands;
 }
 
-/** The one value of argument `key`; undefined where it is absent or bare. */
+/** Returns the single value of argument `key`, or undefined if it is absent or has no value. */
 export function scriptArg(command: ScriptCommand, key: string): string | undefined {
   return command.args.find((arg) => arg.key === key)?.values[0];
 }
 
-/** A readable account of one difference. */
+/** Formats a mismatch as a readable diff. */
 export function describeMismatch({ command, actual }: ScriptMismatch): string {
   const title = `${command.file}:${command.line}: ${command.name}`;
   return `${title}\n${diffLines(command.expected, actual)}`;
@@ -163,7 +163,7 @@ function withFinalNewline(text: string): string {
   return text === '' || text.endsWith('\n') ? text : `${text}\n`;
 }
 
-/** Common lines at both ends, and what stands between them on either side. */
+/** Produces a simple diff: the common prefix and suffix, and the differing lines between them. */
 function diffLines(expected: string, actual: string): string {
   const want = expected.split('\n');
   const got = actual.split('\n');

@@ -3,12 +3,12 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
 export interface DiskFixture {
   readonly disk: Disk;
-  /** Runs a test body; a disk on virtual time drives it here. */
+  /** Runs a test body. A simulated disk advances virtual time here. */
   readonly run: (body: () => Promise<void>) => Promise<void>;
   readonly dispose: () => Promise<void>;
 }
 
-/** The contract of `Disk` as tests, without crashes. Every implementation runs it. */
+/** Declares the contract tests of `Disk`, excluding crashes. Every implementation runs them. */
 export function runDiskContract(name: string, makeFixture: () => Promise<DiskFixture>): void {
   describe(`${name} keeps the disk contract`, () => {
     let fixture: DiskFixture;
@@ -114,7 +114,7 @@ function names(check: Check): void {
     for (const folder of ['', 'a', 'a/b']) await disk.syncDirectory(folder);
   });
 
-  check('exists tells files, folders and nothing apart from nothing', async (disk) => {
+  check('exists is true for files and folders, and false otherwise', async (disk) => {
     await disk.makeDirectory('a');
     await (await create(disk, 'a/f', bytes())).close();
     expect(await disk.exists('a')).toBe(true);
@@ -133,7 +133,7 @@ function names(check: Check): void {
     await file.close();
   });
 
-  check('remove takes files and whole folders, and is content with nothing', async (disk) => {
+  check('remove deletes files and whole folders, and ignores missing paths', async (disk) => {
     await disk.makeDirectory('a/b');
     await (await create(disk, 'a/b/f', bytes(1))).close();
     await (await create(disk, 'g', bytes(1))).close();
@@ -144,7 +144,7 @@ function names(check: Check): void {
     expect(await disk.exists('a/b/f')).toBe(false);
   });
 
-  check('close waits for calls under way', async (disk) => {
+  check('close waits for in-flight calls', async (disk) => {
     const file = await create(disk, 'f', bytes(1, 2));
     const under = [file.write(2, bytes(3)), file.datasync(), file.read(0, 2)] as const;
     await file.close();
@@ -164,7 +164,7 @@ function names(check: Check): void {
 }
 
 function refusals(check: Check): void {
-  check('what is not there rejects with FILE_NOT_FOUND', async (disk) => {
+  check('a missing path rejects with FILE_NOT_FOUND', async (disk) => {
     const absent = { code: 'FILE_NOT_FOUND' };
     await expect(disk.open('f', {})).rejects.toMatchObject(absent);
     await expect(disk.open('f', { readOnly: true })).rejects.toMatchObject(absent);

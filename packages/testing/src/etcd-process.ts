@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { freePorts } from './server-process.ts';
 
 export class EtcdMember {
-  /** host:port of its clients. */
+  /** The `host:port` for clients. */
   readonly endpoint: string;
   readonly #flags: readonly string[];
   #process: ChildProcess;
@@ -38,8 +38,8 @@ export class EtcdMember {
     for (let i = 0; i < 1200; i++) {
       if (!this.isRunning) throw new Error('a member of etcd ended');
       try {
-        const answer = await fetch(`http://${this.endpoint}/health`);
-        if (((await answer.json()) as { health: string }).health === 'true') return;
+        const response = await fetch(`http://${this.endpoint}/health`);
+        if (((await response.json()) as { health: string }).health === 'true') return;
       } catch {
         // Not listening yet.
       }
@@ -49,7 +49,7 @@ export class EtcdMember {
   }
 }
 
-/** A private etcd as Debian ships it, all settings but ports and folders as they come: fsync is on. */
+/** A private etcd cluster with default settings apart from ports and folders, so fsync is enabled. */
 export interface Etcd {
   readonly version: string;
   readonly members: readonly EtcdMember[];
@@ -64,7 +64,7 @@ export interface EtcdOptions {
   readonly secondUrl?: string;
 }
 
-/** Undefined, with the reason printed, where etcd is not installed. */
+/** Starts an etcd cluster. If etcd is not installed, prints a notice and returns undefined. */
 export async function startEtcd(
   folder: string,
   count: number,
@@ -72,7 +72,7 @@ export async function startEtcd(
 ): Promise<Etcd | undefined> {
   const version = installedVersion();
   if (version === undefined) {
-    console.log('etcd is not installed (Debian package etcd-server): going on without it.');
+    console.log('etcd is not installed (Debian package etcd-server): continuing without it.');
     return undefined;
   }
   mkdirSync(folder, { recursive: true });
@@ -125,11 +125,11 @@ interface Status {
 async function leaderOf(members: readonly EtcdMember[]): Promise<EtcdMember> {
   for (const member of members) {
     if (!member.isRunning) continue;
-    const answer = await fetch(`http://${member.endpoint}/v3/maintenance/status`, {
+    const response = await fetch(`http://${member.endpoint}/v3/maintenance/status`, {
       method: 'POST',
       body: '{}',
     });
-    const status = (await answer.json()) as Status;
+    const status = (await response.json()) as Status;
     if (status.leader === status.header.member_id) return member;
   }
   throw new Error('no member of etcd leads');

@@ -4,9 +4,8 @@ import type { KvEngine, KvRange, KvSnapshot } from '@themisdb/kv';
 const keys = Array.from({ length: 80 }, (_, i) => utf8Encode(`k${String(i).padStart(3, '0')}`));
 
 /**
- * Writers give all keys one value per batch while readers of every kind look at parts of them, of one
- * state each time: whatever they see must be of one value. Throws when a reader saw part of a batch,
- * or when a snapshot changed.
+ * Checks batch atomicity. Each batch sets all keys to one value, so every concurrent read must see a
+ * single value. Throws if a reader sees a partial batch or a snapshot changes.
  */
 export async function runKvAtomicityCheck(
   engine: KvEngine,
@@ -34,7 +33,7 @@ async function writeAll(engine: KvEngine, value: number): Promise<void> {
   await engine.write(keys.map((key) => ({ type: 'put', key, value: bytes })));
 }
 
-/** A snapshot is the same however often and in whatever way it is read. */
+/** Checks that a snapshot returns the same data however often and by whichever method it is read. */
 async function readSnapshot(engine: KvEngine, prng: Prng): Promise<void> {
   const snapshot = engine.snapshot();
   const seen: string[] = [];

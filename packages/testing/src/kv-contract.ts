@@ -6,15 +6,15 @@ import { runKvModelCheck } from './kv-model.ts';
 
 export interface KvFixture {
   readonly engine: KvEngine;
-  /** For engines that outlive a process: closes, opens the same data again. */
+  /** For persistent engines: closes the engine and reopens the same data. */
   readonly reopen?: () => Promise<KvEngine>;
   /** Frees what the fixture made. The engine may be closed already. */
   readonly dispose: () => Promise<void>;
 }
 
 /**
- * The contract of `KvEngine` as tests: named cases for each promise in its docstring, then random
- * operations compared with a sorted array. Every implementation runs it.
+ * Declares the contract tests of `KvEngine`: a case for each documented guarantee, then random
+ * operations compared with a sorted array. Every implementation runs them.
  */
 export function runKvContract(name: string, makeFixture: () => Promise<KvFixture>): void {
   describe(`${name} keeps the kv contract`, () => {
@@ -51,7 +51,7 @@ export function runKvContract(name: string, makeFixture: () => Promise<KvFixture
       expect(await content(engine)).toEqual(['b=2', 'e=5']);
     });
 
-    test('puts in one piece are puts, in their place among the others', async () => {
+    test('packed puts apply in order with the other operations', async () => {
       const bytes = utf8Encode('a1b2c');
       const places = Uint32Array.of(0, 1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 5);
       await engine.write([put('a', 'old'), { type: 'puts', bytes, places }, remove('b')]);
@@ -77,7 +77,7 @@ export function runKvContract(name: string, makeFixture: () => Promise<KvFixture
       expect(await content(engine)).toHaveLength(51);
     });
 
-    test('multiGet answers in the order of its keys, also for the same key twice', async () => {
+    test('multiGet returns values in key order, even for a repeated key', async () => {
       await engine.write([put('a', '1'), put('b', ''), put('c', '3')]);
       const keys = ['c', 'x', 'a', 'c', '', 'b'].map(utf8Encode);
       const values = await engine.multiGet(keys);
@@ -259,7 +259,7 @@ export function runKvContract(name: string, makeFixture: () => Promise<KvFixture
       await engine.close();
     });
 
-    test('close lets writes and reads under way finish', async () => {
+    test('close lets in-flight writes and reads finish', async () => {
       await engine.write(numbered(500, 'v'));
       const writes = [engine.write([put('a', '1')]), engine.write([put('b', '2')])];
       const reads = Array.from({ length: 500 }, (_, i) => engine.get(utf8Encode(number(i))));

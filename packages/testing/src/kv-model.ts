@@ -16,7 +16,7 @@ import type {
   KvWrite,
 } from '@themisdb/kv';
 
-/** The dumb version: entries in order, every question answered by looking at all of them. */
+/** The reference model: a sorted array that is scanned in full for every read. */
 class Model {
   entries: KvEntry[] = [];
 
@@ -52,10 +52,10 @@ class Model {
 }
 
 /**
- * Random operations on `engine` and on a sorted array, every answer compared. Keys are short and of
- * few different bytes, among them 00 and ff, so that they collide and prefix each other. Writes are
- * sometimes left unawaited until the next read, so that their order is at stake. Throws on the first
- * difference, naming the step.
+ * Runs random operations on `engine` and on a reference model, and compares every result. Keys are short
+ * and use few byte values, including 00 and ff, so that they collide and prefix each other. Some writes
+ * are not awaited until the next read, to test their ordering. Throws at the first difference and names
+ * the step.
  */
 export async function runKvModelCheck(engine: KvEngine, prng: Prng, steps: number): Promise<void> {
   const run = new Run(engine, prng);
@@ -227,7 +227,7 @@ class Run {
   }
 }
 
-/** The same batch with puts that follow each other in one piece. */
+/** Returns the same batch with consecutive puts packed into one operation. */
 function packed(batch: readonly KvOperation[]): KvBatch {
   const out: KvWrite[] = [];
   let pieces: Uint8Array[] = [];
@@ -255,7 +255,7 @@ function packed(batch: readonly KvOperation[]): KvBatch {
   return out;
 }
 
-/** Short enough to read, exact enough to tell values apart. */
+/** Formats a value briefly, but precisely enough to distinguish values. */
 function show(bytes: Uint8Array | undefined): string {
   if (bytes === undefined) return '-';
   return bytes.length <= 16
@@ -266,5 +266,5 @@ function show(bytes: Uint8Array | undefined): string {
 function same(actual: readonly string[], expected: readonly string[]): void {
   const a = actual.join(' ');
   const b = expected.join(' ');
-  if (a !== b) throw new InvariantError(`\n  answer   ${a}\n  expected ${b}`);
+  if (a !== b) throw new InvariantError(`\n  actual   ${a}\n  expected ${b}`);
 }

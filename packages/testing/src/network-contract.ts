@@ -5,7 +5,7 @@ export interface NetworkFixture {
   readonly network: Network;
   /** An address to listen on, with port 0. */
   readonly address: string;
-  /** Runs a test body; a network on virtual time drives it here. */
+  /** Runs a test body. A simulated network advances virtual time here. */
   run(body: () => Promise<void>): Promise<void>;
   /** Waits until everything that was sent has arrived. */
   settle(): Promise<void>;
@@ -14,7 +14,7 @@ export interface NetworkFixture {
 
 type Check = (title: string, body: (fixture: NetworkFixture) => Promise<void>) => void;
 
-/** The contract of `Network` as tests, without faults. Every implementation runs it. */
+/** Declares the contract tests of `Network`, excluding faults. Every implementation runs them. */
 export function runNetworkContract(name: string, make: () => Promise<NetworkFixture>): void {
   describe(`${name} keeps the network contract`, () => {
     let fixture: NetworkFixture;
@@ -32,7 +32,7 @@ export function runNetworkContract(name: string, make: () => Promise<NetworkFixt
   });
 }
 
-/** One end, with what it has seen. */
+/** One end of a connection, with a record of its events. */
 class End {
   readonly connection: NetworkConnection;
   received: number[] = [];
@@ -80,7 +80,7 @@ const failed = { code: 'CONNECTION_FAILED', kind: 'unavailable', retryable: true
 
 async function until(fixture: NetworkFixture, holds: () => boolean): Promise<void> {
   for (let i = 0; !holds(); i++) {
-    if (i > 1_000) throw new Error('it does not come to hold');
+    if (i > 1_000) throw new Error('the condition never became true');
     await fixture.settle();
   }
 }
@@ -99,7 +99,7 @@ function connecting(check: Check): void {
     await again.close();
   });
 
-  check('where nobody listens the connection is refused', async ({ network, address }) => {
+  check('a connection to an unused port is refused', async ({ network, address }) => {
     const listener = await network.listen(address, () => {});
     await listener.close();
     await expect(network.connect(listener.address)).rejects.toMatchObject(failed);
@@ -116,7 +116,7 @@ function connecting(check: Check): void {
     await listener.close();
   });
 
-  check('what stands outlives the listener', async (fixture) => {
+  check('established connections outlive the listener', async (fixture) => {
     const [near, far] = await pair(fixture);
     near.connection.write(filled(3));
     await until(fixture, () => far.received.length === 3);

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePorts } from './server-process.ts';
 
-/** A private PostgreSQL with a folder and a port of its own, which trusts everybody on loopback. */
+/** A private PostgreSQL server with its own folder and port, and trust authentication on loopback. */
 export class PostgresProcess {
   readonly url: string;
   readonly #bin: string;
@@ -23,14 +23,16 @@ export class PostgresProcess {
     this.#flags = ['-D', 'data', ...address, ...settings.flatMap((setting) => ['-c', setting])];
   }
 
-  /** Undefined, with the reason printed, where PostgreSQL is not installed. */
+  /** Creates a database cluster. If PostgreSQL is not installed, prints a notice and returns undefined. */
   static async create(
     folder: string,
     settings: readonly string[] = [],
   ): Promise<PostgresProcess | undefined> {
     const bin = binaries();
     if (bin === undefined) {
-      console.log('PostgreSQL is not installed (Debian package postgresql): going on without it.');
+      console.log(
+        'PostgreSQL is not installed (Debian package postgresql): continuing without it.',
+      );
       return undefined;
     }
     const [port] = await freePorts(1);
@@ -63,7 +65,10 @@ export class PostgresProcess {
     }
   }
 
-  /** SIGINT stops it in order. After SIGQUIT it has to recover as after a crash. */
+  /**
+   * Stops the server. SIGINT is a clean shutdown, whereas SIGQUIT forces crash recovery at the next
+   * start.
+   */
   async end(signal: 'SIGINT' | 'SIGQUIT'): Promise<void> {
     if (!this.isRunning) return;
     this.#child!.kill(signal);
@@ -79,7 +84,7 @@ export class PostgresProcess {
     mkdirSync(this.#folder, { recursive: true });
     if (uid !== undefined) {
       chownSync(this.#folder, uid, gid!);
-      // That user has to get through the folder above, which is ours alone.
+      // That user must be able to traverse the parent folder, which is private to us.
       chmodSync(dirname(this.#folder), 0o711);
     }
     chmodSync(this.#folder, 0o700);

@@ -31,7 +31,7 @@ test('each node finds the others by the links it was given, and itself without o
       peerPorts = ports;
       return {
         portOf: (from, to) => 10 * (from + 1) + to + 1,
-        replace: () => Promise.reject(new Error('nobody is replaced')),
+        replace: () => Promise.reject(new Error('no node is replaced')),
       };
     },
   });

@@ -7,7 +7,7 @@ export interface ServerClusterOptions {
   readonly nodes: number;
   readonly config?: ConfigRest;
   readonly variablesOf?: (node: number) => Readonly<Record<string, string>>;
-  /** Flags of Node, for each node. */
+  /** Returns the Node.js flags for a node's process. */
   readonly nodeFlagsOf?: (node: number) => readonly string[];
   /** Puts something, such as a proxy, between the nodes. */
   readonly openLinks?: (peerPorts: readonly number[]) => Promise<Links>;
@@ -17,7 +17,7 @@ export interface ServerClusterOptions {
 export interface Links {
   /** The port at which node `from` reaches node `to`. */
   portOf(from: number, to: number): number;
-  /** Another process takes the place of `node`, and listens at `peerPort`; all its links are new. */
+  /** Replaces `node` with a process that listens on `peerPort`, and recreates its links. */
   replace(node: number, peerPort: number): Promise<void>;
 }
 
@@ -28,9 +28,9 @@ interface Member {
 }
 
 /**
- * The processes of one cluster on this machine, not started yet; node n + 1 stands at index n, until
- * another takes its place. The only class outside the server that knows how a cluster is written down
- * in configuration files.
+ * The server processes of a local cluster, initially stopped. Index n holds node id n + 1 until that
+ * node is replaced. This is the only class outside the server that knows the cluster's configuration
+ * format.
  */
 export class ServerCluster {
   readonly nodes: ServerProcess[] = [];
@@ -64,9 +64,9 @@ export class ServerCluster {
   }
 
   /**
-   * Puts a node of a new number, with an empty folder and told to join, in the place of one that is gone
-   * for good, and names it in the files of the others. These read them on SIGHUP; the new one is not
-   * started, and no member yet.
+   * Replaces a permanently failed node with a new, empty one that is configured to join, and updates the
+   * other nodes' configuration files, which they reload on SIGHUP. The new node is neither started nor
+   * added as a member.
    */
   async replace(n: number): Promise<void> {
     if (this.nodes.length === 1) throw new Error('a single server has no cluster to join');
@@ -85,7 +85,7 @@ export class ServerCluster {
     this.nodes[n]!.configure(this.#configOf(n));
   }
 
-  /** A node that only passes requests on to the others; it is not started. */
+  /** Creates a router node, which only forwards requests, without starting it. */
   async makeRouter(): Promise<ServerProcess> {
     const node = ++this.#idMax;
     const peers = [
@@ -134,10 +134,7 @@ export async function makeServerCluster(options: ServerClusterOptions): Promise<
   return (await ServerCluster.make(options)).nodes;
 }
 
-/**
- * The index of the node that says it leads, of several the one of the highest term; undefined when none
- * does. Each node is asked for itself.
- */
+/** Asks each node for its role and returns the index of the leader with the highest term, if any. */
 export async function findLeader(nodes: readonly ServerProcess[]): Promise<number | undefined> {
   if (nodes.length === 1) return nodes[0]!.isRunning ? 0 : undefined;
   const views = await Promise.all(nodes.map(viewOf));
@@ -149,13 +146,13 @@ export async function findLeader(nodes: readonly ServerProcess[]): Promise<numbe
   return found;
 }
 
-/** The index of the node that leads a shard, as the first running node has heard; undefined if it knows none. */
+/** Returns the index of a shard's leader as known to the first running node, if it knows one. */
 export async function findShardLeader(
   nodes: readonly ServerProcess[],
   shard: number,
 ): Promise<number | undefined> {
-  const answer = await fetch(`${nodes.find((node) => node.isRunning)!.url}/api/admin/topology`);
-  const { shards } = (await answer.json()) as { shards?: { leader_url?: string }[] };
+  const response = await fetch(`${nodes.find((node) => node.isRunning)!.url}/api/admin/topology`);
+  const { shards } = (await response.json()) as { shards?: { leader_url?: string }[] };
   const index = nodes.findIndex(({ url }) => url === shards?.[shard - 1]?.leader_url);
   return index < 0 ? undefined : index;
 }

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The built command. */
+/** The path of the built `themisdb` command. */
 export const commandPath: string = fileURLToPath(
   new URL('../../cli/dist/bin/themis.js', import.meta.url),
 );
@@ -19,13 +19,13 @@ export interface ServerProcessOptions {
   /** The rest of the configuration file. */
   readonly config?: ConfigRest;
   readonly variables?: Readonly<Record<string, string>>;
-  /** Flags of Node. */
+  /** Node.js flags. */
   readonly nodeFlags?: readonly string[];
 }
 
 /**
- * A server in a process of its own, started as users start it: the built command with a
- * configuration file. It can die, be killed and be started again on the same folder and port.
+ * A server in its own process, started as users start it: from the built command with a configuration
+ * file. It can be killed and restarted with the same folder and port.
  */
 export class ServerProcess {
   readonly url: string;
@@ -47,7 +47,7 @@ export class ServerProcess {
     this.configure(options.config ?? {});
   }
 
-  /** Writes the file anew: for the next start, and for what a running server reads again on SIGHUP. */
+  /** Rewrites the configuration file, for the next start or for a reload on SIGHUP. */
   configure(rest: ConfigRest): void {
     const { port } = this.#options;
     const config = { port, data: this.dataFolder, logLevel: 'warn', ...rest };
@@ -68,7 +68,7 @@ export class ServerProcess {
     return this.#wasKilled;
   }
 
-  /** The code of the process that ended last; undefined while it runs, null after a signal. */
+  /** The last exit code: undefined while the process runs, null if a signal ended it. */
   get exitCode(): number | null | undefined {
     return this.isRunning ? undefined : this.#child?.exitCode;
   }
@@ -101,7 +101,7 @@ export class ServerProcess {
     }
   }
 
-  /** Waits until `path` answers with success. Fails if the process ends first. */
+  /** Waits until a request to `path` succeeds. Fails if the process exits first. */
   async untilReady({
     path = '/readyz',
     timeoutMs = 120_000,
@@ -182,10 +182,13 @@ export async function freePorts(count: number): Promise<number[]> {
 // Browsers and `fetch` refuse port 10080.
 const portMin = 10_100;
 const portCount = 18_000;
-/** Counts on from a random start, so that a port is not given again while its server is being restarted. */
+/**
+ * Starts at a random offset and only increases, so that the port of a restarting server is not
+ * reassigned.
+ */
 let portsGiven = Math.floor(Math.random() * portCount);
 
-/** The first of `count` free ports in a row, below those that the system hands out by itself. */
+/** Returns the first of `count` consecutive free ports below the ephemeral range. */
 export async function freePortRange(count: number): Promise<number> {
   for (;;) {
     const first = portMin + (portsGiven % portCount);

@@ -1,5 +1,5 @@
-// Node's module hooks for TypeScript files of this repository that are run without being compiled first:
-// the programs that tests start in processes of their own, and commands for developers.
+// Node module hooks that run this repository's TypeScript files without a build step. They are used by
+// the child processes of tests and by developer commands.
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import { transform } from 'rolldown/utils';
 /** The build holds everything but `src/testing`. */
 const inBuild = /\/packages\/([^/]+)\/src\/(?!testing\/)(.+)\.ts$/;
 
-/** What the build holds is loaded from there, unless the condition `themis-src` asks for sources. */
+/** Resolves to the built file where one exists, unless the `themis-src` condition requests sources. */
 export async function resolve(specifier, context, nextResolve) {
   const found = await nextResolve(specifier, context);
   if (context.conditions.includes('themis-src') || !inBuild.test(found.url)) return found;

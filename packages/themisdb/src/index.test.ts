@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { aql, hasCode, open } from './index.ts';
 
-test('a database in one folder, in this process, that is there again next time', async () => {
+test('a database in one folder, in this process, persists across restarts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-embedded-'));
   try {
     const first = await open(folder);

@@ -1,7 +1,6 @@
 /**
- * The only allowed direction of imports: a package may import packages on lower floors, plus the
- * edges named. Test-only packages may be imported by tests alone. `outside` says whether a package
- * may use Node's own modules.
+ * The import rules of a package. It may import packages on lower floors (layers), plus those named in
+ * `beside`. Only tests may import test-only packages.
  */
 export interface PackageRule {
   readonly floor: number;
@@ -11,7 +10,7 @@ export interface PackageRule {
   readonly only?: readonly string[];
   /** Node built-ins it may import: true for all. */
   readonly node?: true | readonly string[];
-  /** Nothing shipped may import it, but for the packages named in `usedBy`. */
+  /** Whether shipped packages are forbidden to import it, except those in `usedBy`. */
   readonly testOnly?: true;
   /** Shipped packages that offer a test-only package to users, as a command of their own. */
   readonly usedBy?: readonly string[];
@@ -31,11 +30,13 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   channel: { floor: 2, only: ['base', 'protocol'] },
   // Only `metadata/servers` uses Node; the main export is pure.
   metadata: { floor: 3, node: true },
+  coordinator: { floor: 3 },
   models: { floor: 3 },
   query: { floor: 3, beside: ['models'] },
   replication: { floor: 4 },
   cluster: { floor: 4, beside: ['replication'] },
   database: { floor: 4 },
+  auth: { floor: 4, beside: ['cluster', 'database'], node: ['node:crypto', 'node:fs/promises'] },
   server: { floor: 5, node: true },
   client: { floor: 5, only: ['base', 'protocol', 'sharding', 'aql', 'channel'], node: true },
   cli: { floor: 5, beside: ['server', 'client'], node: true },

@@ -64,7 +64,7 @@ function isDeclared(name: string, path: string, specifier: string): boolean {
   const own = manifest(name);
   if (target === own.name) return true;
   const declared = { ...own.dependencies, ...own.peerDependencies, ...own.optionalDependencies };
-  // What a bundle holds is needed to build it, and by nobody who installs it.
+  // Bundled dependencies are needed only at build time, not by users who install the package.
   if (appNames().includes(name)) Object.assign(declared, own.devDependencies);
   if (Object.hasOwn(declared, target)) return true;
   const forTests = { ...own.devDependencies, ...rootManifest.devDependencies };

@@ -7,16 +7,16 @@ const sourcesOf = (...folders: string[]): [path: string, text: string][] =>
     .filter((path) => !isTest(path))
     .map((path) => [path, read(path)]);
 const server = sourcesOf(
-  ...['server', 'pki', 'database', 'metadata'].map((name) => `packages/${name}`),
+  ...['server', 'auth', 'pki', 'database', 'metadata'].map((name) => `packages/${name}`),
 );
 const admin = sourcesOf('apps/admin');
 const using = (sources: typeof server, pattern: RegExp): string[] =>
   sources.filter(([, text]) => pattern.test(text)).map(([path]) => path.split('/').at(-1)!);
 
-// Whoever adds a file to one of these lists has to read docs/reference/asvs.md again.
+// Review docs/reference/asvs.md before adding a file to one of these lists.
 test.each([
   ['runs commands', /node:child_process/, ['encryption-keys.ts']],
-  ['calls other sites', /await fetch\(/, ['oidc.ts', 'audit-forwarder.ts']],
+  ['calls other sites', /await fetch\(/, ['audit-forwarder.ts', 'oidc-verifier.ts']],
   ['evaluates text', /\beval\(|new Function\(|node:vm/, []],
   // The key id of RFC 5280 is a name, and proves nothing.
   ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],
@@ -30,7 +30,7 @@ test.each([
 test('secrets come from the generator of the system', () => {
   expect(
     using(
-      server.filter(([path]) => /\/(access|pki)\//.test(path)),
+      server.filter(([path]) => /\/(auth|pki)\//.test(path)),
       /Math\.random|env\.random/,
     ),
   ).toEqual([]);

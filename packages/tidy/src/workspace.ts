@@ -22,7 +22,7 @@ export function packageNames(): string[] {
   );
 }
 
-/** Programs for people, bundled as a whole: they are built apart from the packages. */
+/** Lists the end-user apps, which are bundled and built separately from the packages. */
 export function appNames(): string[] {
   return readdirSync(join(root, 'apps'));
 }
@@ -36,7 +36,9 @@ export function manifest(name: string): Manifest {
   return readJson(`${folderOf(name)}/package.json`) as Manifest;
 }
 
-const skipped = new Set(['node_modules', 'dist', '.git', 'data', 'coverage', 'target', '.cache']);
+const skipped = new Set(['node_modules', 'dist', '.git', 'coverage', 'target', '.cache']);
+/** The default data folder of a server started in the repository. */
+const dataFolder = join(root, 'data');
 
 /** Paths below `folder`, relative to the repository, of files whose name `keep` accepts. */
 export function files(folder: string, keep: (name: string) => boolean): string[] {
@@ -45,8 +47,8 @@ export function files(folder: string, keep: (name: string) => boolean): string[]
   const out: string[] = [];
   const walk = (at: string): void => {
     for (const entry of readdirSync(at, { withFileTypes: true })) {
-      if (skipped.has(entry.name)) continue;
       const path = join(at, entry.name);
+      if (skipped.has(entry.name) || path === dataFolder) continue;
       if (entry.isDirectory()) walk(path);
       else if (keep(entry.name)) out.push(relative(root, path));
     }

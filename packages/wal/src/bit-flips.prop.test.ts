@@ -5,9 +5,9 @@ import type { Wal, WalRecord } from './contract.ts';
 import { openWal, type WalOptions } from './index.ts';
 import { collect } from './testing/fixture.ts';
 
-// One bit of a log file is flipped. Whatever bit it is: the log refuses to open with LOG_CORRUPT, or
-// it holds all records, or (only without an orderly close, and only at the very end) it has cut
-// the last batch off and says so. Never does it serve anything else.
+// Flips one bit of a log file. The log must then fail with LOG_CORRUPT, keep all records, or truncate
+// the last batch and report it. Truncation is allowed only at the very end of a log that was not closed
+// cleanly.
 
 const options: WalOptions = { directory: 'log', segmentBytes: 12_288, firstSegmentBytes: 12_288 };
 

@@ -15,8 +15,8 @@ import type { Segments } from './segments.ts';
 // The most bytes in one write, unless a single append is larger.
 const batchBytesMax: number = 4 * 1024 * 1024;
 
-/** A record to be moved, and its current place. */
-export interface Carried {
+/** A record to be relocated, and its current location. */
+export interface Relocation {
   readonly frame: FrameFields;
   readonly segment: number;
   readonly offset: number;
@@ -29,7 +29,7 @@ export interface QueueCounts {
   writtenBytes: number;
   waitingAppends: number;
   waitingBytes: number;
-  carriedRecords: number;
+  relocatedRecords: number;
 }
 
 interface Waiting {
@@ -40,8 +40,8 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-interface CarriedWaiting {
-  readonly records: readonly Carried[];
+interface QueuedRelocation {
+  readonly records: readonly Relocation[];
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -56,8 +56,20 @@ export interface QueueEvents {
 }
 
 /**
- * Group commit: one batch at a time is written and synced, and appends that arrive meanwhile go into
- * the next one. The order of the queue is the order of the log.
+ * Group commit. The order of the queue is the order of the log.
+ *
+ * 1. Appends queue up while the previous batch is in flight.
+ * 2. The queued frames are written as one batch at the end of the active segment.
+ * 3. The segment is synced with `fdatasync`. This is the commit point.
+ * 4. The index is updated and the appends are acknowledged.
+ *
+ * A crash before step 3 completes leaves a torn tail, of which recovery keeps a prefix of whole records
+ * (see
+ * `recovery.ts`). A crash after it preserves the batch, even if it was never acknowledged. Invariants:
+ *
+ * 1. A batch is written only after the previous one is durable.
+ * 2. No append is acknowledged before it is durable.
+ * 3. A failed sync is never retried. It stops the log.
  */
 export class CommitQueue {
   readonly counts: QueueCounts = {
@@ -67,7 +79,7 @@ export class CommitQueue {
     writtenBytes: 0,
     waitingAppends: 0,
     waitingBytes: 0,
-    carriedRecords: 0,
+    relocatedRecords: 0,
   };
   readonly #env: Env;
   readonly #segments: Segments;
@@ -75,7 +87,7 @@ export class CommitQueue {
   readonly #events: QueueEvents;
   readonly #writer: BatchWriter = new BatchWriter();
   #waiting: Waiting[] = [];
-  #carried: CarriedWaiting[] = [];
+  #relocations: QueuedRelocation[] = [];
   #running: Promise<void> | undefined;
   #failure: { readonly cause: unknown } | undefined;
 
@@ -116,11 +128,11 @@ export class CommitQueue {
   }
 
   /**
-   * Writes records again at the end of the log, unless they have been removed or replaced meanwhile.
+   * Rewrites records at the end of the log, unless they have been truncated or replaced in the meantime.
    */
-  carry(records: readonly Carried[]): Promise<void> {
+  relocate(records: readonly Relocation[]): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#carried.push({ records, resolve, reject });
+      this.#relocations.push({ records, resolve, reject });
       this.#start();
     });
   }
@@ -135,7 +147,7 @@ export class CommitQueue {
   }
 
   async #run(): Promise<void> {
-    while (this.#waiting.length > 0 || this.#carried.length > 0) {
+    while (this.#waiting.length > 0 || this.#relocations.length > 0) {
       // More appends may follow in the same turn of the event loop.
       await this.#env.timers.yield();
       await this.#commitOne();
@@ -147,24 +159,24 @@ export class CommitQueue {
   }
 
   async #commitOne(): Promise<void> {
-    // Moved records go first, because their places are only valid until this batch is applied.
-    const carried = this.#carried.splice(0, 1);
-    const moved = carried.flatMap(({ records }) => this.#stillThere(records));
+    // Relocated records go first, because their locations are valid only until this batch is applied.
+    const relocated = this.#relocations.splice(0, 1);
+    const moved = relocated.flatMap(({ records }) => this.#stillLive(records));
     const { batch, rolls } = this.#take(sizeOf(moved));
     try {
       await this.#write([...moved, ...batch.flatMap(({ frames }) => frames)], rolls);
     } catch (error) {
-      this.#fail(carried, batch, error);
+      this.#fail(relocated, batch, error);
       return;
     }
-    this.counts.carriedRecords += moved.length;
-    for (const { resolve } of carried) resolve();
+    this.counts.relocatedRecords += moved.length;
+    for (const { resolve } of relocated) resolve();
     for (const waiting of batch) this.#acknowledge(waiting);
     this.#events.committed();
   }
 
-  #stillThere(records: readonly Carried[]): FrameFields[] {
-    const isThere = ({ frame, segment, offset }: Carried): boolean =>
+  #stillLive(records: readonly Relocation[]): FrameFields[] {
+    const isThere = ({ frame, segment, offset }: Relocation): boolean =>
       this.#index.isAt(frame.group, frame.index, segment, offset);
     return records.filter(isThere).map(({ frame }) => frame);
   }
@@ -243,15 +255,15 @@ export class CommitQueue {
     waiting.resolve();
   }
 
-  #fail(carried: readonly CarriedWaiting[], batch: readonly Waiting[], error: unknown): void {
+  #fail(relocated: readonly QueuedRelocation[], batch: readonly Waiting[], error: unknown): void {
     const all = [...batch, ...this.#waiting];
     if (!hasCode(error, 'DISK_FULL')) {
       this.#failure = { cause: error instanceof FatalFailure ? error.cause : error };
-      for (const { reject } of [...carried, ...this.#carried.splice(0)]) reject(this.failure);
+      for (const { reject } of [...relocated, ...this.#relocations.splice(0)]) reject(this.failure);
       this.#lose(all, [], this.failure);
-    } else if (carried.length > 0) {
+    } else if (relocated.length > 0) {
       // Perhaps only the moved records did not fit, so the appends are tried again without them.
-      for (const { reject } of carried) reject(error);
+      for (const { reject } of relocated) reject(error);
       this.#waiting = all;
     } else {
       this.#refuse(batch, all, error);
@@ -306,7 +318,7 @@ async function fatalUnlessDone(work: Promise<void>): Promise<void> {
 }
 
 /**
- * Removes what a failed write left behind, so that it is never read. The segment then counts as full.
+ * Truncates the remains of a failed write, so that they are never read. The segment then counts as full.
  */
 async function cutBack(segment: Segment): Promise<void> {
   await segment.file.truncate(segment.end);

@@ -1,57 +1,67 @@
 /**
- * A durable, append-only log of records, shared by all groups of a store (one group per shard).
+ * The write-ahead log (WAL): a durable, append-only log shared by all record groups of a store (one
+ * group per shard).
  *
- * - **Order**: records come back from `replay` in the order of `append` calls. Within a group,
- *   `index` rises by one from record to record; an `append` at an index already used cuts the group's
- *   later records off (Raft log matching: a new leader overwrites an unacknowledged tail). A group that
- *   holds nothing may start at any index: after a snapshot, truncate before its end, then append.
- * - **Durability**: the promise of `append` resolves when its records are on disk. All appends of one
- *   loop turn, and all that arrive while a sync runs, share one `fdatasync` (group commit). After a
- *   crash any leading part of what was not acknowledged may be there, in whole records.
- * - **Torn tail**: an incomplete or damaged batch at the very end of the last segment was in general
- *   never acknowledged: it is cut off at open, and reported in the log and in `tornBytes`. Damage before
- *   that is `LOG_CORRUPT` with file and offset, and the log refuses to open. Damage inside the very last
- *   batch written before a crash cannot be told from a torn write; `close` puts a mark behind it,
- *   so that after an orderly close it can.
- * - **Errors**: `DISK_FULL` leaves the log at its last good record and usable: a later append may
- *   succeed. All appends waiting at that moment fail with it, so that no group gets a gap; so does an
- *   append behind one that failed, until its group goes on where it broke off. A failed sync is
- *   fatal: what was under way and every later call rejects with `STORE_FAILED`; never retried.
- *   `LIMIT_EXCEEDED`: a payload above 64 MiB, or one append above 256 MiB.
- * - **Ownership**: payloads given to `append` are left alone until it settles. Those got from `replay`
- *   are views of one buffer per batch: copy what is to live longer.
+ * - **Order**: `replay` returns records in the order of the `append` calls. Within a group, `index`
+ * increases by one
+ *   per record. An `append` at an existing index discards the group's records from that index on, as
+ * when a new Raft
+ *   leader overwrites an uncommitted tail. An empty group may start at any index: after a snapshot,
+ * truncate the whole
+ *   group and then append.
+ * - **Durability**: `append` resolves when its records are on disk. All appends made in one event loop
+ * iteration or
+ *   during a sync share one `fdatasync` (group commit). After a crash, any prefix of the unacknowledged
+ * records may exist.
+ * - **Torn tail**: an incomplete or damaged batch at the end of the last segment is assumed to be
+ * unacknowledged. It is
+ *   truncated on open, logged, and counted in `tornBytes`. Earlier damage fails with `LOG_CORRUPT`,
+ * naming the file and
+ *   offset. Damage in the last batch before a crash is indistinguishable from a torn write, so `close`
+ * appends a marker
+ *   that makes it detectable after a clean shutdown.
+ * - **Errors**: after `DISK_FULL` the log ends at its last good record and remains usable. All queued
+ * appends fail with
+ *   it so that no group gets a gap, and so do a group's later appends until it resumes at the first
+ * failed index. A
+ *   failed sync is fatal and never retried: in-flight and later calls reject with `STORE_FAILED`. A
+ * payload above 64 MiB
+ *   or an append above 256 MiB fails with `LIMIT_EXCEEDED`.
+ * - **Ownership**: the caller must not modify payloads until `append` settles. Payloads from `replay`
+ * are views into
+ *   one buffer per batch, and must be copied if they are kept.
  */
 export interface Wal {
   append(records: readonly WalRecord[]): Promise<void>;
   /**
-   * Allocates space for appends of about this many payload bytes; returns undefined if there is enough.
-   * Rejects with `DISK_FULL` where an append would, before anything is lost. Space is not held for the
-   * caller: another append may take it.
+   * Preallocates space for about `bytes` of payload, or returns undefined if there is enough already.
+   * Rejects with `DISK_FULL` if an append of that size would. The space is not exclusive, so another
+   * append may use it.
    */
   reserve(bytes: number): Promise<void> | undefined;
   /**
-   * Reads acknowledged records of one group from `fromIndex` on (all that are kept when absent or
-   * lower), in order, in batches of about 1 MiB. Records appended meanwhile are read too. Records
-   * truncated meanwhile are left out: a consumer that minds looks at the indexes.
+   * Reads a group's acknowledged records in order, in batches of about 1 MiB, starting at `fromIndex` or
+   * the first retained record. Concurrent appends are included. Concurrently truncated records are
+   * skipped, so a consumer that needs them must check the indexes.
    */
   replay(group: number, fromIndex?: number): AsyncIterableIterator<WalRecord[]>;
   /**
-   * Reads all records of these groups in one pass over the log, each group's in order, with payloads of
-   * their own. For the opening of a node: nothing may be appended or truncated meanwhile.
+   * Reads all records of these groups in one pass, in order within each group, and copies their
+   * payloads. Intended for node startup: there must be no concurrent appends or truncations.
    */
   readGroups(groups: readonly number[]): Promise<ReadonlyMap<number, readonly WalRecord[]>>;
-  /** First and last acknowledged index kept for a group; undefined when there is none. */
+  /** Returns a group's first and last retained, acknowledged index, or undefined if it is empty. */
   bounds(group: number): { readonly first: number; readonly last: number } | undefined;
   /** The groups that hold records, in ascending order. */
   groups(): number[];
   /**
-   * Records of the group below `index` are no longer needed. Resolves when that is durable; segments
-   * with nothing needed are removed in the background. When much of the log is not needed but an old
-   * segment is held by a few records, those records are written again at the end.
+   * Discards the group's records below `index`, and resolves when the truncation is durable. Unused
+   * segments are removed in the background. If a few live records pin an old segment of a mostly dead
+   * log, they are relocated to the end.
    */
   truncateBefore(group: number, index: number): Promise<void>;
   stats(): WalStats;
-  /** Waits for appends under way. Afterwards every call rejects. */
+  /** Waits for in-flight appends and closes the log. All later calls reject. */
   close(): Promise<void>;
 }
 
@@ -84,7 +94,7 @@ export interface WalStats {
   readonly waitingAppends: number;
   readonly waitingBytes: number;
   /** Records moved to the end to free an old segment, since open. */
-  readonly carriedRecords: number;
+  readonly relocatedRecords: number;
   /** Bytes cut off a torn tail at open. */
   readonly tornBytes: number;
 }

@@ -147,11 +147,11 @@ describe('a full disk', () => {
         await wal.append(records(1, 1, 3));
         env.disk.fail({ operation: 'write', code: 'DISK_FULL' });
         await expect(wal.append(records(1, 4, 30, 50))).rejects.toMatchObject(full);
-        const goesOn = seed % 2 === 0;
-        if (goesOn) await wal.append([record(1, 4, 2)]);
+        const continues = seed % 2 === 0;
+        if (continues) await wal.append([record(1, 4, 2)]);
         env.crash();
         const again = await open(env);
-        const expected = [...records(1, 1, 3), ...(goesOn ? [record(1, 4, 2)] : [])];
+        const expected = [...records(1, 1, 3), ...(continues ? [record(1, 4, 2)] : [])];
         expect(await collect(again, 1), `seed ${seed}`).toEqual(expected);
       });
     }
@@ -165,7 +165,7 @@ describe('a full disk', () => {
       env.disk.fail({ operation: 'write', code: 'DISK_FULL' });
       const late: Promise<void>[] = [];
       const broken = wal.append([record(1, 2), record(2, 1)]).catch((error: unknown) => {
-        // In the same turn, before anybody else hears of it.
+        // In the same turn, before any other caller sees the failure.
         late.push(wal.append([record(1, 3)]), wal.append([record(2, 2)]));
         throw error;
       });
@@ -198,7 +198,7 @@ describe('a full disk', () => {
 
 describe('a failed sync', () => {
   test(
-    'is fatal: what was under way and every later call reject, the cause is told',
+    'is fatal: in-flight and later calls reject with the cause',
     onNode(async (env) => {
       const wal = await open(env);
       await wal.append([record(1, 1)]);

@@ -22,7 +22,7 @@ async function write(directory: string): Promise<void> {
     await wal.append([record(1, 15, 2, 500), record(2, 9)]);
     await wal.truncateBefore(1, 12);
     await settle(env);
-    expect(wal.stats().carriedRecords).toBe(3);
+    expect(wal.stats().relocatedRecords).toBe(3);
     await wal.append(records(7, 4, 5, 0));
     await wal.close();
   });
@@ -40,7 +40,7 @@ test('there is a fixture for every format', () => {
   expect(readdirSync(fixtures).sort()).toEqual(expected);
 });
 
-test('a log of format 1 opens with all it holds, and goes on', async () => {
+test('a log of format 1 opens with all its records and accepts appends', async () => {
   const env = makeSimEnv(2);
   for (const name of readdirSync(`${fixtures}format-1`)) {
     env.disk.plant(`${folder}/${name}`, readFileSync(`${fixtures}format-1/${name}`));

@@ -51,13 +51,13 @@ describe('a frame', () => {
     });
   });
 
-  test('is nothing at another offset or under another salt', () => {
+  test('is invalid at another offset or with another salt', () => {
     const { bytes, view } = encoded();
     expect(tryDecodeHeader(bytes, view, 0, place.salt, 4_104)).toBeUndefined();
     expect(tryDecodeHeader(bytes, view, 0, place.salt + 1, 4_096)).toBeUndefined();
   });
 
-  test('is nothing when any bit of its header is flipped, or bytes are missing', () => {
+  test('is invalid if a header bit is flipped or bytes are missing', () => {
     const { bytes, view } = encoded();
     for (let bit = 0; bit < 40 * 8; bit++) {
       bytes[bit >> 3]! ^= 1 << (bit & 7);

@@ -3,9 +3,9 @@ import { crc32c, equalBytes, utf8Encode } from '@themisdb/base';
 /**
  * The file format, version 1. All integers are big-endian.
  *
- * A segment is `segment-NNNNNNNNNN.wal`, numbered from 1 without holes. It starts with a header block
- * of 4096 bytes of which the first 48 are used (magic, version and checksum keep their place in every
- * version to come), and is zero where nothing was written yet:
+ * Segments are named `segment-NNNNNNNNNN.wal` and numbered consecutively from 1. Unwritten space is zero.
+ * A segment starts with a 4096-byte header block, of which the first 48 bytes are used. The magic,
+ * version and checksum will keep their offsets in all future versions:
  *
  * | offset | bytes | field |
  * |---|---|---|
@@ -17,7 +17,7 @@ import { crc32c, equalBytes, utf8Encode } from '@themisdb/base';
  * | 24 | 8 | zero |
  * | 32 | 16 | store id |
  *
- * Then frames, each starting at a multiple of 8, the gap being zero:
+ * Frames follow, each aligned to 8 bytes and padded with zeros:
  *
  * | offset | bytes | field |
  * |---|---|---|
@@ -32,10 +32,10 @@ import { crc32c, equalBytes, utf8Encode } from '@themisdb/base';
  * | 24 | 8 | term |
  * | 32 | 8 | index |
  *
- * The salt and the offset in the checksum make a frame worthless in any other place: left-overs of
- * another file, misdirected writes and payloads that look like frames are all refused. The batch
- * offset tells how far the log was synced when the frame was written: a batch is written only when
- * all before it is durable.
+ * The checksum includes the salt and the offset, so a frame is valid only at its own location. This
+ * rejects leftovers of other files, misdirected writes and payloads that look like frames. The batch
+ * offset records how far the log was synced when the frame was written, because a batch is written
+ * only after all earlier ones are durable.
  */
 export const formatVersion = 1;
 
@@ -48,15 +48,18 @@ export const payloadBytesMax: number = 64 * 1024 * 1024;
 export const appendBytesMax: number = 256 * 1024 * 1024;
 
 export const frameType = {
-  /** A record of the owner; cuts the group's later records off. */
+  /** An appended record. It discards the group's later records. */
   record: 1,
-  /** A record moved here from an older segment; cuts nothing. */
-  carried: 2,
+  /** A record relocated from an older segment. It discards nothing. */
+  relocated: 2,
   /** The group's records below `index` are not needed any more. */
   truncated: 3,
-  /** First frame of a segment: `group` is the last segment before that holds frames, `index` its end. */
+  /**
+   * The first frame of a segment. `group` is the number of the previous non-empty segment, and `index`
+   * is its end offset.
+   */
   rolled: 4,
-  /** The log was closed in order: all before this frame had been synced. */
+  /** The marker of a clean shutdown. All earlier frames were synced. */
   closed: 5,
 } as const;
 
@@ -86,8 +89,8 @@ export interface FrameFields {
   readonly payload: Uint8Array;
 }
 
-/** The place of a frame in its segment, which is part of its checksum. */
-export interface FramePlace {
+/** The location of a frame in its segment, which its checksum covers. */
+export interface FrameLocation {
   readonly salt: number;
   readonly fileOffset: number;
   readonly batchStart: number;
@@ -99,7 +102,7 @@ export function encodeFrame(
   view: DataView,
   at: number,
   frame: FrameFields,
-  place: FramePlace,
+  place: FrameLocation,
 ): void {
   const { payload } = frame;
   view.setUint32(at + 4, payload.length);
@@ -118,8 +121,8 @@ export function encodeFrame(
 }
 
 /**
- * The frame header at `at`, or undefined when there is none: its checksum fails or the bytes end
- * before it does. The payload is not looked at.
+ * Decodes the frame header at `at`. Returns undefined if it is truncated or fails its checksum. The
+ * payload is not checked.
  */
 export function tryDecodeHeader(
   bytes: Uint8Array,

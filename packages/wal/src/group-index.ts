@@ -1,5 +1,5 @@
-/** The place of a record in the log. */
-export interface Place {
+/** The location of a record in the log. */
+export interface RecordLocation {
   /** Segment number. */
   readonly segment: number;
   readonly offset: number;
@@ -17,8 +17,8 @@ interface Chunk {
 const chunkRecords = 256;
 
 /**
- * The places of one group's records by index: 12 bytes a record. `last` is `first - 1` when there are
- * none. While a log is read in, records that were moved may leave holes for a time.
+ * Maps one group's record indexes to their locations, in 12 bytes per record. If it is empty, `last` is
+ * `first - 1`. During recovery, relocated records may leave temporary holes.
  */
 export class GroupIndex {
   first = 1;
@@ -34,7 +34,7 @@ export class GroupIndex {
     return this.count !== this.last - this.first + 1;
   }
 
-  get(index: number): Place | undefined {
+  get(index: number): RecordLocation | undefined {
     if (index < this.first || index > this.last) return undefined;
     const at = index % chunkRecords;
     const chunk = this.#chunks.get((index - at) / chunkRecords);
@@ -42,7 +42,7 @@ export class GroupIndex {
     return { segment: chunk.segments[at]!, offset: chunk.offsets[at]!, bytes: chunk.bytes[at]! };
   }
 
-  set(index: number, place: Place): void {
+  set(index: number, place: RecordLocation): void {
     if (this.isEmpty) this.first = this.last = index;
     this.first = Math.min(this.first, index);
     this.last = Math.max(this.last, index);
@@ -55,7 +55,7 @@ export class GroupIndex {
   }
 
   /** Removes the records from `index` on and calls `dropped` for each. */
-  cutFrom(index: number, dropped: (place: Place) => void): void {
+  cutFrom(index: number, dropped: (place: RecordLocation) => void): void {
     if (index > this.last) return;
     const from = Math.max(index, this.first);
     for (let i = this.last; i >= from; i--) this.#drop(i, dropped);
@@ -64,7 +64,7 @@ export class GroupIndex {
   }
 
   /** Removes the records below `index` and calls `dropped` for each. */
-  dropBefore(index: number, dropped: (place: Place) => void): void {
+  dropBefore(index: number, dropped: (place: RecordLocation) => void): void {
     if (index <= this.first || this.isEmpty) return;
     const to = Math.min(index, this.last + 1);
     for (let i = this.first; i < to; i++) this.#drop(i, dropped);
@@ -72,7 +72,7 @@ export class GroupIndex {
     this.#forget();
   }
 
-  #drop(index: number, dropped: (place: Place) => void): void {
+  #drop(index: number, dropped: (place: RecordLocation) => void): void {
     const place = this.get(index);
     if (place === undefined) return;
     const at = index % chunkRecords;

@@ -10,8 +10,8 @@ interface Tail {
 }
 
 /**
- * What each group will hold once all waiting appends are durable. The indexes of a new append are checked
- * against it. A group not named here holds what the index says.
+ * Tracks each group's index range including queued appends, to validate new appends. Groups without
+ * queued appends fall back to the log index.
  */
 export class GroupTails {
   readonly #index: LogIndex;
@@ -45,8 +45,8 @@ export class GroupTails {
   }
 
   /**
-   * All waiting appends failed, so each group ends with its last durable record. `records` are the lost
-   * ones.
+   * Resets each group to its last durable record after all queued appends have failed. `records` are the
+   * failed ones.
    */
   failed(records: Iterable<{ readonly group: number; readonly index: number }>): void {
     this.#tails = new Map();

@@ -57,7 +57,7 @@ describe('LogIndex agrees with plain maps', () => {
       } else if (choice < 28) {
         const at = prng.pick(indexes);
         held.set(at, place);
-        index.apply({ type: frameType.carried, group, index: at }, place);
+        index.apply({ type: frameType.relocated, group, index: at }, place);
       } else {
         const at = prng.between(first, last + 2);
         for (const i of indexes) if (i < at) held.delete(i);
@@ -75,16 +75,16 @@ describe('while a log is read in', () => {
   test('moved records may come behind later ones, and fill their hole', () => {
     const index = new LogIndex();
     index.apply({ type: frameType.record, group: 1, index: 9 }, at(0));
-    index.apply({ type: frameType.carried, group: 1, index: 7 }, at(40));
+    index.apply({ type: frameType.relocated, group: 1, index: 7 }, at(40));
     expect(index.brokenGroup()).toBe(1);
-    index.apply({ type: frameType.carried, group: 1, index: 8 }, at(80));
+    index.apply({ type: frameType.relocated, group: 1, index: 8 }, at(80));
     expect(index.brokenGroup()).toBeUndefined();
     expect(index.group(1)).toMatchObject({ first: 7, last: 9, count: 3 });
   });
 
   test('a hole is closed by truncating past it too', () => {
     const index = new LogIndex();
-    index.apply({ type: frameType.carried, group: 1, index: 2 }, at(0));
+    index.apply({ type: frameType.relocated, group: 1, index: 2 }, at(0));
     index.apply({ type: frameType.record, group: 1, index: 9 }, at(40));
     index.apply({ type: frameType.truncated, group: 1, index: 9 }, at(80));
     expect(index.brokenGroup()).toBeUndefined();

@@ -1,15 +1,15 @@
 import { assert } from '@themisdb/base';
 import { frameType, type FrameHeader } from './format.ts';
-import { GroupIndex, type Place } from './group-index.ts';
+import { GroupIndex, type RecordLocation } from './group-index.ts';
 
 /**
- * The places of all live records, and how many bytes of each segment they take up. Frames are applied
- * in log order by the same rules, whether after a sync or when a log is opened.
+ * Tracks the locations of all live records and the live bytes of each segment. Frames are applied in log
+ * order, by the same rules after a sync and during recovery.
  */
 export class LogIndex {
   readonly #groups: Map<number, GroupIndex> = new Map();
   readonly #liveBytes: Map<number, number> = new Map();
-  readonly #dropped = (place: Place): void => {
+  readonly #dropped = (place: RecordLocation): void => {
     this.freedBytes += place.bytes;
     this.#addLive(place.segment, -place.bytes);
   };
@@ -39,29 +39,29 @@ export class LogIndex {
     this.#liveBytes.delete(segment);
   }
 
-  /** Whether the record is live and stands at that place. */
+  /** Whether the record is live and stored at that location. */
   isAt(group: number, index: number, segment: number, offset: number): boolean {
     const place = this.#groups.get(group)?.get(index);
     return place !== undefined && place.segment === segment && place.offset === offset;
   }
 
   /**
-   * A record that moves from an old segment may come behind later ones of its group, so there can be
-   * holes until the whole log is read in.
+   * Applies a frame. A relocated record may follow later records of its group, so holes can exist until
+   * recovery completes.
    */
-  apply(frame: Pick<FrameHeader, 'type' | 'group' | 'index'>, place: Place): void {
+  apply(frame: Pick<FrameHeader, 'type' | 'group' | 'index'>, place: RecordLocation): void {
     if (frame.type === frameType.record) this.#append(frame.group, frame.index, place);
-    if (frame.type === frameType.carried) this.#move(frame.group, frame.index, place);
+    if (frame.type === frameType.relocated) this.#move(frame.group, frame.index, place);
     if (frame.type === frameType.truncated) this.#truncate(frame.group, frame.index);
   }
 
-  #append(group: number, index: number, place: Place): void {
+  #append(group: number, index: number, place: RecordLocation): void {
     const records = this.#mustGet(group);
     records.cutFrom(index, this.#dropped);
     this.#set(records, index, place);
   }
 
-  #move(group: number, index: number, place: Place): void {
+  #move(group: number, index: number, place: RecordLocation): void {
     const records = this.#mustGet(group);
     const old = records.get(index);
     if (old !== undefined) this.#dropped(old);
@@ -74,7 +74,7 @@ export class LogIndex {
     if (records?.isEmpty) this.#groups.delete(group);
   }
 
-  #set(records: GroupIndex, index: number, place: Place): void {
+  #set(records: GroupIndex, index: number, place: RecordLocation): void {
     records.set(index, place);
     this.#addLive(place.segment, place.bytes);
   }

@@ -8,10 +8,10 @@ test(
     await wal.append([...records(7, 1, 5), ...records(8, 1, 5)]);
     for (let i = 1; i <= 60; i++) await wal.append([record(1, i, 1, 1_000)]);
     await wal.append([record(7, 4, 2), record(7, 5, 2)]);
-    // Frees most of the oldest segment: what is left in it is written anew at the end.
+    // This frees most of the oldest segment, so its remaining records are relocated.
     await wal.truncateBefore(1, 50);
     await settle(env);
-    expect(wal.stats().carriedRecords).toBeGreaterThan(0);
+    expect(wal.stats().relocatedRecords).toBeGreaterThan(0);
     await wal.close();
     const again = await open(env);
     const found = await again.readGroups([1, 7, 9]);

@@ -10,7 +10,7 @@ import {
   type FrameHeader,
 } from './format.ts';
 import { LogIndex } from './log-index.ts';
-import { inspectRest, scanFrames } from './scan.ts';
+import { inspectRemainder, scanFrames } from './scan.ts';
 import { logCorrupt, Segment } from './segment.ts';
 
 const rewriteBytes: number = 1024 * 1024;
@@ -19,27 +19,28 @@ export interface Recovered {
   readonly segments: readonly Segment[];
   readonly index: LogIndex;
   readonly tornBytes: number;
-  /** The log ends with the mark of an orderly close. */
+  /** Whether the log ends with the marker of a clean shutdown. */
   readonly isMarked: boolean;
 }
 
-export interface LogPlace {
+export interface LogLocation {
   readonly folder: string;
   /** The expected store id; undefined accepts any. */
   readonly storeId: Uint8Array | undefined;
 }
 
 /**
- * Opens an existing log: checks every frame of every segment, rebuilds the index, and cuts off a torn
- * tail.
+ * Crash recovery: verifies every frame of every segment, rebuilds the index, and truncates a torn tail.
  *
- * How a torn tail is told from damage: batches are written one after the other, each only when the one
- * before is durable, and the unwritten part of a file is zero. So what does not check at offset P of
- * the last segment in use is torn if nothing shows that a later batch was begun. It is damage if an
- * intact frame of a batch that starts behind P follows, or if a later segment was begun. The first
- * frame of each segment says where the one before ended, so that a lost end is damage too.
+ * A batch is written only after the previous one is durable, and unwritten space is zero. Invalid data
+ * at offset P of
+ * the last used segment is therefore a torn write unless a later batch was started. It is corruption if
+ * an intact frame
+ * of a batch that starts after P follows, or if a later segment was started. The first frame of each
+ * segment records
+ * where the previous segment ended, so a lost segment end is detected as corruption too.
  */
-export async function recover(env: Env, place: LogPlace): Promise<Recovered> {
+export async function recover(env: Env, place: LogLocation): Promise<Recovered> {
   await makeFolder(env.disk, place.folder);
   const segments: Segment[] = [];
   try {
@@ -59,7 +60,7 @@ async function makeFolder(disk: Disk, folder: string): Promise<void> {
 }
 
 /** Opens the existing segments into `segments`, and removes a last file that was never finished. */
-async function openSegments(disk: Disk, place: LogPlace, segments: Segment[]): Promise<void> {
+async function openSegments(disk: Disk, place: LogLocation, segments: Segment[]): Promise<void> {
   const names = await disk.list(place.folder);
   const numbers = names.map(trySegmentNumber).filter((number) => number !== undefined);
   for (const [i, number] of numbers.entries()) {
@@ -81,7 +82,7 @@ async function openSegment(
   disk: Disk,
   path: string,
   number: number,
-  place: LogPlace,
+  place: LogLocation,
 ): Promise<Segment | undefined> {
   const file = await disk.open(path, {});
   try {
@@ -96,7 +97,7 @@ async function openSegment(
       return new Segment(number, header.salt, file, allocated);
     }
     // The header is durable before the first frame is written, so frames without one are damage.
-    const rest = await inspectRest(new Segment(number, 0, file, allocated), headerBlockBytes);
+    const rest = await inspectRemainder(new Segment(number, 0, file, allocated), headerBlockBytes);
     if (rest.end > headerBlockBytes) throw logCorrupt(path, 0, 'damaged segment header');
   } catch (error) {
     await file.close();
@@ -125,7 +126,7 @@ function checkStore(file: string, found: Uint8Array, wanted: Uint8Array | undefi
 /** Removes segments at the end in which nothing was ever written. */
 async function dropUnused(disk: Disk, folder: string, segments: Segment[]): Promise<void> {
   for (let last = segments.at(-1); last !== undefined; last = segments.at(-1)) {
-    if ((await inspectRest(last, headerBlockBytes)).end > headerBlockBytes) return;
+    if ((await inspectRemainder(last, headerBlockBytes)).end > headerBlockBytes) return;
     segments.pop();
     await last.file.close();
     await removeFile(disk, folder, last.file.path);
@@ -162,10 +163,9 @@ async function readIn(env: Env, segments: readonly Segment[]): Promise<Recovered
 }
 
 /**
- * What was read may have been written by a process that died before its sync, or whose sync failed: from
- * here on it counts as acknowledged, so it must be durable. After a failed sync the kernel takes its
- * pages for clean, and a sync that succeeds says nothing about them: they are written anew. Everything
- * before the last batch had been synced when that was begun.
+ * Makes the last batch durable, because it counts as acknowledged from now on but its writer may have
+ * died before the sync or seen it fail. After a failed sync the kernel considers the pages clean and a
+ * later sync skips them, so they are rewritten. Earlier batches were synced before this one began.
  */
 async function makeDurable(last: Segment | undefined, batchStart: number): Promise<void> {
   if (last === undefined) return;
@@ -176,7 +176,7 @@ async function makeDurable(last: Segment | undefined, batchStart: number): Promi
   await last.file.datasync();
 }
 
-/** `rolled` names the last segment before that holds frames, and its end. */
+/** Checks that the previous non-empty segment ends where the `rolled` frame says it does. */
 function checkEnds(rolled: FrameHeader, segment: Segment, segments: readonly Segment[]): void {
   for (const before of segments) {
     if (before === segment) return;
@@ -193,10 +193,10 @@ async function cutTail(env: Env, segments: readonly Segment[]): Promise<number> 
   if (last === undefined) return 0;
   // Without an intact frame in the last segment nothing confirms the end of the one before.
   const before = last.isEmpty ? segments.findLast((s) => s !== last && !s.isEmpty) : undefined;
-  if (before !== undefined && (await inspectRest(before, before.end)).end > before.end) {
+  if (before !== undefined && (await inspectRemainder(before, before.end)).end > before.end) {
     throw before.corrupt(before.end, 'damaged record');
   }
-  const rest = await inspectRest(last, last.end);
+  const rest = await inspectRemainder(last, last.end);
   if (rest.hasLaterBatch) throw last.corrupt(last.end, 'damaged record');
   const tornBytes = rest.end - last.end;
   if (tornBytes === 0) return 0;
@@ -205,12 +205,15 @@ async function cutTail(env: Env, segments: readonly Segment[]): Promise<number> 
   // Remove the torn batch completely: its remains must not follow frames that are written later.
   await last.file.truncate(last.end);
   await last.file.datasync();
-  await giveBackSpace(last);
+  await reallocate(last);
   return tornBytes;
 }
 
-/** Without its space the segment counts as full, and going on would need a new one. */
-async function giveBackSpace(segment: Segment): Promise<void> {
+/**
+ * Preallocates the truncated space again. Otherwise the segment would count as full and a new one would
+ * be needed.
+ */
+async function reallocate(segment: Segment): Promise<void> {
   const wanted = segment.allocated;
   segment.allocated = segment.end;
   try {

@@ -1,20 +1,20 @@
 import { crc32c } from '@themisdb/base';
 import type { WalRecord } from './contract.ts';
 import { frameHeaderBytes, tryDecodeHeader, viewOf } from './format.ts';
-import type { GroupIndex, Place } from './group-index.ts';
+import type { GroupIndex, RecordLocation } from './group-index.ts';
 import type { Segment } from './segment.ts';
 
 const windowBytes: number = 1024 * 1024;
 
-/** The places of consecutive records that one read of a segment can fetch. */
+/** The locations of consecutive records that one read of a segment can fetch. */
 export interface Run {
   readonly first: number;
-  readonly places: readonly Place[];
+  readonly places: readonly RecordLocation[];
 }
 
 /** The records from `index` on that one read of about 1 MiB can fetch; at least one. */
 export function runFrom(records: GroupIndex, index: number): Run {
-  const places: Place[] = [];
+  const places: RecordLocation[] = [];
   for (let i = index; i <= records.last; i++) {
     const place = records.get(i)!;
     const [start, before] = [places[0], places.at(-1)];

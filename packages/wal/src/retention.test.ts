@@ -20,7 +20,7 @@ describe('truncation', () => {
   );
 
   test(
-    'a group truncated past its end starts anew at any index: a snapshot was installed',
+    'a group truncated past its end restarts at any index: a snapshot was installed',
     onNode(async (env) => {
       const wal = await open(env);
       await wal.append(records(1, 1, 9));
@@ -38,7 +38,7 @@ describe('truncation', () => {
   );
 
   test(
-    'segments nobody needs are removed, oldest first',
+    'unused segments are removed, oldest first',
     onNode(async (env) => {
       const wal = await open(env);
       for (let i = 1; i <= 60; i++) await wal.append([record(1, i, 1, 1_000)]);
@@ -56,7 +56,7 @@ describe('truncation', () => {
   );
 
   test(
-    'a few records that hold an old segment are written anew at the end',
+    'a few records that hold an old segment are relocated at the end',
     onNode(async (env) => {
       const wal = await open(env);
       await wal.append(records(7, 1, 3, 100));
@@ -65,7 +65,7 @@ describe('truncation', () => {
         if (i % 10 === 0) await wal.truncateBefore(1, i - 5);
       }
       await settle(env);
-      expect(wal.stats().carriedRecords).toBeGreaterThanOrEqual(3);
+      expect(wal.stats().relocatedRecords).toBeGreaterThanOrEqual(3);
       expect(wal.stats().segments).toBeLessThanOrEqual(4);
       expect(await collect(wal, 7)).toEqual(records(7, 1, 3, 100));
       await wal.append([record(7, 4, 1, 100)]);

@@ -1,5 +1,5 @@
 import { hasCode, type Log } from '@themisdb/base';
-import type { Carried, CommitQueue } from './commit-queue.ts';
+import type { Relocation, CommitQueue } from './commit-queue.ts';
 import { frameType } from './format.ts';
 import type { LogIndex } from './log-index.ts';
 import { scanFrames } from './scan.ts';
@@ -7,13 +7,12 @@ import type { Segment } from './segment.ts';
 import type { Segments } from './segments.ts';
 
 // The most bytes moved in one batch, so that appends do not wait long for it.
-const carriedBytesMax: number = 1024 * 1024;
+const relocatedBytesMax: number = 1024 * 1024;
 
 /**
- * Removes old segments of which nothing is needed. When less than half of the closed segments is
- * needed but the oldest still holds something, its records are written anew at the end, so the log
- * stays below twice what is needed plus the segment in use and the one behind it. A byte is
- * moved only after as many were freed.
+ * Removes old segments without live records. If less than half of the closed segments is live but the
+ * oldest still has live records, they are relocated to the end. The log thus stays below twice its live
+ * size plus the active and the spare segment. Each relocated byte is matched by at least one freed byte.
  */
 export class Retention {
   readonly #segments: Segments;
@@ -69,7 +68,7 @@ export class Retention {
       used += segment.usedBytes;
       live += this.#index.liveBytes(segment.number);
     }
-    return closed.length > 1 && 2 * live < used ? () => this.#carry(oldest) : undefined;
+    return closed.length > 1 && 2 * live < used ? () => this.#relocate(oldest) : undefined;
   }
 
   async #remove(segment: Segment): Promise<void> {
@@ -78,20 +77,20 @@ export class Retention {
   }
 
   /** Writes the segment's live records again at the end of the log, so that it can be removed. */
-  async #carry(segment: Segment): Promise<void> {
-    let found: Carried[] = [];
+  async #relocate(segment: Segment): Promise<void> {
+    let found: Relocation[] = [];
     let bytes = 0;
     const flush = async (): Promise<void> => {
       const records = found;
       [found, bytes] = [[], 0];
-      await this.#queue.carry(records);
+      await this.#queue.relocate(records);
     };
     const end = await scanFrames(segment, ({ header, offset, payload, bytes: size }) => {
       if (!this.#index.isAt(header.group, header.index, segment.number, offset)) return;
-      const frame = { ...header, type: frameType.carried, payload: payload.slice() };
+      const frame = { ...header, type: frameType.relocated, payload: payload.slice() };
       found.push({ frame, segment: segment.number, offset });
       bytes += size;
-      return bytes < carriedBytesMax ? undefined : flush();
+      return bytes < relocatedBytesMax ? undefined : flush();
     });
     if (end !== segment.end) throw segment.corrupt(end, 'damaged record');
     if (found.length > 0) await flush();

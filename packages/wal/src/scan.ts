@@ -20,8 +20,8 @@ export interface ScannedFrame {
 }
 
 /**
- * Visits the frames of a segment from its start, in order; awaits what a visit returns. Returns
- * the offset of the first bytes that are no intact frame or do not follow the frame before.
+ * Visits a segment's frames in order, awaiting each visit. Returns the offset of the first bytes that
+ * are not an intact, consecutive frame.
  */
 export async function scanFrames(
   segment: Segment,
@@ -62,15 +62,18 @@ export async function scanFrames(
   }
 }
 
-export interface Rest {
+export interface Remainder {
   /** The last byte that is not zero lies before this offset; `from` when all are zero. */
   readonly end: number;
-  /** A frame of a batch begun behind `from` stands there: all before it had been synced. */
+  /**
+   * Whether there is a frame from a batch that began after `from`, which proves that the data before it
+   * was synced.
+   */
   readonly hasLaterBatch: boolean;
 }
 
-/** Looks through what follows the last intact frame, which ends at `from`. */
-export async function inspectRest(segment: Segment, from: number): Promise<Rest> {
+/** Inspects the bytes after the last intact frame, which ends at `from`. */
+export async function inspectRemainder(segment: Segment, from: number): Promise<Remainder> {
   let end = from;
   for (let start = from; ; start += windowBytes) {
     // Windows overlap by one header, so that none is missed between two.

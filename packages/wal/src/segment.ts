@@ -7,7 +7,7 @@ export class Segment {
   readonly number: number;
   readonly salt: number;
   readonly file: DiskFile;
-  /** Where the next frame goes. */
+  /** The offset of the next frame. */
   end: number = headerBlockBytes;
   /** The file's size: frames up to here need no new space. */
   allocated: number;
@@ -48,10 +48,13 @@ export interface NewSegment {
   readonly bytes: number;
 }
 
-/** Makes a segment, durable with its space and its name. Leaves no file behind when that fails. */
+/**
+ * Creates a preallocated segment and syncs both the file and its directory entry. Leaves no file behind
+ * on failure.
+ */
 export async function createSegment(disk: Disk, wanted: NewSegment): Promise<Segment> {
   const { path, number, salt } = wanted;
-  // A file of that name can only be the rest of an attempt that failed: its bytes must not be seen.
+  // An existing file can only be left over from a failed attempt, and its bytes must not be reused.
   await disk.remove(path);
   const file = await disk.open(path, { create: true });
   try {

@@ -9,8 +9,8 @@ export interface SegmentSizes {
 }
 
 /**
- * The segment files of a log in order. The last one is written to; the next is made in the
- * background once that is half full, so that no append waits for its space to be zeroed.
+ * The log's segment files, in order. The last one is active. Once it is half full, the next is created
+ * in the background, so that no append waits for preallocation.
  */
 export class Segments {
   readonly #env: Env;
@@ -34,7 +34,10 @@ export class Segments {
     this.#kept = [...kept];
   }
 
-  /** Kept free in each segment for truncations: on a full disk they are what frees space. */
+  /**
+   * The space reserved in each segment for truncation frames, which are the only way to free a full
+   * disk.
+   */
   get reservedBytes(): number {
     return Math.min(64 * 1024, this.#sizes.segmentBytes >> 4);
   }

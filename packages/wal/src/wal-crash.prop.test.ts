@@ -5,9 +5,9 @@ import type { Wal, WalRecord } from './contract.ts';
 import { openWal, type WalOptions } from './index.ts';
 import { Model, readAll, recordText, type Step } from './testing/model.ts';
 
-// Several lives of a log on the simulated disk: actors append, overwrite and truncate at random until
-// the power is cut, the process is killed or the log is closed. On opening it again it must hold what
-// some leading part of all steps leaves, and that part must include every acknowledged step.
+// Actors append, overwrite and truncate at random until a power failure, a kill or a clean close. After
+// reopening, the log must match some prefix of the steps, and that prefix must include every
+// acknowledged step.
 
 const seedsPerTest = 24;
 const seedBlocks = 6;
@@ -104,14 +104,14 @@ class Life {
   #await(promise: Promise<void>): void {
     const upTo = this.steps.length;
     void promise.then(() => {
-      // Acknowledged in order: whoever is later has all before it on disk.
+      // Acknowledgements arrive in order, so each implies that all earlier steps are durable.
       expect(this.acknowledged).toBeLessThan(upTo);
       this.acknowledged = upTo;
     });
   }
 }
 
-/** The state the log was found in; throws unless it is that of an allowed leading part of the steps. */
+/** Matches the recovered state against the allowed prefixes of the steps, and throws if none fits. */
 function match(found: string, start: Model, life: Life): { state: Model; used: number } {
   const state = start.clone();
   for (let used = 0; ; used++) {
@@ -127,7 +127,7 @@ function match(found: string, start: Model, life: Life): { state: Model; used: n
 interface Coverage {
   torn: number;
   lost: number;
-  carried: number;
+  relocated: number;
   lives: number;
 }
 
@@ -158,7 +158,7 @@ async function lives(seed: number, coverage: Coverage): Promise<void> {
       env.timers.after(0, () => void current.actor().catch((error) => fail(env, error)));
     }
     await env.run(() => env.timers.sleep(prng.float() * prng.pick([3, 30, 60])));
-    coverage.carried += wal.stats().carriedRecords;
+    coverage.relocated += wal.stats().relocatedRecords;
     if (prng.chance(0.2)) {
       life.stopped = true;
       // Until the last actor has seen it.
@@ -178,7 +178,7 @@ function fail(env: SimEnv, error: unknown): void {
 }
 
 describe('a log on a disk that loses what was not synced', () => {
-  const coverage: Coverage = { torn: 0, lost: 0, carried: 0, lives: 0 };
+  const coverage: Coverage = { torn: 0, lost: 0, relocated: 0, lives: 0 };
 
   for (let block = 0; block < seedBlocks; block++) {
     const first = block * seedsPerTest + 1;
@@ -194,6 +194,6 @@ describe('a log on a disk that loses what was not synced', () => {
   test('the seeds above did tear, lose and move records', () => {
     expect(coverage.torn).toBeGreaterThan(20);
     expect(coverage.lost).toBeGreaterThan(100);
-    expect(coverage.carried).toBeGreaterThan(100);
+    expect(coverage.relocated).toBeGreaterThan(100);
   });
 });

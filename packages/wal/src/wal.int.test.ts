@@ -82,7 +82,7 @@ async function check(wal: Wal, { appended, truncated }: Acknowledged): Promise<v
     const bounds = wal.bounds(group)!;
     expect(bounds.last, `group ${group}`).toBeGreaterThanOrEqual(last);
     expect(bounds.first).toBeGreaterThanOrEqual(truncated.get(group) ?? 1);
-    // The truncation under way may have happened, no later one can have.
+    // The in-flight truncation may have happened, but no later one.
     expect(bounds.first).toBeLessThanOrEqual((truncated.get(group) ?? -50) + 100);
     const found = await collect(wal, group);
     expect(found.length).toBe(bounds.last - bounds.first + 1);
@@ -95,7 +95,7 @@ async function check(wal: Wal, { appended, truncated }: Acknowledged): Promise<v
 }
 
 describe('kill -9 of a process that appends under load', () => {
-  test('five rounds: what it was told is durable is there', async () => {
+  test('five rounds: every acknowledged record survives', async () => {
     const acknowledged: Acknowledged = { appended: new Map(), truncated: new Map() };
     for (const lines of [1, 500, 1_777, 2_500, 3_001]) {
       await killAfter(lines, acknowledged);

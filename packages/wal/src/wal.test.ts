@@ -161,7 +161,7 @@ describe('group commit', () => {
   );
 
   test(
-    'one write is under way at a time, and never before the sync of the one before',
+    'one write is in flight at a time, and never before the sync of the one before',
     onNode(async (env) => {
       const wal = await open(env);
       for (let i = 1; i <= 40; i++) {
@@ -215,7 +215,7 @@ describe('limits', () => {
 
 describe('segments', () => {
   test(
-    'the log goes on in new files, which double up to their size',
+    'the log continues in new files, which double up to their size',
     onNode(async (env) => {
       const wal = await open(env, { firstSegmentBytes: 8_192, segmentBytes: 32_768 });
       for (let i = 1; i <= 100; i++) await wal.append([record(1, i, 1, 1_000)]);
@@ -230,7 +230,7 @@ describe('segments', () => {
   );
 
   test(
-    'closing leaves no spare file behind, and reopening goes on in the last one',
+    'closing leaves no spare file behind, and reopening continues in the last one',
     onNode(async (env) => {
       const wal = await open(env);
       await wal.append(records(1, 1, 10, 1_000));
@@ -261,7 +261,7 @@ describe('segments', () => {
   );
 
   test(
-    'close waits for what is under way',
+    'close waits for in-flight appends',
     onNode(async (env) => {
       const wal = await open(env);
       let acknowledged = false;

@@ -23,19 +23,26 @@ export interface WalOptions {
   /** Folder of the segments, relative to the disk's root; made when absent. */
   readonly directory: string;
   /**
-   * 16 bytes that name the store, kept in every segment. A log of another store is refused with
-   * `CONFIG_INVALID`. Default: zeros, and any log is taken.
+   * A 16-byte store id, recorded in every segment. A log with another id is rejected with
+   * `CONFIG_INVALID`. By default zeros are written and any log is accepted.
    */
   readonly storeId?: Uint8Array;
   /** Size of a segment file. Default 64 MiB. */
   readonly segmentBytes?: number;
-  /** Size of the first one, so that an empty log is small. Default 4 MiB. */
+  /** The size of the first segment, which keeps an empty log small. Default 4 MiB. */
   readonly firstSegmentBytes?: number;
 }
 
 /**
- * Opens the log in `directory`, or makes an empty one. Rejects with `LOG_CORRUPT`, `FORMAT_UNKNOWN`,
- * `CONFIG_INVALID` or an error of the disk. The caller must not open two logs on one directory.
+ * Opens the write-ahead log in `options.directory`, or creates an empty one. A directory must not be
+ * opened twice.
+ *
+ * @throws LOG_CORRUPT if the log is damaged other than by a torn tail.
+ * @throws FORMAT_UNKNOWN if a newer version wrote it.
+ * @throws CONFIG_INVALID if it belongs to another store.
+ * @example
+ * const wal = await openWal(env, { directory: 'log' });
+ * await wal.append([{ group: 1, index: 1, term: 1, kind: 0, payload }]);
  */
 export async function openWal(env: Env, options: WalOptions): Promise<Wal> {
   const { directory: folder, storeId, segmentBytes = 64 * 1024 * 1024 } = options;
@@ -155,7 +162,7 @@ class SegmentedWal implements Wal {
     try {
       await this.#queue.add([mark(frameType.closed, 0, 0)], false);
     } catch (error) {
-      // Without the mark the log is still whole, only less sure of its last batch.
+      // The log is intact without the marker, but damage to its last batch would look like a torn write.
       if (!hasCode(error, 'DISK_FULL', 'STORE_FAILED')) throw error;
     }
     await this.#queue.drained();

@@ -3,10 +3,10 @@ import { icons, type IconName } from './icons.ts';
 
 interface IconProps {
   readonly name: IconName;
-  /** 14 px, beside text. */
+  /** 14 px, for use next to text. */
   readonly isSmall?: boolean;
   readonly className?: string;
-  /** Said to screen readers; without it the icon is decoration. */
+  /** The accessible name. Without one, the icon is decorative. */
   readonly label?: string;
 }
 

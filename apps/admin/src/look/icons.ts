@@ -1,4 +1,4 @@
-/** Paths on a grid of 16 by 16, drawn with a line of 1.5. */
+/** SVG paths on a 16 by 16 grid, drawn with a stroke width of 1.5. */
 export const icons = {
   activity: 'M8 2.5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 0 0 0-11M8 5v3l2 1.5',
   audit: 'M3.5 2.5h9v11h-9zM5.5 5.5h5M5.5 8h5M5.5 10.5h3',

@@ -14,10 +14,10 @@ const looks: Readonly<Partial<Record<TokenClass, string>>> = {
   attribute: 'a',
 };
 
-/** More of a query than fits in a line. */
+/** The maximum number of characters shown, which is more than fits on a line. */
 const shownMax = 400;
 
-/** A query as one line, coloured. */
+/** Shows a query on one line with syntax highlighting. */
 export function AqlText({ text }: { readonly text: string }): ReactElement {
   const parts = useMemo(() => coloured(text.slice(0, shownMax).replaceAll(/\s+/g, ' ')), [text]);
   return <code className="aql">{parts}</code>;

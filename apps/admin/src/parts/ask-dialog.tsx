@@ -10,10 +10,10 @@ interface AskDialogProps {
   /** The text of the button. */
   readonly action: string;
   readonly first?: string;
-  /** Says what is wrong with an answer. */
-  readonly check?: (answer: string) => string | undefined;
+  /** Validates the input and returns an error message, if any. */
+  readonly check?: (response: string) => string | undefined;
   readonly onClose: () => void;
-  readonly onAnswer: (answer: string) => void;
+  readonly onResponse: (response: string) => void;
 }
 
 /** Asks for one line of text. */
@@ -34,18 +34,18 @@ function Question({
   first = '',
   check = () => undefined,
   onClose,
-  onAnswer,
+  onResponse,
 }: AskDialogProps & { readonly titleId: string }): ReactElement {
   const cancel = useWords({ en: 'Cancel', de: 'Abbrechen' });
-  const [answer, setAnswer] = useState(first);
+  const [response, setResponse] = useState(first);
   const [fault, setFault] = useState<string>();
   const submit = (event: FormEvent): void => {
     event.preventDefault();
-    const wrong = check(answer.trim());
+    const wrong = check(response.trim());
     setFault(wrong);
-    if (wrong !== undefined || answer.trim() === '') return;
+    if (wrong !== undefined || response.trim() === '') return;
     onClose();
-    onAnswer(answer.trim());
+    onResponse(response.trim());
   };
   return (
     <form className="ask" onSubmit={submit}>
@@ -58,10 +58,10 @@ function Question({
         className="field"
         autoFocus
         autoComplete="off"
-        value={answer}
+        value={response}
         aria-invalid={fault !== undefined}
         aria-describedby={`${titleId}-fault`}
-        onChange={(event) => setAnswer(event.target.value)}
+        onChange={(event) => setResponse(event.target.value)}
         onFocus={(event) => event.target.select()}
       />
       <p id={`${titleId}-fault`} className="cap bad">

@@ -8,7 +8,7 @@ import { MenuButton } from './menu-button.tsx';
 import { NamespaceMenu } from './namespace-menu.tsx';
 
 interface CollectionPlaceProps {
-  /** First part of the page's address. */
+  /** The first segment of the page's path. */
   readonly page: string;
   readonly namespace: string;
   readonly collection: string | undefined;
@@ -16,7 +16,7 @@ interface CollectionPlaceProps {
   readonly fits?: (collection: CollectionBody) => boolean;
 }
 
-/** Where a page about one collection is, and the way to others. */
+/** Shows the page's current collection, with a menu for switching to another. */
 export function CollectionPlace({
   page,
   namespace,

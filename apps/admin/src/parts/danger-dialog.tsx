@@ -5,9 +5,9 @@ import { FailureBar } from './states.tsx';
 interface DangerDialogProps {
   /** Also the text of the button. */
   readonly title: string;
-  /** What is gone afterwards. */
+  /** Describes what the action destroys. */
   readonly loss: string;
-  /** Has to be typed. */
+  /** The name that the user must type to confirm. */
   readonly name: string;
   readonly instruction: string;
   readonly keep: string;
@@ -15,7 +15,7 @@ interface DangerDialogProps {
   readonly onConfirm: () => Promise<void>;
 }
 
-/** For what has no way back: the name is typed first. */
+/** Confirms an irreversible action by making the user type a name. */
 export function DangerDialog(props: DangerDialogProps): ReactElement {
   const { title, loss, name, instruction, keep, onClose, onConfirm } = props;
   const id = useId();

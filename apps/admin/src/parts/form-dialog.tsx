@@ -11,7 +11,7 @@ interface FormDialogProps {
   readonly isReady?: boolean;
   readonly isDangerous?: boolean;
   readonly onClose: () => void;
-  /** If it rejects, the dialog shows why and keeps what was typed. */
+  /** If this rejects, the dialog shows the error and keeps the user's input. */
   readonly onSubmit: () => Promise<void>;
   readonly children: ReactNode;
 }

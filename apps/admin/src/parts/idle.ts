@@ -1,7 +1,10 @@
 const inputs = ['keydown', 'pointerdown', 'pointermove', 'wheel'];
 const lookEveryMs = 10_000;
 
-/** Calls `onIdle` once nobody has touched any tab of the console for so long. Returns how to stop watching. */
+/**
+ * Calls `onIdle` after `idleMs` without user activity in any console tab. Returns a function that stops
+ * watching.
+ */
 export function whenIdle(idleMs: number, onIdle: () => void): () => void {
   const tabs = new BroadcastChannel('themis-console.input');
   let usedMs = Date.now();

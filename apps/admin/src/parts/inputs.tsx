@@ -6,7 +6,7 @@ interface InputProps<T> {
   readonly label: string;
   readonly value: T;
   readonly onChange: (value: T) => void;
-  /** Whether the label is only said to screen readers, as in a row of inputs. */
+  /** Whether the label is visible only to screen readers, as in a row of inputs. */
   readonly isBare?: boolean;
 }
 
@@ -51,7 +51,7 @@ export function TextInput({
 
 interface SelectProps<T extends string> extends InputProps<T> {
   readonly options: readonly T[];
-  /** What is shown for an option. Default: the option itself. */
+  /** The display name of each option. Defaults to the option's value. */
   readonly names?: Readonly<Partial<Record<T, string>>>;
 }
 
@@ -101,7 +101,7 @@ interface InputRowsProps<Row> extends InputProps<readonly Row[]> {
   readonly children: (row: Row, change: (part: Partial<Row>) => void, at: number) => ReactNode;
 }
 
-/** A list of rows of inputs, to which one adds and from which one removes. */
+/** An editable list of input rows, with buttons to add and remove rows. */
 export function InputRows<Row>({
   label,
   value,
@@ -137,7 +137,7 @@ export function InputRows<Row>({
   );
 }
 
-/** The entries of a list that was typed with commas. */
+/** Splits comma-separated input. */
 export function listOf(typed: string): string[] {
   return typed
     .split(',')
@@ -145,7 +145,7 @@ export function listOf(typed: string): string[] {
     .filter(Boolean);
 }
 
-/** A list after the checkbox of one entry was changed. */
+/** Returns the list with an entry added or removed. */
 export function toggled<T>(list: readonly T[], entry: T, isOn: boolean): T[] {
   return isOn ? [...list, entry] : list.filter((other) => other !== entry);
 }

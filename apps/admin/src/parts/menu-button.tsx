@@ -13,7 +13,7 @@ export interface MenuAction {
 
 interface MenuButtonProps {
   readonly label: string;
-  /** Instead of the label, which is then said to screen readers. */
+  /** Shown instead of the label, which then becomes the accessible name. */
   readonly children?: ReactNode;
   readonly icon?: IconName;
   readonly isDisabled?: boolean;

@@ -12,7 +12,7 @@ const words = {
     title: 'Open a namespace',
     name: 'Name',
     open: 'Open',
-    wrong: 'Letters, digits, _ and - make a name; it begins with a letter.',
+    wrong: 'A name starts with a letter and contains only letters, digits, _ and -.',
   },
   de: {
     namespace: 'Namespace',
@@ -55,7 +55,7 @@ export function NamespaceMenu({ namespace, onChange }: NamespaceMenuProps): Reac
         action={text.open}
         check={(name) => (isName(name) ? undefined : text.wrong)}
         onClose={() => setAsking(false)}
-        onAnswer={onChange}
+        onResponse={onChange}
       />
     </>
   );

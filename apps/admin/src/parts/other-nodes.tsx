@@ -3,11 +3,11 @@ import { useTopology } from '../server/topology.ts';
 import { useWords } from '../words/language.ts';
 
 const words = {
-  en: { others: 'Each node keeps its own:', node: 'node' },
+  en: { others: 'This page is per node. Other nodes:', node: 'node' },
   de: { others: 'Jeder Knoten zeichnet für sich auf:', node: 'Knoten' },
 };
 
-/** Links to this page on the other nodes, for what each node records by itself. */
+/** Links to this page on the other nodes, for data that each node records separately. */
 export function OtherNodes(): ReactElement | null {
   const text = useWords(words);
   const { data } = useTopology();

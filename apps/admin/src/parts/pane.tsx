@@ -41,7 +41,7 @@ interface HeadlineProps {
   readonly actions?: ReactNode;
 }
 
-/** The sentence with which a page about the state of things opens. */
+/** The summary sentence at the top of a status page. */
 export function Headline({ sentence, detail, actions }: HeadlineProps): ReactElement {
   return (
     <section className="pane headline">
@@ -59,7 +59,10 @@ interface LoadedProps<T> {
   readonly children: (data: T) => ReactNode;
 }
 
-/** Shows an answer of the server, or why there is none. An answer that cannot be renewed stays, with its time. */
+/**
+ * Renders a server response or its error. If a refresh fails, the stale response stays visible with its
+ * time.
+ */
 export function Loaded<T>({ query, children }: LoadedProps<T>): ReactElement {
   const asOf = useWords({ en: 'as of', de: 'Stand' });
   const format = useFormat();

@@ -8,12 +8,15 @@ type Name = (typeof names)[number];
 
 const found = new Map<Name, unknown>();
 const setters = new Map<Name, (value: unknown) => void>();
-/** Undefined as long as nobody knows whose the values are. They stay in memory then. */
+/** Persists a value. Undefined until the user is known; until then, values stay in memory. */
 let keep: ((name: Name, value: unknown) => unknown) | undefined;
 let openedWith: string | undefined;
 let writing: Promise<unknown> = Promise.resolve();
 
-/** A store that the browser keeps encrypted, under a key that the server gives only to the person who is signed in. */
+/**
+ * Creates a store that the browser persists encrypted, with a key that the server gives only to the
+ * signed-in user.
+ */
 export function makePrivateStore<T>(name: Name, first: T): Store<T> {
   const store = makeStore((found.get(name) as T | undefined) ?? first);
   store.subscribe(() => void save(name, store.get()));
@@ -21,13 +24,16 @@ export function makePrivateStore<T>(name: Name, first: T): Store<T> {
   return store;
 }
 
-/** For a server without users, whose data everybody at this machine can read anyway. */
+/**
+ * Opens the stores unencrypted, for a server without users, whose data any local program can read
+ * anyway.
+ */
 export function openInPlain(): void {
   keep = write;
   for (const name of names) restore(name, read(name, undefined));
 }
 
-/** Also encrypts what was kept while the server had no users. */
+/** Opens the stores with a key, and encrypts any values saved while the server had no users. */
 export async function openWithKey(key: string): Promise<void> {
   if (key === openedWith) return;
   openedWith = key;
@@ -48,7 +54,7 @@ export async function openWithKey(key: string): Promise<void> {
   }
 }
 
-/** Leaves only the queries that were saved on purpose, and keeps nothing from then on. */
+/** Deletes everything except explicitly saved queries, and stops persisting. */
 export async function closePrivateStores(): Promise<void> {
   for (const name of names) if (name !== 'query-saved') void save(name, undefined);
   keep = undefined;

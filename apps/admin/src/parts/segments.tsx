@@ -9,7 +9,7 @@ interface SegmentsProps<T extends string> {
   readonly options: readonly (readonly [value: T, label: string, icon?: IconName])[];
 }
 
-/** One of a few, all in sight. */
+/** A segmented control for choosing one of a few options. */
 export function Segments<T extends string>({
   label,
   value,

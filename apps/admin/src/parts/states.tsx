@@ -9,7 +9,7 @@ const words = {
   de: { again: 'Erneut versuchen', copy: 'Einzelheiten kopieren', loading: 'Wird geladen' },
 };
 
-/** Nothing for 300 ms, then the shape of what comes. */
+/** Shows a loading skeleton after a delay of 300 ms. */
 export function Loading({ rows = 6 }: { readonly rows?: number }): ReactElement | null {
   const [isSlow, setSlow] = useState(false);
   const { loading } = useWords(words);
@@ -31,9 +31,9 @@ export function Loading({ rows = 6 }: { readonly rows?: number }): ReactElement 
 
 interface EmptyProps {
   readonly title: string;
-  /** What belongs here and why one wants it. */
+  /** Explains what would appear here and why it is useful. */
   readonly why: string;
-  /** One way on. */
+  /** A suggested next action. */
   readonly children?: ReactNode;
 }
 
@@ -50,11 +50,11 @@ export function Empty({ title, why, children }: EmptyProps): ReactElement {
 interface FailureProps {
   readonly error: unknown;
   readonly onRetry?: (() => unknown) | undefined;
-  /** Other ways on. */
+  /** Additional actions. */
   readonly children?: ReactNode;
 }
 
-/** What happened, in words chosen by the error's code, with what one needs to report it. */
+/** Shows an error with a title chosen by its code, and the details needed to report it. */
 export function Failure({ error, onRetry, children }: FailureProps): ReactElement {
   const text = useWords(words);
   const facts = factsOf(error);
@@ -83,7 +83,7 @@ export function Failure({ error, onRetry, children }: FailureProps): ReactElemen
   );
 }
 
-/** One line above what is there all the same. */
+/** A one-line error shown above content that is still available. */
 export function FailureBar({
   error,
   children,

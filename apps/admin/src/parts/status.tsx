@@ -17,7 +17,7 @@ interface StatusProps {
   readonly children: ReactNode;
 }
 
-/** A state is told by shape and word; colour only helps. */
+/** Shows a state with an icon and a word, so that it does not depend on colour alone. */
 export function Status({ state, children }: StatusProps): ReactElement {
   const [icon, className] = looks[state];
   return (

@@ -5,7 +5,7 @@ import { read, write } from './stored.ts';
 export interface Store<T> {
   get(): T;
   set(next: T | ((before: T) => T)): void;
-  /** Returns how to end it. */
+  /** Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void;
 }
 
@@ -25,7 +25,7 @@ export function makeStore<T>(first: T): Store<T> {
   };
 }
 
-/** Kept by the browser under `name`. */
+/** Creates a store that is persisted in local storage under `name`. */
 export function makeStoredStore<T>(name: string, first: T): Store<T> {
   const store = makeStore<T>(read(name, first));
   store.subscribe(() => write(name, store.get()));

@@ -1,6 +1,6 @@
 const prefix = 'themis-console.';
 
-/** What this browser keeps. Without storage (a private window, a full disk) nothing is kept, and all works. */
+/** Reads from local storage. If storage is unavailable (private window, full disk), returns the default. */
 export function read<T>(name: string, otherwise: T): T {
   try {
     const text = localStorage.getItem(prefix + name);
@@ -10,7 +10,7 @@ export function read<T>(name: string, otherwise: T): T {
   }
 }
 
-/** False when there was no room for it. */
+/** Returns false if the value could not be stored. */
 export function write(name: string, value: unknown): boolean {
   try {
     if (value === undefined) localStorage.removeItem(prefix + name);

@@ -5,7 +5,7 @@ export interface Column<Row> {
   /** A column without a title holds the actions of each row. */
   readonly title?: ReactNode;
   readonly cell: (row: Row) => ReactNode;
-  /** Classes of its head and cells: `r` aligns right, `hide-s` leaves it out on a phone. */
+  /** CSS classes for the header and cells: `r` aligns right, and `hide-s` hides the column on phones. */
   readonly className?: string;
 }
 
@@ -20,7 +20,7 @@ interface TableProps<Row> {
   readonly empty?: string;
 }
 
-/** A table of up to some hundred rows. Results of queries take `ResultGrid`. */
+/** A table for up to a few hundred rows. Query results use `ResultGrid` instead. */
 export function Table<Row>({
   label,
   rows,

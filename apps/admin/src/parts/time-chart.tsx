@@ -13,20 +13,20 @@ import { useFormat } from '../words/format.ts';
 import { useWords } from '../words/language.ts';
 import './time-chart.css';
 
-/** What is known of a moment. */
-interface Moment {
+/** A data point with a timestamp. */
+interface Sample {
   /** Milliseconds since 1970. */
   readonly at: number;
 }
 
-export interface Series<T extends Moment> {
+export interface Series<T extends Sample> {
   readonly name: string;
-  /** Name in the palette. */
+  /** The name of a palette colour. */
   readonly color: string;
   readonly valueOf: (point: T) => number | undefined;
 }
 
-interface TimeChartProps<T extends Moment> {
+interface TimeChartProps<T extends Sample> {
   readonly title: string;
   readonly unit: string;
   readonly points: readonly T[];
@@ -36,13 +36,13 @@ interface TimeChartProps<T extends Moment> {
   readonly isStacked: boolean;
   /** The axis begins at 0; otherwise near the lowest value. Default true. */
   readonly isFromZero?: boolean;
-  /** Longer than this between two points, and the line is broken. */
+  /** The line is broken between points that are further apart than this. */
   readonly gapMs?: number;
   readonly note?: string | undefined;
 }
 
-/** All charts of the page share one line of time. */
-export function TimeChart<T extends Moment>({
+/** A line chart over time. All charts on a page share the same time axis. */
+export function TimeChart<T extends Sample>({
   title,
   unit,
   points,
@@ -59,7 +59,7 @@ export function TimeChart<T extends Moment>({
   const last = points.at(-1);
   const shown = (value: number | undefined): string =>
     value === undefined ? '–' : format.number(value, value < 10 ? 1 : 0);
-  const nothing = useWords({ en: 'none in this time', de: 'keine in dieser Zeit' });
+  const nothing = useWords({ en: 'no data in this period', de: 'keine in dieser Zeit' });
   const isEmpty = points.every((point) =>
     series.every(({ valueOf }) => valueOf(point) === undefined),
   );
@@ -91,7 +91,7 @@ export function TimeChart<T extends Moment>({
               tickLine={false}
               axisLine={false}
               tickCount={6}
-              tickFormatter={(at: number) => format.moment(new Date(at), end - start)}
+              tickFormatter={(at: number) => format.axisTime(new Date(at), end - start)}
             />
             <YAxis
               tick={tick}
@@ -115,7 +115,7 @@ export function TimeChart<T extends Moment>({
                 boxShadow: 'var(--t-shadows-8)',
                 fontSize: 12,
               }}
-              labelFormatter={(at) => format.moment(new Date(Number(at)), end - start, true)}
+              labelFormatter={(at) => format.axisTime(new Date(Number(at)), end - start, true)}
               formatter={(value) => `${shown(Number(value))} ${unit}`}
             />
             {series.map(({ name, color }) => {
@@ -163,7 +163,7 @@ function isAlone(rows: readonly Row[], name: string, at: number): boolean {
   return has(at) && !has(at - 1) && !has(at + 1);
 }
 
-function rowsOf<T extends Moment>(
+function rowsOf<T extends Sample>(
   points: readonly T[],
   series: readonly Series<T>[],
   gapMs: number,

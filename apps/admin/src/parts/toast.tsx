@@ -4,7 +4,7 @@ import { factsOf } from './error-words.ts';
 import { makeStore, useStore } from './store.ts';
 
 interface Toast {
-  /** A new one starts the time anew. */
+  /** A new id restarts the dismissal timer. */
   readonly id: number;
   readonly text: string;
   readonly action?: { readonly label: string; readonly run: () => void } | undefined;
@@ -13,13 +13,13 @@ interface Toast {
 const current = makeStore<Toast | undefined>(undefined);
 let lastId = 0;
 
-/** Tells what was done, for some seconds; `action` is the way back. */
-export function say(text: string, action?: Toast['action']): void {
+/** Shows a confirmation for a few seconds. `action` typically undoes the change. */
+export function showToast(text: string, action?: Toast['action']): void {
   current.set({ id: ++lastId, text, action });
 }
 
-export function sayFailure(error: unknown): void {
-  say(factsOf(error).message);
+export function showErrorToast(error: unknown): void {
+  showToast(factsOf(error).message);
 }
 
 export function Toasts(): ReactElement | null {

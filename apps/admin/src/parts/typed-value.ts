@@ -2,8 +2,8 @@ import { parseJson } from '@themisdb/client';
 import { typeOf, type ValueType } from './grid/value-type.ts';
 
 /**
- * What somebody typed where any value may stand: JSON when it is JSON, otherwise the text itself, so that
- * neither `100` nor `ATL` needs quotes. Undefined when nothing was typed.
+ * Parses user input as JSON, falling back to plain text, so that neither `100` nor `ATL` needs quotes.
+ * Returns undefined for empty input.
  */
 export function valueOf(
   typed: string,

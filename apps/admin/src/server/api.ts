@@ -4,19 +4,19 @@ import { clientOf, queryClient } from './client.ts';
 import { quietHeader } from './requests.ts';
 import { homeNamespace } from './session.ts';
 
-interface AnswerOptions {
-  /** Asks again at this interval while the page is seen. */
+interface ResponseOptions {
+  /** The polling interval while the page is visible. */
   readonly everyMs?: number;
   readonly namespace?: string;
   readonly isEnabled?: boolean;
-  /** Keeps the request out of the status bar. Repetitions never show there. */
+  /** Keeps the request out of the status bar. Polls never appear there. */
   readonly isQuiet?: boolean;
-  /** Whether the last answer stays in sight while that to another path is on its way. */
+  /** Whether the previous response stays visible while a different path is loading. */
   readonly keepsLast?: boolean;
 }
 
-/** The answer to a GET. */
-export function useAnswer<T>(path: string, options: AnswerOptions = {}): UseQueryResult<T> {
+/** Fetches a path with GET and returns the cached response. */
+export function useResponse<T>(path: string, options: ResponseOptions = {}): UseQueryResult<T> {
   const { everyMs, namespace = homeNamespace(), isEnabled = true, isQuiet = false } = options;
   return useQuery<T>({
     queryKey: ['api', path, namespace],
@@ -35,20 +35,22 @@ export function useAnswer<T>(path: string, options: AnswerOptions = {}): UseQuer
   });
 }
 
-/** An interval that ends at a refusal, as each one is an entry in the audit log. */
+/**
+ * Returns a polling interval that stops after a denial, because each denial is written to the audit log.
+ */
 export function unlessDenied(
   everyMs: number,
 ): (query: { readonly state: { readonly error: Error | null } }) => number | false {
   return ({ state }) => factsOf(state.error).code !== 'PERMISSION_DENIED' && everyMs;
 }
 
-/** Sends a change, and renews the answers in sight. */
+/** Sends a write request, then refetches the visible data. */
 export async function change<T = void>(method: string, path: string, json?: object): Promise<T> {
-  const answer = await clientOf(homeNamespace()).request<T>(method, path, { json });
-  await renewAnswers();
-  return answer;
+  const response = await clientOf(homeNamespace()).request<T>(method, path, { json });
+  await refetchAll();
+  return response;
 }
 
-export function renewAnswers(): Promise<void> {
+export function refetchAll(): Promise<void> {
   return queryClient.invalidateQueries({ queryKey: ['api'] });
 }

@@ -1,5 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import { useAnswer } from './api.ts';
+import { useResponse } from './api.ts';
 
 export interface AuditEntry {
   readonly n: number;
@@ -17,8 +17,11 @@ export interface AuditSearch {
   readonly fault?: string;
 }
 
-/** The newest entries of this node's log that pass the filters. The server reads the whole log, so it is not polled. */
+/**
+ * Fetches the newest matching entries of this node's audit log. It does not poll, because the server
+ * scans the whole log.
+ */
 export function useAudit(filters: Readonly<Record<string, string>>): UseQueryResult<AuditSearch> {
   const query = new URLSearchParams(Object.entries(filters).filter(([, value]) => value !== ''));
-  return useAnswer(`/api/admin/audit/search?${query}`, { keepsLast: true });
+  return useResponse(`/api/admin/audit/search?${query}`, { keepsLast: true });
 }

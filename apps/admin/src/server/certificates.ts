@@ -1,6 +1,6 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import { dayMs } from '../words/format.ts';
-import { useAnswer } from './api.ts';
+import { useResponse } from './api.ts';
 
 export interface Certificate {
   readonly kind: 'root' | 'authority' | 'node' | 'operator' | 'user';
@@ -18,18 +18,18 @@ export interface WithCertificates {
   readonly certificates: readonly Certificate[];
 }
 
-/** A certificate that has fewer days left needs somebody. */
+/** A certificate that expires within this many days needs attention. */
 export const soonDays = 30;
 
 export function useCertificates(isEnabled = true): UseQueryResult<WithCertificates> {
-  return useAnswer('/api/admin/pki/certificates', { everyMs: 10_000, isEnabled });
+  return useResponse('/api/admin/pki/certificates', { everyMs: 10_000, isEnabled });
 }
 
 export function daysLeft({ expires }: Certificate): number {
   return (Date.parse(expires) - Date.now()) / dayMs;
 }
 
-/** Those that are not revoked, the next to expire first. */
+/** Returns the unrevoked certificates, sorted by expiry. */
 export function byExpiry(certificates: readonly Certificate[]): Certificate[] {
   return certificates
     .filter(({ is_revoked }) => !is_revoked)

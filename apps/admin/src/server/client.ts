@@ -5,12 +5,12 @@ import { watchedTransport } from './requests.ts';
 const client = new ThemisClient({
   url: location.origin,
   transport: watchedTransport(),
-  // What a node holds is shown also when no other answers, and always with one's own changes.
+  // Show this node's data even if the other nodes are down. Reads still see the user's own writes.
   consistency: 'eventual',
   session: true,
-  // So that the status bar shows the request of what is seen.
+  // Send every request, so that the status bar shows the request behind the visible data.
   coalesceReads: false,
-  // The page shows a failure at once and asks again by itself.
+  // Retry only once: the page shows failures immediately and polls again later.
   retry: { attemptsMax: 2 },
 });
 
@@ -26,7 +26,7 @@ export function clientOf(namespace: string): ThemisClient {
 export const queryClient = new QueryClient({
   defaultOptions: {
     queries: {
-      // The client repeats what may be repeated.
+      // The client already retries requests that are safe to retry.
       retry: false,
       staleTime: 2_000,
       refetchOnWindowFocus: true,

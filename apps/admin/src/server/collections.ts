@@ -42,7 +42,7 @@ export function collectionIcon({ model, type }: Pick<CollectionBody, 'model' | '
 }
 
 interface AllCollections {
-  /** False until every namespace has answered, or failed to. */
+  /** False until the request for every namespace has succeeded or failed. */
   readonly isKnown: boolean;
   readonly hasFailed: boolean;
   readonly collections: readonly CollectionBody[];
@@ -53,10 +53,10 @@ export function useAllCollections(): AllCollections {
   const namespaces = useNamespaces();
   return useQueries({
     queries: (namespaces ?? []).map(collectionsQuery),
-    combine: (answers) => ({
-      isKnown: namespaces !== undefined && answers.every(({ isPending }) => !isPending),
-      hasFailed: answers.some(({ error }) => error !== null),
-      collections: answers.flatMap(({ data = [] }): readonly CollectionBody[] => data),
+    combine: (responses) => ({
+      isKnown: namespaces !== undefined && responses.every(({ isPending }) => !isPending),
+      hasFailed: responses.some(({ error }) => error !== null),
+      collections: responses.flatMap(({ data = [] }): readonly CollectionBody[] => data),
     }),
   });
 }

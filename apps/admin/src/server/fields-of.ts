@@ -2,22 +2,22 @@ import { isRecord } from '../parts/grid/columns.ts';
 import { preview } from '../parts/grid/preview.ts';
 import { typeOf, type ValueType } from '../parts/grid/value-type.ts';
 
-/** An attribute, as a sample of documents shows it. */
+/** An attribute, inferred from a sample of documents. */
 export interface Field {
   readonly name: string;
-  /** What most values are; nulls count only when there is nothing else. */
+  /** The most common type. It is null only if all values are null. */
   readonly type: ValueType;
   /** Other types it was seen with. */
   readonly others: readonly ValueType[];
-  /** Share of the sample that has it and not null, 0 to 1. */
+  /** The fraction of sampled documents with a non-null value, from 0 to 1. */
   readonly present: number;
-  /** Different values, for an impression. */
+  /** A few distinct example values. */
   readonly examples: readonly string[];
 }
 
 const examplesMax = 3;
 
-/** In the order in which documents bring them; system attributes are left out. */
+/** Returns the fields in order of appearance, without system attributes. */
 export function fieldsOf(documents: readonly unknown[]): readonly Field[] {
   const seen = new Map<string, { types: Map<ValueType, number>; examples: Set<string> }>();
   for (const document of documents.filter(isRecord)) {
@@ -32,7 +32,7 @@ export function fieldsOf(documents: readonly unknown[]): readonly Field[] {
     }
   }
   return [...seen].map(([name, { types, examples }]) => {
-    // Whole numbers among others are no type of their own.
+    // Count integers as floats if the field has both.
     if (types.has('float')) types.set('float', types.get('float')! + (types.get('int') ?? 0));
     if (types.has('float')) types.delete('int');
     const known = [...types].filter(([type]) => type !== 'null').sort((a, b) => b[1] - a[1]);

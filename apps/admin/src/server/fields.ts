@@ -4,7 +4,7 @@ import { fieldsOf, type Field } from './fields-of.ts';
 
 const sampleRows = 500;
 const pageRows = 50;
-/** Documents may be megabytes each: then fewer have to do. */
+/** The time limit for sampling. With very large documents, the sample is smaller. */
 const sampleMs = 500;
 
 export function fieldsQuery(

@@ -1,6 +1,6 @@
 import type { ShardBody, TopologyBody } from './topology.ts';
 
-/** Where data has one shard, one node leads; else there is no such node. */
+/** Returns the leader of a single-shard cluster, or null if there are several shards. */
 export function soleLeaderOf({ shards, leader }: TopologyBody): number | null {
   return shards.length === 1 ? leader : null;
 }

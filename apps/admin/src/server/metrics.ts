@@ -1,6 +1,6 @@
 import type { MetricsPoint } from '@themisdb/protocol';
 import type { UseQueryResult } from '@tanstack/react-query';
-import { useAnswer } from './api.ts';
+import { useResponse } from './api.ts';
 
 interface MetricsHistory {
   readonly node: number;
@@ -10,11 +10,11 @@ interface MetricsHistory {
 const sampleMs = 5_000;
 const pointsMax = 360;
 
-/** What this node has recorded in the last minutes, oldest first. */
+/** Fetches this node's metrics for the last `minutes`, oldest first. */
 export function useMetrics(minutes: number): UseQueryResult<MetricsHistory> {
   const lastMs = minutes * 60_000;
   const stepMs = Math.max(sampleMs, lastMs / pointsMax);
-  return useAnswer(`/api/admin/metrics/history?last_ms=${lastMs}&step_ms=${stepMs}`, {
+  return useResponse(`/api/admin/metrics/history?last_ms=${lastMs}&step_ms=${stepMs}`, {
     everyMs: sampleMs,
     keepsLast: true,
   });

@@ -1,13 +1,13 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { TokenRange } from '../parts/ring/arcs.ts';
-import { useAnswer } from './api.ts';
+import { useResponse } from './api.ts';
 
 export interface RangeMove extends TokenRange {
   readonly from: string;
   readonly to: string;
 }
 
-/** Ranges of tokens that move one after the other. */
+/** A rebalancing job, which moves token ranges one at a time. */
 export interface Job {
   readonly id: number;
   readonly type: 'rebalance' | 'move' | 'split' | 'merge' | 'undo';
@@ -23,17 +23,17 @@ export interface Job {
     readonly bytes: number;
     /** From 0 to 1. */
     readonly done: number;
-    readonly left_ms?: number;
+    readonly remaining_ms?: number;
     readonly bytes_per_second?: number;
-    readonly is_held_back?: boolean;
+    readonly is_throttled?: boolean;
   };
 }
 
 export interface Balance {
   readonly state: 'balanced' | 'moving' | 'paused' | 'stuck';
-  /** What has not moved yet. */
+  /** The ranges that have not moved yet. */
   readonly ranges: readonly RangeMove[];
-  /** The job that runs, or ran last. */
+  /** The running job, or the most recent one. */
   readonly job?: Job;
   readonly replicas: readonly {
     readonly shard_id: string;
@@ -51,10 +51,10 @@ export interface Balance {
 }
 
 export function useBalance(): UseQueryResult<Balance> {
-  return useAnswer('/api/admin/rebalance', { everyMs: 1_500 });
+  return useResponse('/api/admin/rebalance', { everyMs: 1_500 });
 }
 
 /** The last jobs, newest first. */
 export function useJobs(): UseQueryResult<{ readonly jobs: readonly Job[] }> {
-  return useAnswer('/api/admin/jobs', { everyMs: 3_000, isQuiet: true });
+  return useResponse('/api/admin/jobs', { everyMs: 3_000, isQuiet: true });
 }

@@ -5,27 +5,30 @@ import { clientOf } from './client.ts';
 import { quietHeader } from './requests.ts';
 import { caller, homeNamespace } from './session.ts';
 
-/** The namespace last looked at. */
+/** The most recently viewed namespace. */
 export const currentNamespace = makeStoredStore('namespace', 'default');
 
 caller.subscribe(() => {
-  if (currentNamespace.get() === 'default') meetNamespace(homeNamespace());
+  if (currentNamespace.get() === 'default') rememberNamespace(homeNamespace());
 });
 
-export function meetNamespace(name: string): void {
+export function rememberNamespace(name: string): void {
   if (currentNamespace.get() !== name) currentNamespace.set(name);
 }
 
-/** Those that hold collections, and the one everybody begins in. Undefined until the server has answered. */
+/**
+ * Returns the namespaces that have collections, plus the default namespace. Undefined until the server
+ * responds.
+ */
 export function useNamespaces(): readonly string[] | undefined {
   const { data, error } = useQuery({
     queryKey: ['namespaces'],
     queryFn: async () => {
       const path = '/namespaces';
       const headers = { [quietHeader]: '1' };
-      type Answer = { readonly namespaces: readonly string[] };
-      const answer = await clientOf(homeNamespace()).request<Answer>('GET', path, { headers });
-      return [...new Set([homeNamespace(), ...answer.namespaces])];
+      type ApiResult = { readonly namespaces: readonly string[] };
+      const response = await clientOf(homeNamespace()).request<ApiResult>('GET', path, { headers });
+      return [...new Set([homeNamespace(), ...response.namespaces])];
     },
     refetchInterval: unlessDenied(10_000),
   });

@@ -6,33 +6,33 @@ export interface SentRequest {
   readonly method: string;
   readonly path: string;
   readonly namespace: string | undefined;
-  /** Cut off where it is too long to be read. */
+  /** The request body, truncated if it is too long to display. */
   readonly body: string | undefined;
   readonly ms: number;
   readonly status: number | undefined;
 }
 
-/** The last one that a person's action, or the opening of a page, has caused. */
+/** The most recent request caused by a user action or by opening a page. */
 export const lastRequest = makeStore<SentRequest | undefined>(undefined);
 
 /** Whether the last request reached the server. */
 export const isOnline = makeStore(true);
 
-/** Whether the server wants to know who is there before it answers. */
+/** Whether the server requires the user to sign in. */
 export const needsSignIn = makeStore(false);
 
-/** A refusal of a request from before the last sign-in says nothing about the session now. */
+/** When the session last changed. A 401 for an earlier request says nothing about the current session. */
 let sessionChangedMs = 0;
 needsSignIn.subscribe(() => (sessionChangedMs = performance.now()));
 
-/** Sent with requests that repeat by themselves, so that they do not push the last one out of sight. */
+/** Marks polling requests, so that they do not replace the last request in the status bar. */
 export const quietHeader = 'x-console-quiet';
 
 const bodyMax = 100_000;
 /** The bodies of these requests may hold passwords, and are not kept. */
 const confidential = /^\/(auth|api\/admin\/users)\b/;
 
-/** The client's own transport, with a note of what passes. */
+/** Wraps the client's transport to record requests and the connection state. */
 export function watchedTransport(): Transport {
   const inner = makeTransport({ connectionsMax: 6 });
   return {
@@ -47,7 +47,7 @@ export function watchedTransport(): Transport {
       try {
         const response = await inner.send({ ...request, headers });
         note(response.status);
-        // Under /auth/ the status means a wrong password.
+        // Under /auth/, a 401 means a wrong password rather than an expired session.
         const isSignedOut = response.status === 401 && !request.path.startsWith('/auth/');
         if (isSignedOut && started >= sessionChangedMs) needsSignIn.set(true);
         return response;
@@ -69,7 +69,7 @@ function noteOf(request: TransportRequest, ms: number, status: number | undefine
   return { method, path, namespace: headers['x-themis-namespace'], body: text, ms, status };
 }
 
-/** The same request for a terminal. */
+/** Formats a request as a curl command. */
 export function asCurl({ method, path, namespace, body }: SentRequest, origin: string): string {
   const parts = ['curl'];
   if (method !== 'GET') parts.push('-X', method);

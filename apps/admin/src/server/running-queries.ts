@@ -5,21 +5,21 @@ import { clientOf, queryClient } from './client.ts';
 import { useNamespaces } from './namespaces.ts';
 import { quietHeader } from './requests.ts';
 
-/** Under way in the namespaces this browser knows, oldest first. Asked again every two seconds. */
+/** Polls every two seconds for the running queries in all known namespaces, oldest first. */
 export function useRunningQueries(): UseQueryResult<readonly RunningQueryBody[]> {
   const namespaces = useNamespaces() ?? [];
   return useQuery({
     queryKey: ['running', namespaces],
     enabled: namespaces.length > 0,
     queryFn: async () => {
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         namespaces.map((namespace) =>
           clientOf(namespace).request<{ queries: RunningQueryBody[] }>('GET', '/queries', {
             headers: { [quietHeader]: '1' },
           }),
         ),
       );
-      return answers
+      return responses
         .flatMap(({ queries }) => queries)
         .sort((a, b) => (a.started < b.started ? -1 : 1));
     },

@@ -18,19 +18,19 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers().unstubAllGlobals());
 
-/** Loads the page anew, for somebody who is signed in. */
+/** Reloads the page as a signed-in user. */
 async function visit(user: string, idle_ms?: number) {
   vi.resetModules();
   const { clientOf } = await import('./client.ts');
-  const answer = { type: 'user', user, storage_key: btoa(user.padEnd(32)), idle_ms };
-  const request = vi.spyOn(clientOf('default'), 'request').mockResolvedValue(answer);
+  const response = { type: 'user', user, storage_key: btoa(user.padEnd(32)), idle_ms };
+  const request = vi.spyOn(clientOf('default'), 'request').mockResolvedValue(response);
   const { startSession, signOut } = await import('./session.ts');
-  const stores = await import('../pages/query/kept.ts');
+  const stores = await import('../pages/query/stored-queries.ts');
   await startSession();
   return { ...stores, ...(await import('../pages/query/tabs.ts')), signOut, request };
 }
 
-test('the browser keeps queries encrypted for each person, and after signing out only the saved ones', async () => {
+test('queries are stored encrypted per user, and only saved ones survive signing out', async () => {
   kept.set('themis-console.query-saved', JSON.stringify([query]));
   kept.set('themis-console.query-tabs', JSON.stringify({ open: [query], current: '1' }));
   const anna = await visit('anna');
@@ -44,7 +44,7 @@ test('the browser keeps queries encrypted for each person, and after signing out
   expect((await visit('anna')).saved.get()).toEqual([query, query]);
 });
 
-test('a console that nobody touches signs out', async () => {
+test('an idle console signs out', async () => {
   const { request } = await visit('anna', 600_000);
   vi.advanceTimersByTime(500_000);
   page.dispatchEvent(new Event('keydown'));

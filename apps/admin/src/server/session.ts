@@ -12,39 +12,42 @@ export interface Grant {
 }
 
 export interface Caller {
-  readonly type: 'anyone' | 'stranger' | 'user' | 'operator';
+  readonly type: 'unrestricted' | 'anonymous' | 'user' | 'operator';
   readonly user?: string;
   readonly grants: readonly Grant[];
 }
 
-/** The person at this console; undefined while the server has not told. */
+/** The current user. Undefined until the server has identified the user. */
 export const caller = makeStore<Caller | undefined>(undefined);
 
 /** Credentials must not show in the status bar. */
 const headers = { [quietHeader]: '1' };
 
-/** Finds out who is there, after signing in with the code that `themis console` puts into the address. */
+/**
+ * Identifies the user, first signing in with the one-time code from `themisdb console` if the URL has
+ * one.
+ */
 export async function startSession(): Promise<void> {
-  // Nothing is polled behind the form, as in a hidden tab.
+  // Pause polling while the sign-in form is shown, as for a hidden tab.
   needsSignIn.subscribe(() => focusManager.setFocused(needsSignIn.get() ? false : undefined));
   const code = new URLSearchParams(location.hash.slice(1)).get('code');
   if (code !== null) {
     history.replaceState(null, '', location.pathname + location.search);
-    // A code that is not valid leads to the form.
+    // An invalid code falls through to the sign-in form.
     await openSession({ code }).catch(() => undefined);
   }
-  // If the server is away, the pages say so.
+  // If the server is unreachable, each page reports that itself.
   await identify().catch(() => undefined);
 }
 
 export async function signIn(user: string, password: string): Promise<void> {
   const before = caller.get()?.user;
   await openSession({ user, password });
-  // Another person must not see what the last one had open.
-  if (before !== undefined && before !== user) return startAnew();
+  // A different user must not see the previous user's data.
+  if (before !== undefined && before !== user) return startOver();
   await queryClient.cancelQueries();
   await identify();
-  // An open document is not read again: its edit has to be saved against the revision it began with.
+  // Do not refetch an open document: its edit must be saved against the revision it started from.
   void queryClient.invalidateQueries({
     predicate: ({ queryKey, state }) => queryKey[0] !== 'document' || state.data === undefined,
   });
@@ -52,15 +55,18 @@ export async function signIn(user: string, password: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
   await clientOf('default').request('POST', '/auth/logout');
-  await startAnew();
+  await startOver();
 }
 
-async function startAnew(): Promise<void> {
+async function startOver(): Promise<void> {
   await closePrivateStores();
   location.reload();
 }
 
-/** A namespace in which the caller has a role: requests about the whole server are checked in one, too. */
+/**
+ * Returns a namespace in which the user has a role. Server-wide requests are also authorized in a
+ * namespace.
+ */
 export function homeNamespace(): string {
   const named = caller.get()?.grants.flatMap(({ namespaces }) => namespaces) ?? [];
   return named.includes('*') || named.includes('default') ? 'default' : (named[0] ?? 'default');
@@ -72,10 +78,10 @@ function openSession(json: object): Promise<unknown> {
 
 async function identify(): Promise<void> {
   const found = await clientOf('default').request<Caller>('GET', '/auth/whoami', { headers });
-  if (found.type === 'anyone') openInPlain();
-  else if (found.type !== 'stranger') await protectSession();
+  if (found.type === 'unrestricted') openInPlain();
+  else if (found.type !== 'anonymous') await protectSession();
   caller.set(found);
-  needsSignIn.set(found.type === 'stranger');
+  needsSignIn.set(found.type === 'anonymous');
 }
 
 let stopWatching: (() => void) | undefined;
@@ -89,7 +95,8 @@ async function protectSession(): Promise<void> {
   if (key !== undefined) await openWithKey(key);
   stopWatching?.();
   if (idleMs === undefined) return;
-  // Pages poll, which the server takes for use. The form stops that, so the login ends even if this request is lost.
+  // Polling counts as activity on the server. The sign-in form stops it, so the session expires even if
+  // this request is lost.
   stopWatching = whenIdle(idleMs, () => {
     needsSignIn.set(true);
     client.request('POST', '/auth/logout', { headers }).catch(() => undefined);

@@ -1,6 +1,6 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { TokenRange } from '../parts/ring/arcs.ts';
-import { useAnswer } from './api.ts';
+import { useResponse } from './api.ts';
 
 export interface MemberBody {
   readonly id: number;
@@ -12,7 +12,7 @@ export interface MemberBody {
 
 export type Role = 'leader' | 'follower' | 'candidate' | 'learner' | 'failed';
 
-/** One node, as GET /api/admin/topology tells of it; all but the first three only when it answered. */
+/** A node in GET /api/admin/topology. Only the first three fields are set if the node is unreachable. */
 export interface NodeBody {
   readonly id: number;
   readonly url?: string;
@@ -33,7 +33,7 @@ export interface NodeBody {
   readonly shards?: readonly ReplicaBody[];
 }
 
-/** The copy of one shard on a node. */
+/** One replica of a shard. */
 export interface ReplicaBody {
   readonly shard_id: string;
   readonly role: Role;
@@ -50,7 +50,7 @@ export interface ShardBody {
 
 export interface TopologyBody {
   readonly cluster_id?: string;
-  /** The node that was asked. */
+  /** The node that served the request. */
   readonly node: number;
   readonly role: Role;
   readonly term: number;
@@ -60,7 +60,7 @@ export interface TopologyBody {
   readonly nodes: readonly NodeBody[];
 }
 
-/** Asked again every few seconds while the page is seen. */
+/** Polls the topology every few seconds while the page is visible. */
 export function useTopology(): UseQueryResult<TopologyBody> {
-  return useAnswer('/api/admin/topology', { everyMs: 3_000, isQuiet: true });
+  return useResponse('/api/admin/topology', { everyMs: 3_000, isQuiet: true });
 }

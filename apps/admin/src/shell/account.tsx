@@ -3,7 +3,7 @@ import { FormDialog } from '../parts/form-dialog.tsx';
 import { TextInput } from '../parts/inputs.tsx';
 import { MenuButton } from '../parts/menu-button.tsx';
 import { useStore } from '../parts/store.ts';
-import { say, sayFailure } from '../parts/toast.tsx';
+import { showToast, showErrorToast } from '../parts/toast.tsx';
 import { clientOf } from '../server/client.ts';
 import { caller, signIn, signOut } from '../server/session.ts';
 import { useWords } from '../words/language.ts';
@@ -12,13 +12,13 @@ const words = {
   en: {
     open: 'open',
     openHint:
-      'There is no sign-in: every program on this machine may connect, no other machine can.',
+      'Authentication is off. Any program on this machine can connect; other machines cannot.',
     account: (name: string) => `Signed in as ${name}`,
     signOut: 'Sign out',
     change: 'Change the password',
     old: 'Current password',
     next: 'New password, at least 8 characters',
-    changed: 'The password is changed, and your other sessions have ended',
+    changed: 'Password changed. Your other sessions were signed out',
   },
   de: {
     open: 'offen',
@@ -37,7 +37,7 @@ export function Account(): ReactElement | null {
   const text = useWords(words);
   const { type, user } = useStore(caller) ?? {};
   const [isChanging, setChanging] = useState(false);
-  if (type === 'anyone')
+  if (type === 'unrestricted')
     return (
       <span className="tag warn hide-s" title={text.openHint}>
         {text.open}
@@ -46,7 +46,7 @@ export function Account(): ReactElement | null {
   if (user === undefined) return null;
   const items = [
     ...(type === 'user' ? [{ label: text.change, run: () => setChanging(true) }] : []),
-    { label: text.signOut, run: () => void signOut().catch(sayFailure) },
+    { label: text.signOut, run: () => void signOut().catch(showErrorToast) },
   ];
   return (
     <>
@@ -72,7 +72,7 @@ function ChangePassword({
     await clientOf('default').request('PUT', '/auth/password', { json: { old, new: next } });
     await signIn(user, next);
     onClose();
-    say(text.changed);
+    showToast(text.changed);
   };
   return (
     <FormDialog title={text.change} onClose={onClose} onSubmit={save}>

@@ -3,7 +3,7 @@ import { navigate, usePathname, useSearch } from 'wouter/use-browser-location';
 
 const base = '/ui';
 
-/** Where the reader is: the page, what of it, and the filters in the query. */
+/** The current location: path segments and query parameters. */
 export interface Address {
   /** Decoded parts of the path after `/ui`; the first names the page. */
   readonly parts: readonly string[];
@@ -12,7 +12,7 @@ export interface Address {
 
 export type AnchorProps = AnchorHTMLAttributes<HTMLAnchorElement>;
 
-/** `parts` may hold any text: names of collections and keys are the users'. */
+/** Builds a URL. `parts` may hold any text, because they include collection names and keys. */
 export function pathTo(
   parts: readonly string[],
   query: Readonly<Record<string, string | undefined>> = {},
@@ -26,7 +26,7 @@ export function partsOf(pathname: string): readonly string[] {
   return pathname.slice(base.length).split('/').filter(Boolean).map(decoded);
 }
 
-/** An address typed by hand may be broken; then it is taken as it stands. */
+/** Decodes a path segment. A malformed segment is returned unchanged. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);

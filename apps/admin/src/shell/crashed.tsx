@@ -6,8 +6,8 @@ interface Props {
   readonly children: ReactNode;
 }
 
-/** A page that fails takes neither the navigation nor the other pages with it. */
-export class Crashed extends Component<Props, { readonly error: unknown }> {
+/** An error boundary that keeps a crashing page from breaking the navigation and other pages. */
+export class ErrorBoundary extends Component<Props, { readonly error: unknown }> {
   override state: { readonly error: unknown } = { error: undefined };
 
   static getDerivedStateFromError(error: unknown): { readonly error: unknown } {

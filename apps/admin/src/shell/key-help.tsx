@@ -8,15 +8,15 @@ import { keyLabel, openDialog } from './keys.ts';
 
 const words = {
   en: {
-    title: 'Keys',
+    title: 'Keyboard shortcuts',
     close: 'Close',
     go: 'Go to',
     everywhere: 'Everywhere',
     list: [
       ['Ctrl K', 'search or run'],
       ['?', 'this list'],
-      ['[', 'fold the navigation'],
-      ['Esc', 'close the innermost'],
+      ['[', 'collapse the navigation'],
+      ['Esc', 'close the current dialog or panel'],
     ],
     lists: 'Lists and forms',
     listKeys: [

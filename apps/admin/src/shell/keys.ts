@@ -9,12 +9,12 @@ export const openDialog = makeStore<'palette' | 'keys' | undefined>(undefined);
 
 export const isMac: boolean = /mac|iphone|ipad/i.test(navigator.userAgent);
 
-/** What a page does at a key: `j`, `Enter`, `Ctrl+s` (⌘ on a Mac). */
+/** Maps keys to handlers: `j`, `Enter`, `Ctrl+s` (⌘ on a Mac). */
 export type Keys = Readonly<Record<string, () => void>>;
 
 const layers: Keys[] = [];
 
-/** The keys of a page or a part, while it is there. The innermost wins. */
+/** Registers shortcuts while the component is mounted. The innermost component takes precedence. */
 export function useKeys(keys: Keys): void {
   const latest = useRef(keys);
   latest.current = keys;
@@ -30,7 +30,7 @@ export function useKeys(keys: Keys): void {
   }, []);
 }
 
-/** J and K choose the next and the previous row; the choice stands in the address. */
+/** Makes J and K select the next and previous row. The selection is stored in the URL. */
 export function useRowKeys<Row>(
   rows: readonly Row[],
   chosen: Row | undefined,
@@ -44,12 +44,15 @@ export function useRowKeys<Row>(
 }
 
 const inputs = 'input, textarea, select, [contenteditable="true"], .monaco-editor';
-/** They have a use for Enter, Space and arrows of their own. */
+/** Elements that handle Enter, Space and the arrow keys themselves. */
 const operable = 'a, button, [role="tab"], [role="menuitem"], [role="option"]';
 
 let isAfterG = false;
 
-/** Keys with Ctrl are the console's before they are the editor's, which knows most of them; others are left over. */
+/**
+ * Installs the global key handlers. The console gets Ctrl shortcuts before the editor, and other keys
+ * only if they are unhandled.
+ */
 export function listenForKeys(): () => void {
   const first = (event: KeyboardEvent): void => onKey(event, true);
   const last = (event: KeyboardEvent): void => onKey(event, false);
@@ -113,7 +116,7 @@ function nameOf(event: KeyboardEvent): string {
   return `Ctrl+${event.altKey ? 'Alt+' : ''}${event.shiftKey ? 'Shift+' : ''}${key}`;
 }
 
-/** `Ctrl ⏎` as this machine's keyboard has it. */
+/** Formats a shortcut such as `Ctrl ⏎` for this platform's keyboard. */
 export function keyLabel(text: string): string {
   return isMac
     ? text.replaceAll('Ctrl ', '⌘').replaceAll('Shift ', '⇧').replaceAll('Alt ', '⌥')

@@ -1,7 +1,7 @@
 import type { MouseEvent, ReactElement } from 'react';
 import { go, type AnchorProps } from './address.ts';
 
-/** A link inside the console: no reload, and still a link for a new tab. */
+/** An internal link that navigates without a reload but can still be opened in a new tab. */
 export function Link({ onClick, ...props }: AnchorProps & { readonly href: string }): ReactElement {
   const follow = (event: MouseEvent<HTMLAnchorElement>): void => {
     onClick?.(event);

@@ -94,7 +94,7 @@ function Entry({
   );
 }
 
-/** The navigation of a phone; what is not in it is found through the search. */
+/** The tab bar on phones. Other pages are reached through the command palette. */
 export function TabBar({ current }: CurrentPage): ReactElement {
   const text = useWords(words);
   return (

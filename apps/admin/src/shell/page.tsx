@@ -4,12 +4,12 @@ import { TopBar } from './top-bar.tsx';
 
 export interface PageProps {
   readonly title: string;
-  /** Where one is in the page: namespace, collection. */
+  /** The breadcrumb: namespace and collection. */
   readonly place?: ReactNode;
-  /** At most two. */
+  /** At most two buttons for the top bar. */
   readonly actions?: ReactNode;
   readonly keys?: readonly KeyHint[];
-  /** The parts scroll, not the page. */
+  /** Whether the panes scroll individually instead of the whole page. */
   readonly isFixed?: boolean;
   readonly children: ReactNode;
 }

@@ -9,22 +9,22 @@ import { setLanguage, useLanguage, useWords } from '../words/language.ts';
 import { go, pathTo } from './address.ts';
 import { openDialog } from './keys.ts';
 import { builderShown } from './preferences.ts';
-import { search, type Finding } from './search.ts';
+import { search, type PaletteEntry } from './search.ts';
 import { documentPlace } from './urn-place.ts';
 
 const words = {
   en: {
     label: 'Search or run',
-    do: 'Do',
+    do: 'Actions',
     go: 'Go to',
     find: 'Find',
-    nothing: 'Nothing is called that. A URN opens its document.',
+    nothing: 'No matches. Paste a URN to open its document.',
     choose: 'choose',
     urn: 'a URN opens its document',
     dark: 'Switch to dark',
     light: 'Switch to light',
     language: 'Auf Deutsch anzeigen',
-    keys: 'Show all keys',
+    keys: 'Show keyboard shortcuts',
     document: 'Open the document',
     build: 'Build a query without AQL',
     plan: 'Plan a move',
@@ -69,10 +69,10 @@ function Search(): ReactElement {
   const text = useWords(words);
   const [wanted, setWanted] = useState('');
   const [chosen, setChosen] = useState(0);
-  const all = useFindings();
+  const all = usePaletteEntries();
   const found = useMemo(() => {
     const place = documentPlace(wanted);
-    const open: Finding[] =
+    const open: PaletteEntry[] =
       place === undefined
         ? []
         : [
@@ -86,7 +86,7 @@ function Search(): ReactElement {
           ];
     return [...search(all, wanted), ...open];
   }, [all, wanted, text]);
-  const run = (finding: Finding | undefined): void => {
+  const run = (finding: PaletteEntry | undefined): void => {
     if (finding === undefined) return;
     openDialog.set(undefined);
     finding.run();
@@ -133,9 +133,9 @@ function Search(): ReactElement {
 }
 
 interface FindingsProps {
-  readonly found: readonly Finding[];
+  readonly found: readonly PaletteEntry[];
   readonly chosen: number;
-  readonly onRun: (finding: Finding) => void;
+  readonly onRun: (finding: PaletteEntry) => void;
 }
 
 function Findings({ found, chosen, onRun }: FindingsProps): ReactElement {
@@ -179,15 +179,15 @@ function Findings({ found, chosen, onRun }: FindingsProps): ReactElement {
   );
 }
 
-/** What can be done and where one can go: pages, and the collections of the namespace. */
-function useFindings(): readonly Finding[] {
+/** Returns the palette's entries: actions, pages, and the namespace's collections. */
+function usePaletteEntries(): readonly PaletteEntry[] {
   const text = useWords(words);
   const language = useLanguage();
   const { collections } = useAllCollections();
   const { mode, systemMode, setMode } = useColorScheme();
   return useMemo(() => {
     const isDark = (mode === 'system' ? systemMode : mode) === 'dark';
-    const deeds: Finding[] = [
+    const deeds: PaletteEntry[] = [
       {
         group: 'do',
         icon: isDark ? 'sun' : 'moon',
@@ -220,14 +220,14 @@ function useFindings(): readonly Finding[] {
       },
       { group: 'do', icon: 'help', title: text.keys, run: () => openDialog.set('keys') },
     ];
-    const places = pages.map((page): Finding => ({
+    const places = pages.map((page): PaletteEntry => ({
       group: 'go',
       icon: page.icon,
       title: page.name[language],
       also: page.name.en,
       run: () => go(pathTo(page.path === '' ? [] : [page.path])),
     }));
-    const found = collections.map((collection): Finding => ({
+    const found = collections.map((collection): PaletteEntry => ({
       group: 'go',
       icon: collectionIcon(collection),
       title: collection.name,

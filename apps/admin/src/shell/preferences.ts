@@ -2,7 +2,7 @@ import { makeStoredStore } from '../parts/store.ts';
 
 export const isFolded = makeStoredStore('folded', false);
 
-/** Single letters as keys can be switched off (WCAG 2.1.4). */
+/** Single-key shortcuts can be turned off (WCAG 2.1.4). */
 export const hasLetterKeys = makeStoredStore('letter-keys', true);
 
 export const builderShown = makeStoredStore('query-builder', false);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { search, type Finding } from './search.ts';
+import { search, type PaletteEntry } from './search.ts';
 
-const make = (group: Finding['group'], title: string, also?: string): Finding => ({
+const make = (group: PaletteEntry['group'], title: string, also?: string): PaletteEntry => ({
   group,
   title,
   also,
@@ -15,17 +15,17 @@ const all = [
 ];
 const titles = (text: string): string[] => search(all, text).map(({ title }) => title);
 
-test('an empty search shows everything, what one can do first', () => {
+test('an empty search lists everything, actions first', () => {
   expect(titles('')).toEqual(['Switch to dark', 'Query', 'movies']);
 });
 
-test('every word must be found, in any order, also in what is not shown', () => {
+test('every word must match, in any order, including hidden keywords', () => {
   expect(titles('demo mov')).toEqual(['movies']);
   expect(titles('THEME')).toEqual(['Switch to dark']);
   expect(titles('demo query')).toEqual([]);
 });
 
-test('what begins with the text is kept when there is too much', () => {
+test('prefix matches are kept when the results are truncated', () => {
   const many = [
     ...Array.from({ length: 20 }, (_, i) => make('go', `a movie ${i}`)),
     make('go', 'movies'),

@@ -1,26 +1,31 @@
 import type { IconName } from '../look/icons.ts';
 
 /** One line of the palette. */
-export interface Finding {
+export interface PaletteEntry {
   readonly group: 'do' | 'go' | 'find';
   readonly icon: IconName;
   readonly title: string;
   readonly hint?: string | undefined;
-  /** Also found by these, which are not shown. */
+  /** Hidden keywords that also match this entry. */
   readonly also?: string | undefined;
   readonly run: () => void;
 }
 
 /**
- * Those that hold every word of `text`, those whose title begins with it first. Groups stay together in the
- * order do, go, find.
+ * Returns the entries that contain every word of `text`, with title prefix matches first. Entries stay
+ * grouped in the order do, go, find.
  */
-export function search(findings: readonly Finding[], text: string, max = 12): readonly Finding[] {
+export function search(
+  entries: readonly PaletteEntry[],
+  text: string,
+  max = 12,
+): readonly PaletteEntry[] {
   const wanted = text.trim().toLowerCase();
   const words = wanted.split(/\s+/);
   const groups = ['do', 'go', 'find'];
-  const rank = ({ title }: Finding): number => (title.toLowerCase().startsWith(wanted) ? 0 : 1);
-  return findings
+  const rank = ({ title }: PaletteEntry): number =>
+    title.toLowerCase().startsWith(wanted) ? 0 : 1;
+  return entries
     .filter(({ title, hint = '', also = '' }) => {
       const all = `${title} ${hint} ${also}`.toLowerCase();
       return words.every((word) => all.includes(word));

@@ -3,12 +3,12 @@ import type { PageEntry } from '../page-entry.ts';
 import { pages } from '../pages.ts';
 import { Toasts } from '../parts/toast.tsx';
 import { useStore } from '../parts/store.ts';
-import { unsignedOrder } from '../server/orders.ts';
+import { unsignedRequest } from '../server/signed-requests.ts';
 import { needsSignIn } from '../server/requests.ts';
 import { caller } from '../server/session.ts';
 import { useWords } from '../words/language.ts';
 import { useAddress } from './address.ts';
-import { Crashed } from './crashed.tsx';
+import { ErrorBoundary } from './crashed.tsx';
 import { KeyHelp } from './key-help.tsx';
 import { listenForKeys } from './keys.ts';
 import { Navigation, TabBar } from './navigation.tsx';
@@ -24,38 +24,38 @@ const components = new Map<PageEntry, ComponentType>(
 );
 
 export function Shell(): ReactElement {
-  const isStranger = useStore(caller)?.type === 'stranger';
+  const isAnonymous = useStore(caller)?.type === 'anonymous';
   const isAsked = useStore(needsSignIn);
   return (
     <>
-      {!isStranger && <Console />}
+      {!isAnonymous && <Console />}
       {isAsked && <SignIn />}
     </>
   );
 }
 
-/** Navigation and the page; menus and dialogs lie above. */
+/** The navigation and the current page. Menus and dialogs are rendered above them. */
 function Console(): ReactElement {
   const { parts } = useAddress();
   const page = pages.find(({ path }) => path === (parts[0] ?? ''));
   const Component = page === undefined ? NotFound : components.get(page)!;
   useEffect(listenForKeys, []);
-  const order = useStore(unsignedOrder);
+  const order = useStore(unsignedRequest);
   return (
     <div className={`app ${useStore(isFolded) ? 'rail' : ''}`}>
       <a className="skip" href="#main">
-        {useWords({ en: 'Skip to the page', de: 'Zum Inhalt' })}
+        {useWords({ en: 'Skip to content', de: 'Zum Inhalt' })}
       </a>
       <Navigation current={page} />
-      <Crashed key={page?.path}>
+      <ErrorBoundary key={page?.path}>
         <Suspense fallback={<Opening page={page} />}>
           <Component />
         </Suspense>
-      </Crashed>
+      </ErrorBoundary>
       <TabBar current={page} />
       <Palette />
       <KeyHelp />
-      {order !== undefined && <SignDialog order={order} />}
+      {order !== undefined && <SignDialog request={order} />}
       <Toasts />
     </div>
   );

@@ -1,21 +1,21 @@
-import { makeOrderSigner, type OrderSigner } from '@themisdb/client';
+import { makeRequestSigner, type RequestSigner } from '@themisdb/client';
 import { useState, type ReactElement } from 'react';
 import { Copyable } from '../parts/copyable.tsx';
 import { FormDialog } from '../parts/form-dialog.tsx';
 import { Status } from '../parts/status.tsx';
 import { makeStore, useStore } from '../parts/store.ts';
-import type { UnsignedOrder } from '../server/orders.ts';
+import type { UnsignedRequest } from '../server/signed-requests.ts';
 import { useWords } from '../words/language.ts';
 
 const words = {
   en: {
     sign: 'Sign and send',
     needs: (capabilities: string) =>
-      `An operator whose certificate allows ${capabilities} has to sign this order:`,
+      `This request must be signed by an operator whose certificate allows ${capabilities}:`,
     files: 'Certificate and key: choose client.crt and client.key together',
     private:
-      'The key is not sent anywhere. It cannot be read out of this tab, and is gone with it.',
-    loaded: 'The key of your last order is loaded',
+      'The key never leaves this tab. It cannot be exported and is discarded when you close the tab.',
+    loaded: 'The key from your last signed request is still loaded',
     forget: 'Forget the key',
     terminal: 'Or sign it in a terminal',
   },
@@ -32,29 +32,32 @@ const words = {
   },
 };
 
-const loadedSigner = makeStore<OrderSigner | undefined>(undefined);
+const loadedSigner = makeStore<RequestSigner | undefined>(undefined);
 const pemBytesMax = 65_536;
 
-/** Shows exactly what will be signed. It asks for every order, also when the key is loaded. */
-export function SignDialog({ order }: { readonly order: UnsignedOrder }): ReactElement {
+/**
+ * Shows exactly what will be signed. It asks for confirmation of every request, even if the key is
+ * already loaded.
+ */
+export function SignDialog({ request }: { readonly request: UnsignedRequest }): ReactElement {
   const text = useWords(words);
   const loaded = useStore(loadedSigner);
   const [files, setFiles] = useState<readonly File[]>([]);
   const sign = async (): Promise<void> => {
     const signer = loaded ?? (await signerOf(files));
-    await order.signAndSend(signer);
+    await request.signAndSend(signer);
     loadedSigner.set(() => signer);
   };
   return (
     <FormDialog
-      title={order.title}
+      title={request.title}
       action={text.sign}
       isReady={loaded !== undefined || files.length > 0}
-      onClose={order.withdraw}
+      onClose={request.withdraw}
       onSubmit={sign}
     >
-      <p>{text.needs(order.capabilities.join(', '))}</p>
-      <code className="snip copyable wrapped">{`POST ${order.path}\n${JSON.stringify(order.json) ?? ''}`}</code>
+      <p>{text.needs(request.capabilities.join(', '))}</p>
+      <code className="snip copyable wrapped">{`POST ${request.path}\n${JSON.stringify(request.json) ?? ''}`}</code>
       {loaded === undefined ? (
         <label className="stack">
           {text.files}
@@ -74,19 +77,21 @@ export function SignDialog({ order }: { readonly order: UnsignedOrder }): ReactE
         </div>
       )}
       <p className="dim">{text.private}</p>
-      {order.command !== undefined && (
+      {request.command !== undefined && (
         <>
           <h3>{text.terminal}</h3>
-          <Copyable text={`npx themis-admin ${order.command} --url ${location.origin}`} />
+          <Copyable text={`npx themis-admin ${request.command} --url ${location.origin}`} />
         </>
       )}
     </FormDialog>
   );
 }
 
-/** The signer finds the certificate and the key by their labels, whichever file holds them. */
-async function signerOf(files: readonly File[]): Promise<OrderSigner> {
+/**
+ * Builds a signer from the files. The certificate and key are found by their PEM labels, in either file.
+ */
+async function signerOf(files: readonly File[]): Promise<RequestSigner> {
   const texts = await Promise.all(files.map((file) => file.slice(0, pemBytesMax).text()));
   const pem = texts.join('\n');
-  return makeOrderSigner({ cert: pem, key: pem });
+  return makeRequestSigner({ cert: pem, key: pem });
 }

@@ -14,13 +14,13 @@ import './sign-in.css';
 const words = {
   en: {
     signIn: 'Sign in',
-    at: (host: string) => `You are at ${host}.`,
-    ended: 'Your session has ended. What you typed is still there.',
+    at: (host: string) => `Connected to ${host}.`,
+    ended: 'Your session has ended. Your unsaved input was kept.',
     name: 'Name',
     password: 'Password',
     wrong: 'The name or the password is wrong.',
     certificate: 'Do you have a certificate?',
-    certificateHow: 'This opens the console signed in, once, within a minute:',
+    certificateHow: 'This command prints a one-time sign-in link that is valid for a minute:',
   },
   de: {
     signIn: 'Anmelden',
@@ -99,7 +99,7 @@ export function SignIn(): ReactElement {
 
 const shades = [2, 4, 2, 3, 2, 2, 1, 3];
 
-/** A decoration: it tells a stranger nothing about the cluster. */
+/** A decoration that reveals nothing about the cluster to anonymous visitors. */
 function Emblem(): ReactElement {
   return (
     <div className="emblem hide-s">

@@ -9,18 +9,18 @@ import { useFormat } from '../words/format.ts';
 import { useWords } from '../words/language.ts';
 import { Icon } from '../look/icon.tsx';
 
-/** A key that matters on the page: `['J K', 'row']`. */
+/** A shortcut hint for the status bar, such as `['J K', 'row']`. */
 export type KeyHint = readonly [keys: string, does: string];
 
 const words = {
   en: {
-    offline: 'This node does not answer. Asked again every few seconds.',
-    asking: 'asking …',
+    offline: 'This node is not responding. Retrying every few seconds.',
+    asking: 'connecting …',
     alone: '1 node, writable',
     up: (up: number, all: number) => `${up} of ${all} nodes up`,
-    leads: (id: number) => `node ${id} leads`,
-    noLeader: 'no leader: nothing can be written',
-    someLed: (without: number) => `shards without leader: ${without}`,
+    leads: (id: number) => `node ${id} is the leader`,
+    noLeader: 'no leader: writes are unavailable',
+    someLed: (without: number) => `shards without a leader: ${without}`,
     copyCurl: 'Copy the last request as curl',
   },
   de: {

@@ -2,7 +2,7 @@ import { looksLikeUrn, parseUrn } from '@themisdb/protocol';
 import { isThemisError } from '@themisdb/client';
 import { pathTo } from './address.ts';
 
-/** The address of the page that shows the document of a URN; undefined when the text is none. */
+/** Returns the URL of the page for a document's URN, or undefined if the text is not a URN. */
 export function documentPlace(text: string): string | undefined {
   const wanted = text.trim();
   if (!looksLikeUrn(wanted)) return undefined;

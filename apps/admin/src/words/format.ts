@@ -1,10 +1,10 @@
 import { useMemo } from 'react';
 import { useLanguage, type Language } from './language.ts';
 
-/** Numbers, sizes, durations and times as the reader's language writes them. */
+/** Formats numbers, sizes, durations and times in the user's language. */
 export interface Format {
   number(value: number | bigint, digits?: number): string;
-  /** 231 k, 1.7 M: where there is no room. */
+  /** A compact form for narrow spaces: 231 k, 1.7 M. */
   short(value: number): string;
   /** From a share of 0 to 1. */
   percent(share: number): string;
@@ -14,8 +14,11 @@ export interface Format {
   time(date: Date, hasSeconds?: boolean): string;
   date(date: Date): string;
   dateTime(date: Date): string;
-  /** As exact as an axis over `spanMs` needs; `isWhole` names day and year. Days are those of UTC, like buckets of time. */
-  moment(date: Date, spanMs: number, isWhole?: boolean): string;
+  /**
+   * Formats a tick for an axis spanning `spanMs`. `isWhole` includes the day and year. Days are in UTC,
+   * like time buckets.
+   */
+  axisTime(date: Date, spanMs: number, isWhole?: boolean): string;
   /** `12 min ago`, `in 9 days`. */
   ago(date: Date, now?: number): string;
 }
@@ -25,7 +28,7 @@ const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
 export function makeFormat(language: Language): Format {
   const locale = language === 'de' ? 'de-DE' : 'en-GB';
-  // Making one costs more than using it a hundred times, and a grid formats thousands of cells.
+  // Cache the formatters: they are expensive to create, and a grid formats thousands of cells.
   const formats = new Map<number, Intl.NumberFormat>();
   const number = (value: number | bigint, digits = 0): string => {
     let made = formats.get(digits);
@@ -59,7 +62,7 @@ export function makeFormat(language: Language): Format {
         minute: '2-digit',
         ...(hasSeconds && { second: '2-digit' }),
       }),
-    moment(date, spanMs, isWhole = false) {
+    axisTime(date, spanMs, isWhole = false) {
       if (spanMs < 2 * dayMs) return this.time(date, spanMs < 600_000);
       return date.toLocaleDateString(locale, {
         timeZone: 'UTC',

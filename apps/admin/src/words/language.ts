@@ -12,7 +12,7 @@ export interface Words<T> {
 const listeners = new Set<() => void>();
 let chosen = read<Language | undefined>('language', undefined);
 
-/** For texts outside of components; inside, `useWords` follows a change. */
+/** Returns the current language outside of components. Components use `useWords`, which tracks changes. */
 export function current(): Language {
   return chosen ?? (navigator.language.startsWith('de') ? 'de' : 'en');
 }
@@ -24,14 +24,14 @@ export function setLanguage(language: Language | undefined): void {
   for (const listener of listeners) listener();
 }
 
-/** Undefined: that of the browser. */
+/** Returns the user's explicit choice, or undefined to follow the browser. */
 export function chosenLanguage(): Language | undefined {
   return chosen;
 }
 
 document.documentElement.lang = current();
 
-// A choice made in another tab holds here, too.
+// Apply a choice made in another tab.
 addEventListener('storage', () => {
   const stored = read<Language | undefined>('language', undefined);
   if (stored !== chosen) setLanguage(stored);

@@ -16,20 +16,21 @@ class Call:
     #: Sent unchanged, with the content type given in `headers`.
     content: bytes | None = None
     headers: Mapping[str, str] = field(default_factory=dict[str, str])
-    #: True if repeating the call has no further effect: reads, and writes with an idempotency key.
+    #: Whether the call is idempotent: a read, or a write with an idempotency key.
     repeatable: bool
-    #: True if the call has to run on the leader; any node accepts it and forwards it.
+    #: Whether the call must run on the leader. Any other node forwards it.
     write: bool = False
     namespace: str | None = None
     transaction: str | None = None
-    #: The transaction has right of way after a conflict: others wait for its end.
-    others_wait: bool = False
-    #: Seconds, retries included.
+    #: Whether the transaction has retry priority after a conflict, so that others wait for it.
+    has_priority: bool = False
+    #: The timeout in seconds, including retries.
     timeout: float | None = None
     consistency: str | None = None
-    #: The entity that the call is about, where there are several shards: its leader is asked.
+    #: The UUID of the target entity, used to route the call to its shard's leader.
     uuid: str | None = None
-    #: The cluster that has asked for the signature of an operator.
+    #: The cluster to sign the request for. Set after the server demands an operator's
+    #: signature.
     sign_for: str | None = None
 
 
@@ -43,7 +44,7 @@ class Request(NamedTuple):
     content: bytes | None
 
 
-class Answer(NamedTuple):
+class Response(NamedTuple):
     status: int
     headers: Mapping[str, str]
     content: bytes

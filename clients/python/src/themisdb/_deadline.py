@@ -5,14 +5,14 @@ from typing import Any
 
 from .errors import RequestTimeout
 
-#: Seconds; sockets wait no longer.
+#: The longest supported socket timeout, in seconds.
 _TIMEOUT_MAX = 24 * 86_400
-#: Seconds after which a host that takes no connection is given up for the next node.
+#: Seconds to wait for a connection before failing over to the next node.
 _CONNECT_TIMEOUT = 10
 
 
 class Deadline:
-    """The end of a whole call, with its retries and pauses."""
+    """The deadline of a call, including retries and backoff delays."""
 
     def __init__(self, timeout: float) -> None:
         self.timeout = timeout
@@ -33,15 +33,16 @@ class Deadline:
 
     def error(self) -> RequestTimeout:
         return RequestTimeout(
-            f"no answer within the deadline of {self.timeout:g} s",
+            f"no response within the deadline of {self.timeout:g} s",
             details={"timeout": self.timeout},
         )
 
 
 class RemainingTime(dict[str, Any]):
-    """What httpx takes as the timeouts of a request.
+    """An httpx timeout mapping that is backed by a deadline.
 
-    It asks for one each time it connects, sends or begins to read, and gets the time that is left.
+    httpx looks up a timeout before each connect, write and read, and receives the
+    remaining time.
     """
 
     def __init__(self, deadline: Deadline) -> None:

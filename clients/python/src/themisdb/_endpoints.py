@@ -6,15 +6,14 @@ from urllib.parse import urlsplit
 
 from .errors import InvalidField
 
-#: Seconds for which a node that failed is passed over, even where it leads a shard.
+#: Seconds for which a failed node is avoided, even if it leads a shard.
 _AVOID = 5
 
 
 class Endpoints:
-    """Chooses the node for each call.
-
-    One node is used until it fails, then the next. Writes go directly to the leader if it is among
-    them, which saves a hop; any other node forwards them.
+    """Chooses the node for each call. Uses one node until it fails, then fails over to the
+    next. Writes go directly to the leader if it is a configured endpoint, which saves a
+    forwarding hop.
     """
 
     def __init__(self, addresses: str | Sequence[str], *, spread_reads: bool = False) -> None:
@@ -29,32 +28,34 @@ class Endpoints:
         self._avoided_until: dict[str, float] = {}
 
     def pick(self, *, write: bool, shard_leader: str | None = None) -> str:
-        if shard_leader is not None and self._admits(shard_leader):
+        if shard_leader is not None and self._is_eligible(shard_leader):
             return shard_leader
         leader = self._leader
-        if write and leader is not None and self._admits(leader):
+        if write and leader is not None and self._is_eligible(leader):
             return leader
         if self._spread_reads and not write:
             for _ in self.origins:
                 origin = self.origins[self._turn % len(self.origins)]
                 self._turn += 1
-                if self._admits(origin):
+                if self._is_eligible(origin):
                     return origin
         return self.origins[self._current]
 
     def failed(self, origin: str) -> None:
-        """Reports that a node did not answer or cannot serve; others come first from now on."""
+        """Marks a node as unreachable or unavailable, so that other nodes are preferred."""
         self._avoided_until[origin] = time.monotonic() + _AVOID
         if self._leader == origin:
             self._leader = None
         if self.origins[self._current] == origin:
             self._current = (self._current + 1) % len(self.origins)
 
-    def answered(self, origin: str) -> None:
+    def succeeded(self, origin: str) -> None:
         self._avoided_until.pop(origin, None)
 
-    def _admits(self, origin: str) -> bool:
-        """Credentials go to given addresses only. After a failure single calls try the node."""
+    def _is_eligible(self, origin: str) -> bool:
+        """Whether a call may use this node. Only configured endpoints qualify, because calls
+        carry credentials. A failed node gets one probe call for each avoidance period.
+        """
         until = self._avoided_until.get(origin)
         if until is None:
             return origin in self.origins
@@ -63,14 +64,14 @@ class Endpoints:
         self._avoided_until[origin] = time.monotonic() + _AVOID
         return True
 
-    def heard(self, leader: str | None) -> None:
-        """Records the leader's address, which servers name in their answers."""
+    def record_leader(self, leader: str | None) -> None:
+        """Records the leader's address from a response header."""
         if leader is not None and len(self.origins) > 1 and leader in self.origins:
             self._leader = leader
 
 
 def origin_of(address: str) -> str:
-    """Scheme, host and port. `localhost:8080` is short for `http://localhost:8080`."""
+    """Normalizes an address to scheme, host and port. The scheme defaults to `http`."""
     full = address.strip() if "://" in address else f"http://{address.strip()}"
     try:
         url = urlsplit(full)
@@ -79,7 +80,7 @@ def origin_of(address: str) -> str:
         url, port = urlsplit(""), None
     if url.scheme not in ("http", "https") or not url.hostname:
         raise InvalidField(
-            f"{address!r} is not the address of a server, which looks like http://127.0.0.1:8080"
+            f"{address!r} is not a valid server address; expected a URL like http://127.0.0.1:8080"
         )
     host = f"[{url.hostname}]" if ":" in url.hostname else url.hostname
     usual = {"http": 80, "https": 443}[url.scheme]

@@ -5,7 +5,9 @@ from typing import Any, ClassVar, NamedTuple
 
 
 class TextPosition(NamedTuple):
-    """A place in a text. Lines and columns count from 1, `offset` from 0, in UTF-16 code units."""
+    """A position in a text. `line` and `column` are one-based, and `offset` is zero-based,
+    in UTF-16 code units.
+    """
 
     line: int
     column: int
@@ -15,14 +17,13 @@ class TextPosition(NamedTuple):
 class ThemisError(Exception):
     """An error with a stable `code`.
 
-    Every code has a class of its own in `themisdb.errors`, and each of those belongs to one of the
-    classes below, by its `kind`. Codes of a newer server that this version does not know are
-    raised as the class of their kind.
+    Each code has a subclass in `themisdb.errors`, which inherits from the class for its
+    `kind`. Unknown codes from a newer server are raised as the class for their kind.
     """
 
     code: str = "INTERNAL"
     kind: ClassVar[str] = "internal"
-    #: The same call may succeed later without being changed.
+    #: Whether retrying the same call may succeed.
     retryable: bool = False
 
     def __init__(
@@ -41,10 +42,10 @@ class ThemisError(Exception):
             self.code = code
         if retryable is not None:
             self.retryable = retryable
-        #: Seconds the server asks to wait before another attempt.
+        #: The retry delay that the server requested, in seconds.
         self.retry_after = retry_after
         self.details: dict[str, Any] = dict(details or {})
-        #: Where the fault is in a query or a body.
+        #: The position of the error in the query or request body, if known.
         self.position = position
 
     def __str__(self) -> str:
@@ -55,7 +56,7 @@ class ThemisError(Exception):
 
 
 class InvalidError(ThemisError):
-    """The request is wrong and stays so until it is changed."""
+    """The request is invalid. Retrying it unchanged fails again."""
 
     kind = "invalid"
 
@@ -69,19 +70,19 @@ class NotFoundError(ThemisError):
 
 
 class ConflictError(ThemisError):
-    """The request does not fit the present state of the data."""
+    """The request conflicts with the current state of the data."""
 
     kind = "conflict"
 
 
 class UnavailableError(ThemisError):
-    """Nobody could serve the request now."""
+    """No node can serve the request at the moment."""
 
     kind = "unavailable"
 
 
 class ExhaustedError(ThemisError):
-    """A limit or a resource was used up."""
+    """A limit was reached or a resource is exhausted."""
 
     kind = "exhausted"
 
@@ -99,6 +100,6 @@ class UnsupportedError(ThemisError):
 
 
 class InternalError(ThemisError):
-    """A defect in the server."""
+    """A bug in the server."""
 
     kind = "internal"

@@ -1,4 +1,4 @@
-"""The bytes of frames, as docs/internals/frames.md describes them."""
+"""Encodes and decodes the frame protocol. See `docs/internals/frames.md`."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ import struct
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ._call import Answer, Request
+from ._call import Request, Response
 
 PROTOCOL = "themis-frames"
 HELLO, GOODBYE, PING, PONG = 0x01, 0x02, 0x03, 0x04
-REQUEST, ANSWER, ERROR = 0x11, 0x20, 0x22
+REQUEST, RESPONSE, ERROR = 0x11, 0x20, 0x22
 END, MORE = 0x01, 0x02
 BODY_BYTES_MAX = 1 << 20
 
 #: Length, type, flags, call id. The length counts the six bytes that follow it.
 HEAD = struct.Struct(">IBBI")
-#: Magic, lowest and highest version, node, limits of frame, message, window and calls.
+#: Magic, minimum and maximum version, node ID, then the frame, message, window and call limits.
 _HELLO = struct.Struct(">8sHHQIIII")
 
 _METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE", "HEAD")
@@ -32,7 +32,7 @@ _HEADER_NAMES = (
     "x-themis-consistency",
     "x-themis-leader",
     "x-themis-namespace",
-    "x-themis-token",
+    "x-themis-commit-token",
     "x-themis-transaction",
     "etag",
     "location",
@@ -42,10 +42,10 @@ _HEADER_NUMBERS = {name: bytes([index + 1]) for index, name in enumerate(_HEADER
 
 
 class Peer(NamedTuple):
-    """What a server says in its hello."""
+    """The server's handshake parameters."""
 
     body_bytes_max: int
-    #: The number of the operation `request`.
+    #: The ID of the `request` operation.
     operation: int
 
 
@@ -64,18 +64,20 @@ def decode_hello(body: bytes) -> Peer:
     reader = _Reader(body)
     magic, lowest, _, _, body_bytes_max, *_ = _HELLO.unpack(reader.take(_HELLO.size))
     if magic != b"ThemisDB" or lowest > 1:
-        raise ValueError("the server speaks another version of the frames")
+        raise ValueError("the server uses an incompatible frame protocol version")
     _cluster, _role = reader.text(1), reader.text(1)
     operations = [(reader.number(1), reader.text(1)) for _ in range(reader.number(2))]
     return Peer(body_bytes_max, operations.index((0, "request")))
 
 
-def encode_request(request: Request, lasting: Mapping[str, str], peer: Peer) -> bytes | None:
-    """None if the request does not fit a frame. `lasting` are the headers of the connection."""
+def encode_request(request: Request, defaults: Mapping[str, str], peer: Peer) -> bytes | None:
+    """Encodes a request, omitting the connection's default headers. Returns None if the
+    request cannot be sent as a frame.
+    """
     path = request.path
     if request.method not in _METHODS or not (path.isascii() and path.isprintable()) or " " in path:
         return None
-    own = [(name, value) for name, value in request.headers.items() if lasting.get(name) != value]
+    own = [(name, value) for name, value in request.headers.items() if defaults.get(name) != value]
     try:
         start = struct.pack(">HIB", peer.operation, 0, _METHODS.index(request.method))
         parts = [start, _text(path), struct.pack("B", len(own))]
@@ -87,7 +89,7 @@ def encode_request(request: Request, lasting: Mapping[str, str], peer: Peer) -> 
     return frame(REQUEST, body, END, call=1) if len(body) <= peer.body_bytes_max else None
 
 
-def decode_answer(body: bytes) -> Answer:
+def decode_response(body: bytes) -> Response:
     reader = _Reader(body)
     status = reader.number(2)
     headers: dict[str, str] = {}
@@ -97,7 +99,7 @@ def decode_answer(body: bytes) -> Answer:
             raise ValueError(f"there is no header of number {number}")
         name = reader.text(2) if number == 0 else _HEADER_NAMES[number - 1]
         headers[name] = reader.text(2)
-    return Answer(status, headers, body[reader.at :])
+    return Response(status, headers, body[reader.at :])
 
 
 def _text(text: str) -> bytes:
@@ -112,7 +114,7 @@ class _Reader:
     def take(self, count: int) -> bytes:
         self.at += count
         if self.at > len(self._body):
-            raise ValueError("a frame is cut short")
+            raise ValueError("a frame is truncated")
         return self._body[self.at - count : self.at]
 
     def number(self, size: int) -> int:

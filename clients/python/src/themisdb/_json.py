@@ -1,4 +1,6 @@
-"""JSON as ThemisDB speaks it: whole integers of 64 bits, and nothing that loses data in silence."""
+"""JSON encoding that preserves 64-bit integers and rejects values that JSON cannot
+represent.
+"""
 
 from __future__ import annotations
 
@@ -14,16 +16,17 @@ from .errors import BadUtf8, InvalidField, NumberOutOfRange
 
 
 def encode(value: object) -> bytes:
-    """UTF-8 text of `value`.
+    """Encodes `value` as UTF-8 JSON.
 
-    Dates become ISO 8601 text, UUIDs text, and arrays and numbers of numpy lists and numbers.
-    `NumberOutOfRange` for NaN and infinities, `BadUtf8` for half a surrogate pair, and
-    `InvalidField` for what JSON has no form for; the message says where it is.
+    Dates become ISO 8601 strings, UUIDs become strings, and NumPy values become lists and
+    numbers. Raises `NumberOutOfRange` for NaN and infinities, `BadUtf8` for lone
+    surrogates, and `InvalidField` for other unsupported values. The message names the
+    value's path.
     """
     try:
         return _encoder.encode(value).encode()
     except (TypeError, ValueError, RecursionError) as error:
-        raise _fault(value, error) from None
+        raise _encoding_error(value, error) from None
 
 
 def _other(value: Any) -> object:
@@ -36,7 +39,7 @@ def _other(value: Any) -> object:
     if isinstance(value, Mapping):
         return dict(cast("Mapping[str, object]", value))
     if hasattr(value, "tolist") and not isinstance(value, memoryview):
-        # Numbers and arrays of numpy.
+        # NumPy scalars and arrays.
         return value.tolist()
     raise TypeError
 
@@ -54,13 +57,13 @@ _encoder = json.JSONEncoder(
 )
 
 
-def _fault(value: object, error: Exception) -> ThemisError:
-    """Looks for the value that could not be written, to name its place."""
+def _encoding_error(value: object, error: Exception) -> ThemisError:
+    """Finds the value that failed to encode, so that the error can name its path."""
     try:
         found = _search(value, "")
     except RecursionError:
         return InvalidField(
-            "a value contains itself or is nested too deep; send a key in place of the reference"
+            "a value contains itself or is nested too deeply; send a key instead of the reference"
         )
     return found or InvalidField(f"the value cannot be written as JSON: {error}")
 
@@ -74,37 +77,39 @@ def _search(value: object, path: str) -> ThemisError | None:
     if isinstance(value, (list, tuple)):
         items = enumerate(cast("list[object]", value))
         return _first(_search(item, f"{path}[{index}]") for index, item in items)
-    place = f" at {path.lstrip('.')!a}" if path else ""
+    location = f" at {path.lstrip('.')!a}" if path else ""
     if isinstance(value, float):
         if math.isfinite(value):
             return None
-        return NumberOutOfRange(f"the number {value}{place} has no form in JSON; use None")
+        return NumberOutOfRange(
+            f"the number {value}{location} cannot be represented in JSON; use None"
+        )
     if isinstance(value, str):
-        return _search_text(value, place)
+        return _search_text(value, location)
     if value is None or isinstance(value, int):
         return None
-    return _search_other(value, path, place)
+    return _search_other(value, path, location)
 
 
-def _search_text(value: str, place: str) -> ThemisError | None:
+def _search_text(value: str, location: str) -> ThemisError | None:
     try:
         value.encode()
     except UnicodeEncodeError as error:
-        return BadUtf8(f"the text{place} holds a lone surrogate at offset {error.start}")
+        return BadUtf8(f"the text{location} holds a lone surrogate at offset {error.start}")
     return None
 
 
-def _search_other(value: object, path: str, place: str) -> ThemisError | None:
+def _search_other(value: object, path: str, location: str) -> ThemisError | None:
     if isinstance(value, datetime) and value.tzinfo is None:
-        return InvalidField(f"the time{place} has no time zone; use datetime.now(timezone.utc)")
+        return InvalidField(f"the time{location} has no time zone; use datetime.now(timezone.utc)")
     try:
         return _search(_other(value), path)
     except TypeError:
-        hint = "; send text, such as base64" if isinstance(value, (bytes, bytearray)) else ""
+        hint = "; send a string, such as base64" if isinstance(value, (bytes, bytearray)) else ""
         return InvalidField(
-            f"a value of type {type(value).__name__}{place} has no form in JSON{hint}"
+            f"a value of type {type(value).__name__}{location} cannot be represented in JSON{hint}"
         )
 
 
-def _first(faults: Any) -> ThemisError | None:
-    return next((fault for fault in faults if fault is not None), None)
+def _first(errors: Any) -> ThemisError | None:
+    return next((error for error in errors if error is not None), None)

@@ -33,7 +33,9 @@ class RetryPolicy:
         self._tokens = min(_BUDGET_MAX, self._tokens + 0.1)
 
     def delay(self, attempt: int, error: ThemisError, *, repeatable: bool) -> float | None:
-        """Seconds to wait before attempt `attempt + 1`; None if there must not be one."""
+        """Returns the delay before the next attempt, or nothing if the call must not be
+        retried.
+        """
         if attempt >= self.attempts_max or not may_retry(error, repeatable=repeatable):
             return None
         if attempt > 1 or not _is_node_lost(error):
@@ -47,31 +49,31 @@ class RetryPolicy:
 
 
 def _is_node_lost(error: ThemisError) -> bool:
-    """All calls under way fail together with their node, so their first retry is free.
-
-    A status means that a proxy answered, perhaps because of overload.
+    """Whether the node itself was lost. That fails all in-flight calls at once, so their
+    first retry is exempt from the retry budget. An HTTP status means that a proxy
+    responded, possibly because of overload, and is not exempt.
     """
     is_broken = error.code == "CONNECTION_FAILED" and "status" not in error.details
     return is_broken or error.code == "SHUTTING_DOWN"
 
 
 def is_in_doubt(error: ThemisError) -> bool:
-    """Whether the call was cut off and may have taken effect."""
+    """Whether the call was interrupted and may have taken effect."""
     return may_retry(error, repeatable=True) and not may_retry(error, repeatable=False)
 
 
 def may_retry(error: ThemisError, *, repeatable: bool) -> bool:
     """Whether the call may be sent again.
 
-    After errors such as `WriteConflict` it had no effect, so any call may. After a broken
-    connection only a repeatable one may: a read, or a write with an idempotency key.
+    After errors such as `WriteConflict` the call had no effect, so it is always safe to
+    retry. After a connection failure, only idempotent calls are safe to retry.
     """
     if error.code == "UNKNOWN_OUTCOME":
         return repeatable
     if not error.retryable:
         return False
     if error.code == "SHUTTING_DOWN":
-        # A call that was interrupted by a stop may have taken effect in part.
+        # A call that a shutdown interrupted may have partly taken effect.
         return repeatable or error.details.get("started") is False
     if error.code == "CONNECTION_FAILED":
         return repeatable or error.details.get("sent") is False

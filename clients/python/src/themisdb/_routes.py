@@ -7,7 +7,8 @@ from typing import Any
 
 from .keys import token_of_uuid, uuid_of_key
 
-#: While a range moves the map changes with every step; it is fetched at most once in these seconds.
+#: The minimum interval between refreshes, in seconds. The map changes often during a range
+#: move.
 _REFRESH = 1
 
 _urn = re.compile(r"urn:themis:.*:([0-9a-f-]{36})", re.IGNORECASE)
@@ -15,10 +16,11 @@ _id = re.compile(r"([^/:]+)[/:](.+)", re.DOTALL)
 
 
 class ShardRoutes:
-    """The client's copy of the shard map.
+    """Routes calls to shard leaders.
 
-    Any node answers any request, so an outdated copy costs a hop and nothing else. Each answer
-    names the version that its node knows; another version makes the client fetch it.
+    The client's cached shard map. A stale map only costs a forwarding hop, because any
+    node can serve any request. Responses carry the map's version, and a mismatch triggers
+    a refresh.
     """
 
     def __init__(self) -> None:
@@ -28,28 +30,30 @@ class ShardRoutes:
         self._source: str | None = None
         self._next_refresh = 0.0
 
-    def heard(self, origin: str, version: str | None) -> None:
-        """Records the header X-Themis-Shard-Map of an answer."""
+    def record_version(self, origin: str, version: str | None) -> None:
+        """Records the shard map version from a response's `X-Themis-Shard-Map` header."""
         if version is not None and version != self._version:
             self._is_sharded = True
             self._source = origin
 
     def begin_refresh(self) -> str | None:
-        """The node to fetch the map from, if that is due."""
+        """Returns the node to fetch the shard map from, or None if no refresh is due."""
         if self._source is None or time.monotonic() < self._next_refresh:
             return None
         self._next_refresh = time.monotonic() + _REFRESH
         source, self._source = self._source, None
         return source
 
-    def keep(self, answer: Any) -> None:
+    def keep(self, response: Any) -> None:
         self._ranges = [
-            (int(each["first"], 16), each.get("leader_url")) for each in answer["ranges"]
+            (int(each["first"], 16), each.get("leader_url")) for each in response["ranges"]
         ]
-        self._version, self._source = answer["version"], None
+        self._version, self._source = response["version"], None
 
     def uuid_of(self, namespace: str, reference: str) -> str | None:
-        """None with one shard, where nobody needs it, and for a reference that names nothing."""
+        """Returns the UUID of the referenced entity, or None if there is only one shard or
+        the reference is malformed.
+        """
         if not self._is_sharded:
             return None
         if urn := _urn.fullmatch(reference):

@@ -1,4 +1,4 @@
-"""Times and tags of time series."""
+"""Types for the timestamps and tags of time series."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from typing import Any, TypeAlias
 
 from ._types import Array
 
-#: A moment with a time zone, an ISO 8601 text, or milliseconds since 1970.
+#: A timezone-aware datetime, an ISO 8601 string, or milliseconds since the Unix epoch.
 Time: TypeAlias = datetime | str | int
 Times: TypeAlias = Sequence[Time] | Array
 Tags: TypeAlias = Mapping[str, str | float | bool]
-#: Tags that a series must have; a list means any of its values.
+#: Selects series by tag value. A list matches any of its values.
 TagFilter: TypeAlias = Mapping[str, str | float | bool | Sequence[str | float | bool]]
 
 
 def times_in_json(times: Times) -> object:
-    """Arrays of numpy's own times, and what pandas makes of them, as milliseconds since 1970."""
+    """Converts NumPy and pandas datetime arrays to milliseconds since the Unix epoch."""
     if getattr(getattr(times, "dtype", None), "kind", None) != "M":
         return times
     numpy: Any = import_module("numpy")

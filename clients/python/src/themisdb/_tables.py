@@ -6,7 +6,7 @@ from typing import Any, Protocol
 
 
 class DataFrame(Protocol):
-    """A table of pandas."""
+    """A pandas DataFrame."""
 
     @property
     def columns(self) -> Any: ...
@@ -19,7 +19,9 @@ class DataFrame(Protocol):
 def documents_of(
     given: Iterable[Mapping[str, object]] | DataFrame,
 ) -> Iterable[Mapping[str, object]]:
-    """The rows of a table as documents, without the values that are missing; others as they are."""
+    """Converts DataFrame rows to documents, omitting missing values. Other input is
+    unchanged.
+    """
     return _rows(given) if hasattr(given, "itertuples") else given  # type: ignore[arg-type, return-value]
 
 

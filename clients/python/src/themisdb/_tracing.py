@@ -1,4 +1,4 @@
-"""Spans of OpenTelemetry. Only a client that was given a tracer imports this module."""
+"""OpenTelemetry integration. Imported only if the client has a tracer."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ._error import ThemisError
 
 @contextmanager
 def traced(tracer: Tracer, call: Call) -> Generator[Call]:
-    """A span that tells of no keys and no values; yields the call with its W3C trace context."""
+    """Starts a span without keys or values, and yields the call with its W3C trace context."""
     name = f"{call.method} /{re.split('[/?]', call.path.lstrip('/'))[0]}"
     attributes = {
         "db.system.name": "themisdb",
@@ -30,7 +30,7 @@ def traced(tracer: Tracer, call: Call) -> Generator[Call]:
             replace(call, headers={"traceparent": parent, **call.headers}) if ids.is_valid else call
         )
     except ThemisError as error:
-        # To find nothing is an ordinary result of a read.
+        # A read that finds no entity is not an error.
         if (call.method, error.code) != ("GET", "ENTITY_NOT_FOUND"):
             span.set_attribute("error.type", error.code)
             span.set_status(StatusCode.ERROR)

@@ -6,12 +6,12 @@ from typing import Any, Literal, Protocol, TypeAlias, TypedDict
 
 from typing_extensions import NotRequired
 
-#: A document as it is read, with `_key`, `_id`, `_rev` and `_urn`.
+#: A stored document, including `_key`, `_id`, `_rev` and `_urn`.
 Document: TypeAlias = dict[str, Any]
 
 
 class Array(Protocol):
-    """An array of numpy, or a column of pandas."""
+    """A NumPy array or a pandas Series."""
 
     def tolist(self) -> Any: ...
 
@@ -22,7 +22,7 @@ Direction: TypeAlias = Literal["outbound", "inbound", "any"]
 
 
 class WriteResult(TypedDict):
-    """The entity that was written or removed, and its version."""
+    """The identifiers and revision of a written or deleted entity."""
 
     _key: str
     _id: str
@@ -38,7 +38,7 @@ class ErrorBody(TypedDict):
 
 
 class BatchItem(TypedDict, total=False):
-    """What became of one item of a batch: the entity's names and version, or `error`."""
+    """The outcome of one batch item: the entity's identifiers and revision, or `error`."""
 
     _key: str
     _id: str
@@ -50,7 +50,7 @@ class BatchItem(TypedDict, total=False):
 
 
 class BatchResult(TypedDict):
-    """`results` are in the order of the request."""
+    """The outcome of a batch write. `results` is in request order."""
 
     results: list[BatchItem]
     written: int
@@ -63,6 +63,8 @@ class LineError(TypedDict):
 
 
 class ImportResult(TypedDict):
+    """The outcome of an import, as counts of lines."""
+
     lines: int
     created: int
     updated: int
@@ -73,7 +75,7 @@ class ImportResult(TypedDict):
 
 
 class Change(TypedDict):
-    """One committed change. `document` is the entity as it became."""
+    """One committed change. `document` is the entity after the change."""
 
     token: str
     timestamp: str
@@ -86,34 +88,39 @@ class Change(TypedDict):
 
 
 class Changes(TypedDict):
+    """One page of the change feed."""
+
     changes: list[Change]
-    #: Where to go on, even if `changes` is empty.
+    #: The resume token for the next page, even if this page is empty.
     next: str
     has_more: bool
 
 
 class SearchHit(TypedDict):
-    """An entity that was found. `score` is higher the better it fits."""
+    """A search hit. A higher `score` is a better match."""
 
     urn: str
     score: float
     entity: Document
-    #: The best part of each text that was searched, with what was found in `<em>`.
+    #: The best excerpt of each searched attribute, with matches enclosed in `<em>` tags.
     highlights: NotRequired[dict[str, Any]]
 
 
 class Series(TypedDict):
-    """Points of one time series. `times` are milliseconds since 1970."""
+    """The points of one time series, with timestamps in milliseconds since the Unix epoch."""
 
     tags: dict[str, Any]
     times: list[int]
     values: list[float]
-    #: The series has more points in the range than `limit`.
+    #: Whether the limit cut off further points in the range.
     has_more: bool
 
 
 class SeriesColumns(TypedDict):
-    """Aggregates of a group of series: the start of each bucket, and a column a function."""
+    """The aggregates of a group of series. `times` has the start of each bucket in
+    milliseconds since the Unix epoch, and `columns` has one column for each function. A
+    bucket without a value holds None.
+    """
 
     tags: dict[str, Any]
     times: list[int]
@@ -126,13 +133,15 @@ class RefusedPoint(TypedDict):
 
 
 class SeriesPutResult(TypedDict):
+    """The outcome of a time series write."""
+
     written: int
-    #: Points older than the collection keeps them.
+    #: The points that are older than the collection's retention period.
     refused: list[RefusedPoint]
 
 
 class Path(TypedDict):
-    """URNs from the start to the target, and what the way costs."""
+    """A path: the URNs of its vertices and edges from start to target, and its total weight."""
 
     nodes: list[str]
     edges: list[str]
@@ -141,28 +150,32 @@ class Path(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class QueryOptions:
-    #: Rows of a page; more wait behind a cursor.
+    """Paging, limits and other options of a query. None selects the default."""
+
+    #: The maximum number of rows in a page. Further rows are fetched through a cursor.
     batch_size: int | None = None
-    #: Count the rows there would be without the last LIMIT, in `stats["fullCount"]`.
+    #: Reports the row count before the last LIMIT in the query statistics.
     full_count: bool | None = None
-    #: Seconds; `QueryTimeout` when they are over.
+    #: The execution time limit in seconds. Exceeding it raises `QueryTimeout`.
     max_runtime: float | None = None
-    #: Bytes; `QueryMemory` when the query needs more.
+    #: The memory limit in bytes. The query fails with `QueryMemory` if it needs more.
     memory_limit: int | None = None
-    #: `QueryRows` when the query gives more.
+    #: The maximum number of result rows. The query fails with `QueryRows` if it returns more.
     max_rows: int | None = None
-    #: The first warning is an error, `AqlWarning`.
+    #: Fails the query with `AqlWarning` at the first warning.
     fail_on_warning: bool | None = None
-    #: Measure each operator, in `profile`.
+    #: Reports measurements for each operator in the cursor's `profile`.
     profile: bool | None = None
-    #: Keep the result, and use a kept one while nothing that it was computed from has changed.
+    #: Enables the result cache. A cached result is used until the data that it depends on
+    #: changes.
     cache: bool | None = None
-    #: Read an earlier moment: a `_rev`, milliseconds since 1970, or an ISO 8601 date.
+    #: Reads historical data as of a `_rev`, an ISO 8601 timestamp, or milliseconds since the
+    #: Unix epoch.
     as_of: str | int | None = None
     isolation: Literal["serializable", "snapshot"] | None = None
-    #: How fresh the data has to be; overrides the client's setting.
+    #: Overrides the client's read consistency level.
     consistency: str | None = None
-    #: Seconds for each request; overrides the client's setting.
+    #: Overrides the client's timeout for each request of this query, in seconds.
     timeout: float | None = None
 
     def body(self) -> Mapping[str, object]:

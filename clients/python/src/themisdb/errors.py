@@ -1,7 +1,7 @@
-"""Every error a client can meet: one class a code, below the class of its kind."""
+"""All ThemisDB errors: one class per error code, derived from the class for its kind."""
 
-# Made from packages/protocol/src/errors.ts by
-# UPDATE_DOCS=1 npx vitest run packages/server/src/reference
+# Generated from packages/protocol/src/errors.ts by
+# UPDATE_DOCS=1 npx vitest run tools/generate
 
 from ._error import (
     ConflictError,
@@ -19,80 +19,80 @@ from ._error import (
 
 
 class BadRequest(InvalidError):
-    """The request is malformed; the message says where."""
+    """The request is malformed. The message identifies the problem."""
 
     code = "BAD_REQUEST"
 
 
 class BadJson(InvalidError):
-    """The body is not valid JSON (RFC 8259); the position is given."""
+    """The body is not valid JSON (RFC 8259). The error includes the position."""
 
     code = "BAD_JSON"
 
 
 class BadUtf8(InvalidError):
-    """The text is not well-formed UTF-8, or holds a lone surrogate."""
+    """The text is not well-formed UTF-8, or contains a lone surrogate."""
 
     code = "BAD_UTF8"
 
 
 class NumberOutOfRange(InvalidError):
-    """A number is past the doubles, or an integer beyond 64 bits that would lose digits; send it
-    as a string."""
+    """A number exceeds the range of a double, or an integer needs more than 64 bits and would
+    lose digits. Send it as a string."""
 
     code = "NUMBER_OUT_OF_RANGE"
 
 
 class DuplicateAttribute(InvalidError):
-    """An object names the same attribute twice."""
+    """An object contains the same attribute twice."""
 
     code = "DUPLICATE_ATTRIBUTE"
 
 
 class UnknownField(InvalidError):
-    """The request has a field the route does not know."""
+    """The request contains a field that the route does not accept."""
 
     code = "UNKNOWN_FIELD"
 
 
 class InvalidField(InvalidError):
-    """A field has a value of the wrong type or outside its limits."""
+    """A field has the wrong type, or its value is out of range."""
 
     code = "INVALID_FIELD"
 
 
 class UnsupportedMediaType(InvalidError):
-    """The content type is not one the route reads."""
+    """The route does not accept this content type."""
 
     code = "UNSUPPORTED_MEDIA_TYPE"
 
 
 class NotAcceptable(InvalidError):
-    """None of the formats asked for can be produced."""
+    """The route cannot produce any of the formats in the Accept header."""
 
     code = "NOT_ACCEPTABLE"
 
 
 class BodyTooLarge(ExhaustedError):
-    """The body is larger than the limit."""
+    """The body exceeds the size limit."""
 
     code = "BODY_TOO_LARGE"
 
 
 class LimitExceeded(InvalidError):
-    """A document or request goes beyond a limit named in the message."""
+    """A document or request exceeds a limit. The message names the limit."""
 
     code = "LIMIT_EXCEEDED"
 
 
 class RouteNotFound(NotFoundError):
-    """No such route."""
+    """No route matches the path."""
 
     code = "ROUTE_NOT_FOUND"
 
 
 class MethodNotAllowed(InvalidError):
-    """The route does not take this method."""
+    """The route does not support this HTTP method."""
 
     code = "METHOD_NOT_ALLOWED"
 
@@ -105,93 +105,94 @@ class RequestTimeout(TimedOutError):
 
 
 class RequestCancelled(ConflictError):
-    """The caller gave the request up before it was finished."""
+    """The client cancelled the request before it finished."""
 
     code = "REQUEST_CANCELLED"
 
 
 class TooManyRequests(ExhaustedError):
-    """Too much work at once; try again after the given time."""
+    """The server is overloaded or a rate limit was reached. Retry after the given delay."""
 
     code = "TOO_MANY_REQUESTS"
     retryable = True
 
 
 class HostNotAllowed(DeniedError):
-    """The request came by a host name or origin this server does not answer to."""
+    """The server does not allow the host name or origin of the request. See the settings `hosts`
+    and `origins`."""
 
     code = "HOST_NOT_ALLOWED"
 
 
 class Unauthenticated(DeniedError):
-    """The request has no valid credentials: log in again, or send an API key that exists and has
-    not expired."""
+    """The request has no valid credentials. Log in again, or send a valid API key."""
 
     code = "UNAUTHENTICATED"
 
 
 class PermissionDenied(DeniedError):
-    """The caller may not do this; the message names the permission that is missing."""
+    """The caller lacks a required permission. The message names it."""
 
     code = "PERMISSION_DENIED"
 
 
 class SignatureRequired(DeniedError):
-    """A secured cluster is changed only by requests that an operator has signed."""
+    """A request that changes a secured cluster must be signed by an operator."""
 
     code = "SIGNATURE_REQUIRED"
 
 
 class SignatureInvalid(DeniedError):
-    """The signature does not fit the request, is too old, or its certificate does not count."""
+    """The signature does not match the request, has expired, or was made with an untrusted
+    certificate."""
 
     code = "SIGNATURE_INVALID"
 
 
 class CapabilityDenied(DeniedError):
-    """The certificate of the operator lacks a capability; the message names it."""
+    """The operator certificate lacks a required capability. The message names it."""
 
     code = "CAPABILITY_DENIED"
 
 
-class OrderRepeated(ConflictError):
-    """This signed order was accepted before, and is not carried out again."""
+class RequestReplayed(ConflictError):
+    """This signed request was already accepted and will not be executed again."""
 
-    code = "ORDER_REPEATED"
+    code = "REQUEST_REPLAYED"
 
 
 class UserNotFound(NotFoundError):
-    """No user or API key of this name."""
+    """The user or API key does not exist."""
 
     code = "USER_NOT_FOUND"
 
 
 class UserExists(ConflictError):
-    """A user of this name exists."""
+    """A user with this name already exists."""
 
     code = "USER_EXISTS"
 
 
 class RoleNotFound(NotFoundError):
-    """No role of this name."""
+    """The role does not exist."""
 
     code = "ROLE_NOT_FOUND"
 
 
 class RoleInUse(ConflictError):
-    """A role cannot be removed while a user or an API key has it."""
+    """A role cannot be removed while it is granted to a user or an API key."""
 
     code = "ROLE_IN_USE"
 
 
 class LastAdmin(ConflictError):
-    """Without this user nobody could manage users any more; make another administrator first."""
+    """The change would leave no user who can manage users. Create another administrator first."""
 
     code = "LAST_ADMIN"
 
 
 class InvalidUrn(InvalidError):
-    """Not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}."""
+    """The value is not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}."""
 
     code = "INVALID_URN"
 
@@ -209,25 +210,25 @@ class InvalidKey(InvalidError):
 
 
 class ModelMismatch(InvalidError):
-    """The URN names another model than the collection has."""
+    """The model in the URN differs from the model of the collection."""
 
     code = "MODEL_MISMATCH"
 
 
 class NamespaceNotFound(NotFoundError):
-    """No such namespace."""
+    """The namespace does not exist."""
 
     code = "NAMESPACE_NOT_FOUND"
 
 
 class NamespaceMismatch(DeniedError):
-    """The entity belongs to another namespace than the request."""
+    """The entity is not in the namespace of the request."""
 
     code = "NAMESPACE_MISMATCH"
 
 
 class CollectionNotFound(NotFoundError):
-    """No such collection in the namespace."""
+    """The collection does not exist in this namespace."""
 
     code = "COLLECTION_NOT_FOUND"
 
@@ -239,108 +240,108 @@ class InvalidDocument(InvalidError):
 
 
 class InvalidPoint(InvalidError):
-    """A point of a time series needs a time in milliseconds, a finite number as value, and tags
-    that are strings, numbers or booleans."""
+    """A time series point needs a time in milliseconds, a finite numeric value, and tags that
+    are strings, numbers or booleans."""
 
     code = "INVALID_POINT"
 
 
 class PointTooOld(InvalidError):
-    """The point is older than the collection keeps points."""
+    """The point is older than the retention period of the collection."""
 
     code = "POINT_TOO_OLD"
 
 
 class CollectionExists(ConflictError):
-    """A collection of that name exists already."""
+    """A collection with this name already exists."""
 
     code = "COLLECTION_EXISTS"
 
 
 class GraphNotFound(NotFoundError):
-    """No such named graph in the namespace."""
+    """The named graph does not exist in this namespace."""
 
     code = "GRAPH_NOT_FOUND"
 
 
 class GraphExists(ConflictError):
-    """A graph of that name with another definition exists already."""
+    """A graph with this name but a different definition already exists."""
 
     code = "GRAPH_EXISTS"
 
 
 class InvalidGraph(InvalidError):
-    """The definition of the graph is wrong; the message says where."""
+    """The graph definition is invalid. The message identifies the problem."""
 
     code = "INVALID_GRAPH"
 
 
 class InvalidVector(InvalidError):
-    """A vector is not what it has to be: an array of finite numbers, as many as the index says,
-    and for cosine not all zero."""
+    """A vector must be an array of finite numbers whose length is the dimension of the index.
+    With the cosine metric, it must not be all zeros."""
 
     code = "INVALID_VECTOR"
 
 
 class IndexLoading(UnavailableError):
-    """An index is still being loaded into memory after a start, and the search has waited ten
-    seconds for it. The details say how far it is."""
+    """An index is still being loaded into memory after startup, and the search gave up after ten
+    seconds. The details report the progress."""
 
     code = "INDEX_LOADING"
     retryable = True
 
 
-class IndexOverMemory(ExhaustedError):
-    """An index that lives in memory has no room for all entities, so it answers no searches."""
+class IndexMemoryExceeded(ExhaustedError):
+    """An in-memory index does not fit into its memory budget and cannot serve searches."""
 
-    code = "INDEX_OVER_MEMORY"
+    code = "INDEX_MEMORY_EXCEEDED"
 
 
 class IndexNotFound(NotFoundError):
-    """No such index."""
+    """The index does not exist."""
 
     code = "INDEX_NOT_FOUND"
 
 
 class IndexExists(ConflictError):
-    """An index of that name with another definition exists already."""
+    """An index with this name but a different definition already exists."""
 
     code = "INDEX_EXISTS"
 
 
 class InvalidIndex(InvalidError):
-    """The index definition is wrong or of an unsupported kind."""
+    """The index definition is invalid, or the index type is not supported."""
 
     code = "INVALID_INDEX"
 
 
 class AnalyzerNotFound(NotFoundError):
-    """No such named analyzer in the namespace."""
+    """The named analyzer does not exist in this namespace."""
 
     code = "ANALYZER_NOT_FOUND"
 
 
 class AnalyzerExists(ConflictError):
-    """An analyzer of that name with another definition exists already."""
+    """An analyzer with this name but a different definition already exists."""
 
     code = "ANALYZER_EXISTS"
 
 
 class InvalidAnalyzer(InvalidError):
-    """There is no such analyzer of texts, or its definition is wrong; the message says which
-    there are."""
+    """The text analyzer is unknown, or its definition is invalid. The message lists the
+    available analyzers."""
 
     code = "INVALID_ANALYZER"
 
 
 class EntityNotFound(NotFoundError):
-    """No entity with that key."""
+    """No entity has this key."""
 
     code = "ENTITY_NOT_FOUND"
 
 
 class KeyExists(ConflictError):
-    """An entity with that _key exists already."""
+    """An entity with this _key already exists."""
 
     code = "KEY_EXISTS"
 
@@ -352,7 +353,7 @@ class UniqueViolation(ConflictError):
 
 
 class PreconditionFailed(ConflictError):
-    """If-Match, If-None-Match or _rev does not fit the current version."""
+    """The current version of the entity does not satisfy If-Match, If-None-Match or _rev."""
 
     code = "PRECONDITION_FAILED"
 
@@ -364,39 +365,41 @@ class ImmutableAttribute(InvalidError):
 
 
 class InvalidEdge(InvalidError):
-    """An edge needs _from and _to of the form collection/key, in collections that its named
-    graph connects."""
+    """An edge needs _from and _to of the form collection/key, and both collections must be
+    allowed by its named graph."""
 
     code = "INVALID_EDGE"
 
 
 class SchemaViolation(InvalidError):
-    """The document does not follow the schema of its collection."""
+    """The document does not conform to the schema of its collection."""
 
     code = "SCHEMA_VIOLATION"
 
 
 class InvalidSchema(InvalidError):
-    """The schema itself is wrong or uses an unsupported keyword."""
+    """The schema is invalid or uses an unsupported keyword."""
 
     code = "INVALID_SCHEMA"
 
 
 class ForeignKeyViolation(ConflictError):
-    """A foreign key would point to nothing, or what is removed is still referenced."""
+    """A foreign key refers to a row that does not exist, or the removed data is still
+    referenced."""
 
     code = "FOREIGN_KEY_VIOLATION"
 
 
 class WriteConflict(ConflictError):
-    """Another transaction changed what this one read or wrote; run it again."""
+    """A concurrent transaction changed data that this transaction read or wrote. Retry the
+    transaction."""
 
     code = "WRITE_CONFLICT"
     retryable = True
 
 
 class TransactionNotFound(NotFoundError):
-    """No such open transaction: it ended, expired or never was."""
+    """The transaction has ended, has expired or never existed."""
 
     code = "TRANSACTION_NOT_FOUND"
 
@@ -408,117 +411,119 @@ class TransactionEnded(ConflictError):
 
 
 class TransactionLost(ConflictError):
-    """The node that held the transaction is gone or leads no more: nothing of it was done; begin
-    it again."""
+    """The node that held the transaction failed or lost its leadership. No changes were
+    committed. Retry the transaction."""
 
     code = "TRANSACTION_LOST"
     retryable = True
 
 
 class TransactionTooLarge(ExhaustedError):
-    """The transaction holds more writes than allowed; split it."""
+    """The writes of the transaction exceed the limit. Split it into smaller transactions."""
 
     code = "TRANSACTION_TOO_LARGE"
 
 
 class IdempotencyMismatch(ConflictError):
-    """The idempotency key was used before with another request."""
+    """The idempotency key was already used with a different request."""
 
     code = "IDEMPOTENCY_MISMATCH"
 
 
 class SnapshotTooOld(InvalidError):
-    """The moment asked for is before the start of retained history."""
+    """The read timestamp is older than the retained history."""
 
     code = "SNAPSHOT_TOO_OLD"
 
 
 class SnapshotInFuture(InvalidError):
-    """The moment asked for has not happened yet."""
+    """The read timestamp is in the future."""
 
     code = "SNAPSHOT_IN_FUTURE"
 
 
 class ChangesTrimmed(NotFoundError):
-    """The changes after that token are no longer kept; read the data anew."""
+    """The changes after this resume token are no longer retained. Reload the data and start a
+    new feed."""
 
     code = "CHANGES_TRIMMED"
 
 
 class NotLeader(UnavailableError):
-    """The node does not lead the shard and the write was not done; try again, or ask the leader
-    named."""
+    """This node is not the leader of the shard, and the write was not applied. Retry, or send
+    the request to the leader named in the error."""
 
     code = "NOT_LEADER"
     retryable = True
 
 
 class NoLeader(UnavailableError):
-    """No leader of the shard could be reached in time; the request had no effect and may be
-    repeated."""
+    """The leader of the shard could not be reached in time. The request had no effect and can be
+    retried."""
 
     code = "NO_LEADER"
     retryable = True
 
 
 class MetadataUnavailable(UnavailableError):
-    """The metadata store failed or did not answer in time. Data is still served; changes of the
-    topology have to wait."""
+    """The metadata store failed or timed out. Data is still served, but the topology cannot be
+    changed."""
 
     code = "METADATA_UNAVAILABLE"
     retryable = True
 
 
 class MemberChangeRefused(ConflictError):
-    """The change of members would leave too few replicas, names an unknown one, or another is
-    under way."""
+    """The membership change would leave too few replicas or names an unknown replica, or another
+    change is in progress."""
 
     code = "MEMBER_CHANGE_REFUSED"
 
 
 class MoveRefused(ConflictError):
-    """Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a
-    node is full or does not answer."""
+    """The token ranges cannot be moved: a shard is unknown, another move is in progress, or a
+    node is full or unreachable."""
 
     code = "MOVE_REFUSED"
 
 
 class JobNotFound(NotFoundError):
-    """There is no job with this number; the last twenty are kept."""
+    """No job has this number. Only the last twenty jobs are kept."""
 
     code = "JOB_NOT_FOUND"
 
 
 class MetadataMismatch(ConflictError):
-    """The metadata store was emptied or set back, or belongs to another cluster. Data is served,
-    but the cluster cannot be changed."""
+    """The metadata store was emptied or rolled back, or belongs to another cluster. Data is
+    still served, but the cluster cannot be changed."""
 
     code = "METADATA_MISMATCH"
 
 
-class ReplicaForgotten(CorruptionError):
-    """The node lost its disk or was started on another one; remove it from the cluster and add
-    it again."""
+class ReplicaDataLost(CorruptionError):
+    """The node lost its data or was started with a different disk. Remove it from the cluster
+    and add it again."""
 
-    code = "REPLICA_FORGOTTEN"
+    code = "REPLICA_DATA_LOST"
 
 
 class SnapshotGone(UnavailableError):
-    """The state a replica wanted to fetch is not held any more; it asks for another."""
+    """The snapshot that a replica requested is no longer available. The replica requests a new
+    one."""
 
     code = "SNAPSHOT_GONE"
     retryable = True
 
 
 class UnknownOutcome(UnavailableError):
-    """The write may or may not have happened; read before writing again, or use an idempotency
-    key."""
+    """The write may or may not have been committed. Check the data before retrying, or use an
+    idempotency key."""
 
     code = "UNKNOWN_OUTCOME"
 
 
 class AqlParse(InvalidError):
-    """The query text is not AQL; the position is given."""
+    """The query has a syntax error. The error includes the position."""
 
     code = "AQL_PARSE"
 
@@ -530,13 +535,13 @@ class AqlEmpty(InvalidError):
 
 
 class AqlTooDeep(InvalidError):
-    """The query nests deeper or is longer than allowed."""
+    """The query is too long or too deeply nested."""
 
     code = "AQL_TOO_DEEP"
 
 
 class AqlNumberOutOfRange(InvalidError):
-    """A number in the query, or a result, is past what numbers can be."""
+    """A number in the query, or a computed result, is out of range."""
 
     code = "AQL_NUMBER_OUT_OF_RANGE"
 
@@ -548,37 +553,37 @@ class AqlUnknownVariable(InvalidError):
 
 
 class AqlVariableRedeclared(InvalidError):
-    """A variable of that name is in scope already."""
+    """A variable with this name is already in scope."""
 
     code = "AQL_VARIABLE_REDECLARED"
 
 
 class AqlCollectionInExpression(InvalidError):
-    """A collection stands where a value is needed."""
+    """A collection is used where a value is expected."""
 
     code = "AQL_COLLECTION_IN_EXPRESSION"
 
 
 class AqlArrayExpected(InvalidError):
-    """FOR was given something that is neither a collection nor an array, or a function no array."""
+    """FOR expects a collection or an array, or a function expects an array."""
 
     code = "AQL_ARRAY_EXPECTED"
 
 
 class AqlUnknownFunction(InvalidError):
-    """No such function."""
+    """The function does not exist."""
 
     code = "AQL_UNKNOWN_FUNCTION"
 
 
 class AqlFunctionArguments(InvalidError):
-    """A function was called with a wrong number of arguments."""
+    """A function was called with the wrong number of arguments."""
 
     code = "AQL_FUNCTION_ARGUMENTS"
 
 
 class AqlInvalidAggregate(InvalidError):
-    """AGGREGATE was given something that is no aggregate function."""
+    """An AGGREGATE expression is not a call of an aggregate function."""
 
     code = "AQL_INVALID_AGGREGATE"
 
@@ -590,43 +595,43 @@ class AqlBindMissing(InvalidError):
 
 
 class AqlBindUnused(InvalidError):
-    """A value was given for a bind parameter the query does not have."""
+    """A value was supplied for a bind parameter that the query does not use."""
 
     code = "AQL_BIND_UNUSED"
 
 
 class AqlBindType(InvalidError):
-    """A bind parameter has a value of the wrong type for its place."""
+    """The value of a bind parameter has the wrong type."""
 
     code = "AQL_BIND_TYPE"
 
 
 class AqlInvalidArgument(InvalidError):
-    """A clause, option or function got a value it cannot work with."""
+    """A clause, option or function received an invalid value."""
 
     code = "AQL_INVALID_ARGUMENT"
 
 
 class AqlInvalidOption(InvalidError):
-    """A clause has an option it does not know or of the wrong type."""
+    """An option of a clause is unknown or has the wrong type."""
 
     code = "AQL_INVALID_OPTION"
 
 
 class AqlAccessAfterModification(InvalidError):
-    """A query reads a collection after having modified it; split the query."""
+    """The query reads a collection after modifying it. Split it into separate queries."""
 
     code = "AQL_ACCESS_AFTER_MODIFICATION"
 
 
 class AqlCollectionType(InvalidError):
-    """A collection is of the wrong type for this use."""
+    """The collection has the wrong type for this operation."""
 
     code = "AQL_COLLECTION_TYPE"
 
 
 class AqlIndexHint(InvalidError):
-    """The index forced by a hint cannot be used here."""
+    """The index that a hint forces cannot be used for this query."""
 
     code = "AQL_INDEX_HINT"
 
@@ -650,37 +655,37 @@ class AqlDivisionByZero(InvalidError):
 
 
 class AqlInvalidArgumentType(InvalidError):
-    """A function got an argument of a type or value it cannot work with."""
+    """A function argument has an invalid type or value."""
 
     code = "AQL_INVALID_ARGUMENT_TYPE"
 
 
 class AqlInvalidArithmetic(InvalidError):
-    """A calculation met a value that is no number."""
+    """An arithmetic operation encountered a value that is not a number."""
 
     code = "AQL_INVALID_ARITHMETIC"
 
 
 class AqlInvalidDate(InvalidError):
-    """Not a date: an ISO 8601 string or milliseconds, in the years 0000 to 9999."""
+    """A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999."""
 
     code = "AQL_INVALID_DATE"
 
 
 class AqlUserWarning(InvalidError):
-    """The query called WARN() with a condition that did not hold."""
+    """The condition of a WARN() call was false."""
 
     code = "AQL_USER_WARNING"
 
 
 class AqlFail(InvalidError):
-    """The query called FAIL() or an ASSERT() did not hold."""
+    """The query called FAIL(), or the condition of an ASSERT() call was false."""
 
     code = "AQL_FAIL"
 
 
 class NotImplemented(UnsupportedError):
-    """Understood, but not supported by this version."""
+    """This version does not support the requested feature."""
 
     code = "NOT_IMPLEMENTED"
 
@@ -710,19 +715,19 @@ class QueryKilled(ConflictError):
 
 
 class QueryNotFound(NotFoundError):
-    """No running query with that id."""
+    """No running query has this id."""
 
     code = "QUERY_NOT_FOUND"
 
 
 class CursorNotFound(NotFoundError):
-    """No such cursor: it was read to the end, expired or never was."""
+    """The cursor is exhausted, has expired or never existed."""
 
     code = "CURSOR_NOT_FOUND"
 
 
 class CursorLost(ConflictError):
-    """The node that held the cursor is gone or was started anew; run the query again."""
+    """The node that held the cursor failed or was restarted. Run the query again."""
 
     code = "CURSOR_LOST"
     retryable = True
@@ -736,13 +741,13 @@ class CursorBusy(ConflictError):
 
 
 class FileNotFound(NotFoundError):
-    """A file named by the caller does not exist."""
+    """The file does not exist."""
 
     code = "FILE_NOT_FOUND"
 
 
 class DiskFull(ExhaustedError):
-    """No space left on the device: writes are refused, reads go on."""
+    """The disk is full. Writes are rejected, but reads still work."""
 
     code = "DISK_FULL"
     retryable = True
@@ -755,7 +760,8 @@ class DiskIo(InternalError):
 
 
 class LogCorrupt(CorruptionError):
-    """The write-ahead log is damaged before its end; file and offset are given."""
+    """The write-ahead log is corrupt before its last record. The error includes the file and
+    offset."""
 
     code = "LOG_CORRUPT"
 
@@ -767,14 +773,15 @@ class DataCorrupt(CorruptionError):
 
 
 class EncryptionKeyMissing(UnavailableError):
-    """Attributes are encrypted, and this server has no key for them: see the setting
+    """This server does not have the key for the encrypted attributes. See the setting
     `encryptionKeys`."""
 
     code = "ENCRYPTION_KEY_MISSING"
 
 
 class EncryptionKeyDestroyed(NotFoundError):
-    """The keys of the namespace were destroyed, so its encrypted attributes are lost."""
+    """The keys of the namespace were destroyed, so its encrypted attributes can no longer be
+    decrypted."""
 
     code = "ENCRYPTION_KEY_DESTROYED"
 
@@ -798,32 +805,33 @@ class StoreFailed(UnavailableError):
 
 
 class ShuttingDown(UnavailableError):
-    """The server is stopping; try another or later."""
+    """The server is shutting down. Retry later or on another node."""
 
     code = "SHUTTING_DOWN"
     retryable = True
 
 
 class FolderNotEmpty(InvalidError):
-    """A folder that has to be empty is not; nothing was written."""
+    """The target folder must be empty. Nothing was written."""
 
     code = "FOLDER_NOT_EMPTY"
 
 
-class BackupDamaged(CorruptionError):
-    """A part of a backup is not what was written: restore from another copy."""
+class BackupCorrupt(CorruptionError):
+    """Part of the backup is corrupt. Restore from another copy."""
 
-    code = "BACKUP_DAMAGED"
+    code = "BACKUP_CORRUPT"
 
 
 class ConfigInvalid(InvalidError):
-    """A configuration value is wrong; its source is named."""
+    """A setting has an invalid value. The message says where it was set."""
 
     code = "CONFIG_INVALID"
 
 
 class UnsafeBind(DeniedError):
-    """Without certificates the server listens on loopback only; `themisdb secure` makes them."""
+    """Without certificates, the server listens only on loopback addresses. Create certificates
+    with `themisdb secure`."""
 
     code = "UNSAFE_BIND"
 
@@ -836,14 +844,14 @@ class ConnectionFailed(UnavailableError):
 
 
 class ProtocolError(UnavailableError):
-    """Two nodes do not understand each other (version, cluster or damaged frames):
-    details.reason says which."""
+    """Two nodes cannot communicate because of incompatible versions, different clusters or
+    corrupt frames. See details.reason."""
 
     code = "PROTOCOL_ERROR"
 
 
 class Internal(InternalError):
-    """A defect in the server; the log holds the request id."""
+    """The request hit a bug in the server. Search the server log for the request id."""
 
     code = "INTERNAL"
 
@@ -871,7 +879,7 @@ _classes: tuple[type[ThemisError], ...] = (
     SignatureRequired,
     SignatureInvalid,
     CapabilityDenied,
-    OrderRepeated,
+    RequestReplayed,
     UserNotFound,
     UserExists,
     RoleNotFound,
@@ -893,7 +901,7 @@ _classes: tuple[type[ThemisError], ...] = (
     InvalidGraph,
     InvalidVector,
     IndexLoading,
-    IndexOverMemory,
+    IndexMemoryExceeded,
     IndexNotFound,
     IndexExists,
     InvalidIndex,
@@ -925,7 +933,7 @@ _classes: tuple[type[ThemisError], ...] = (
     MoveRefused,
     JobNotFound,
     MetadataMismatch,
-    ReplicaForgotten,
+    ReplicaDataLost,
     SnapshotGone,
     UnknownOutcome,
     AqlParse,
@@ -976,7 +984,7 @@ _classes: tuple[type[ThemisError], ...] = (
     StoreFailed,
     ShuttingDown,
     FolderNotEmpty,
-    BackupDamaged,
+    BackupCorrupt,
     ConfigInvalid,
     UnsafeBind,
     ConnectionFailed,
@@ -1014,7 +1022,7 @@ __all__ = [
     "AqlUserWarning",
     "AqlVariableRedeclared",
     "AqlWarning",
-    "BackupDamaged",
+    "BackupCorrupt",
     "BadJson",
     "BadRequest",
     "BadUtf8",
@@ -1051,8 +1059,8 @@ __all__ = [
     "ImmutableAttribute",
     "IndexExists",
     "IndexLoading",
+    "IndexMemoryExceeded",
     "IndexNotFound",
-    "IndexOverMemory",
     "Internal",
     "InternalError",
     "InvalidAnalyzer",
@@ -1087,7 +1095,6 @@ __all__ = [
     "NotImplemented",
     "NotLeader",
     "NumberOutOfRange",
-    "OrderRepeated",
     "PermissionDenied",
     "PointTooOld",
     "PreconditionFailed",
@@ -1097,8 +1104,9 @@ __all__ = [
     "QueryNotFound",
     "QueryRows",
     "QueryTimeout",
-    "ReplicaForgotten",
+    "ReplicaDataLost",
     "RequestCancelled",
+    "RequestReplayed",
     "RequestTimeout",
     "RoleInUse",
     "RoleNotFound",

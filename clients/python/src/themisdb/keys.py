@@ -1,4 +1,4 @@
-"""Names of entities, computed as the server computes them."""
+"""URNs, UUIDs and ring tokens, computed exactly as the server computes them."""
 
 from __future__ import annotations
 
@@ -18,6 +18,8 @@ _root = uuid.uuid5(uuid.NAMESPACE_DNS, "themisdb.org")
 
 
 class Urn(NamedTuple):
+    """An entity's location-independent name."""
+
     model: str
     namespace: str
     collection: str
@@ -28,7 +30,9 @@ class Urn(NamedTuple):
 
 
 def uuid_of_key(namespace: str, collection: str, key: str) -> str:
-    """The uuid of an entity: its `_key` if that is a UUID, else a UUIDv5 made from it."""
+    """Returns an entity's UUID: its `_key` if that is a UUID, and otherwise a version 5 UUID
+    derived from the namespace, collection and key.
+    """
     lower = key.lower()
     if len(key) == 36 and _uuid.match(lower):
         return lower
@@ -36,30 +40,32 @@ def uuid_of_key(namespace: str, collection: str, key: str) -> str:
 
 
 def parse_urn(text: str) -> Urn:
-    """The parts of a URN. `InvalidUrn` names the place of the fault and what is allowed there."""
+    """Parses a URN. Fails with `InvalidUrn`, which reports the position and the expected
+    syntax.
+    """
     parts = text.split(":")
     given = [*parts, "", "", "", "", "", ""]
     name = "must be 1 to 256 letters, digits, _ or -, a letter or _ first"
     if given[0].lower() != "urn":
-        raise _fault(text, 0, 'it must start with "urn:"')
+        raise _parse_error(text, 0, 'it must start with "urn:"')
     if given[1].lower() != "themis":
-        raise _fault(text, 1, 'the namespace identifier must be "themis"')
+        raise _parse_error(text, 1, 'the namespace identifier must be "themis"')
     if given[2] not in MODELS:
-        raise _fault(text, 2, f"the model must be one of {', '.join(MODELS)}")
+        raise _parse_error(text, 2, f"the model must be one of {', '.join(MODELS)}")
     if len(parts) == 5:
-        raise _fault(text, 4, "the short form without a collection is not supported")
+        raise _parse_error(text, 4, "the short form without a collection is not supported")
     if not _name.match(given[3]):
-        raise _fault(text, 3, f"the namespace {name}")
+        raise _parse_error(text, 3, f"the namespace {name}")
     if not _name.match(given[4]):
-        raise _fault(text, 4, f"the collection {name}")
+        raise _parse_error(text, 4, f"the collection {name}")
     if not _uuid.match(given[5].lower()):
-        raise _fault(text, 5, "the last part must be a UUID of 36 characters")
+        raise _parse_error(text, 5, "the last part must be a UUID of 36 characters")
     if len(parts) > 6:
-        raise _fault(text, 6, "nothing may follow the uuid")
+        raise _parse_error(text, 6, "nothing may follow the uuid")
     return Urn(given[2], given[3], given[4], given[5].lower())
 
 
-def _fault(text: str, index: int, why: str) -> InvalidUrn:
+def _parse_error(text: str, index: int, why: str) -> InvalidUrn:
     """`index` counts the parts between colons."""
     offset = min(sum(len(part) + 1 for part in text.split(":")[:index]), len(text))
     return InvalidUrn(
@@ -70,7 +76,9 @@ def _fault(text: str, index: int, why: str) -> InvalidUrn:
 
 
 def token_of_uuid(text: str) -> int:
-    """The 64-bit token that places an entity on the hash ring: xxh64 of its uuid's text, seed 0."""
+    """Returns an entity's ring token: the unsigned XXH64 hash of its UUID string, with seed
+    0.
+    """
     data = text.encode()
     return _xxh64(data)
 

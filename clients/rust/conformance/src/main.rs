@@ -1,5 +1,5 @@
-//! The runner of `conformance/sdk` for Rust. Does the steps of the cases in the file it is given and prints
-//! one line of JSON for each case.
+//! The Rust runner of `conformance/sdk`. Runs the cases in the given file, and prints one line of JSON for
+//! each.
 
 mod run;
 mod step;

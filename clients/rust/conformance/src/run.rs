@@ -16,7 +16,7 @@ pub struct Run {
     client: ThemisClient,
     saved: HashMap<String, Value>,
     open: HashMap<String, Transaction>,
-    /// A session of each transaction, which outlives it.
+    /// The session of each transaction, kept after the transaction has ended.
     sessions: HashMap<String, Session>,
 }
 
@@ -118,7 +118,7 @@ impl Run {
         Ok(Value::Null)
     }
 
-    /// Runs the steps in one transaction; those with `once` outside, and only at the first attempt.
+    /// Runs the steps in a transaction. Steps marked `once` run outside it, on the first attempt only.
     async fn transaction(&self, step: &Step) -> Result<Value> {
         let attempts = std::cell::Cell::new(0);
         let outcome = self
@@ -180,11 +180,11 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
         "batch_delete" => batch(scope.batch_delete(&step.texts("refs")).await?),
         "import" => {
             let on_duplicate = step.given("on_duplicate").unwrap_or("error");
-            let answer = collection.import_lines(step.text("lines").to_owned(), on_duplicate).await?;
-            let errors = answer.errors.iter();
+            let response = collection.import_lines(step.text("lines").to_owned(), on_duplicate).await?;
+            let errors = response.errors.iter();
             json!({
-                "lines": answer.lines, "created": answer.created, "updated": answer.updated,
-                "ignored": answer.ignored, "failed": answer.failed,
+                "lines": response.lines, "created": response.created, "updated": response.updated,
+                "ignored": response.ignored, "failed": response.failed,
                 "errors": errors.map(|(line, error)| json!({ "line": line, "error": code(error) })).collect::<Vec<_>>(),
             })
         }
@@ -251,11 +251,11 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
         "ts_put" => {
             let times = step.value("times").as_array().into_iter().flatten().filter_map(Value::as_i64);
             let points: Vec<(i64, f64)> = times.zip(step.doubles("values")).collect();
-            let answer = scope.ts_put(step.text("collection"), step.value("tags"), &points).await?;
-            let refused = answer.refused.iter();
+            let response = scope.ts_put(step.text("collection"), step.value("tags"), &points).await?;
+            let refused = response.refused.iter();
             let refused: Value =
                 refused.map(|(point, error)| json!({ "point": point, "error": code(error) })).collect();
-            json!({ "written": answer.written, "refused": refused })
+            json!({ "written": response.written, "refused": refused })
         }
         "ts_query" => {
             let series = range(scope.ts_query(step.text("collection")), step).await?;
@@ -301,7 +301,7 @@ fn embedding(step: &Step) -> Vec<f32> {
     step.doubles("embedding").map(|each| each as f32).collect()
 }
 
-/// What steps that read time series have in common.
+/// Builds the arguments shared by the time series steps.
 fn range<T>(mut read: SeriesRead<T>, step: &Step) -> SeriesRead<T> {
     for (name, value) in step.value("tags").as_object().into_iter().flatten() {
         read = read.tag(name, value.clone());

@@ -61,7 +61,7 @@ fn resolve(value: &Value, saved: &HashMap<String, Value>) -> Value {
     }
 }
 
-/// Writes a value with what JSON cannot express in place of `{"$value": …}`.
+/// Replaces `$value` placeholders with values that JSON cannot express.
 pub struct Special<'a>(pub &'a Value);
 
 impl Serialize for Special<'_> {

@@ -1,4 +1,4 @@
-//! What only Rust has; the behaviour that all clients share is tested by `conformance/sdk`.
+//! Language-specific tests. Behavior shared by all clients is tested in `conformance/sdk`.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -56,8 +56,8 @@ async fn an_error_of_ones_own_rolls_back() {
 async fn dropping_a_call_ends_its_query_on_the_server() {
     for client in [Protocol::Http, Protocol::Frames].into_iter().filter_map(client) {
         let is_running = async || {
-            let answer = client.request("GET", "/queries", None).await.unwrap();
-            answer["queries"] != json!([])
+            let response = client.request("GET", "/queries", None).await.unwrap();
+            response["queries"] != json!([])
         };
         let query = tokio::spawn(client.query(LONG_QUERY).all::<u32>());
         while !is_running().await {}
@@ -90,7 +90,7 @@ fn an_address_that_is_none_is_refused() {
 }
 
 #[tokio::test]
-async fn long_answers_of_many_tasks_are_not_mixed_up() {
+async fn long_responses_of_many_tasks_are_not_mixed_up() {
     let Some(client) = client(Protocol::Frames) else { return };
     let text = "FOR i IN 1..30 RETURN REPEAT(TO_STRING(@n), 50000)";
     let tasks: Vec<_> =
@@ -108,7 +108,7 @@ fn a_client_outlives_the_runtime_that_opened_its_connection() {
     }
 }
 
-/// Handlers of web frameworks have this shape.
+/// Web frameworks require handlers of this shape.
 #[tokio::test]
 async fn a_transaction_that_borrows_can_be_spawned() {
     async fn echo(client: &ThemisClient, text: &str) -> Result<Vec<String>, BoxError> {

@@ -1,4 +1,4 @@
-//! A program of its own, so that no other test holds a lock at the moment of the fork.
+//! A separate test binary, so that no other test holds a lock during the fork.
 #![cfg(unix)]
 
 use themisdb::{ErrorCode, ThemisClient};

@@ -1,4 +1,4 @@
-//! Changes that belong together, and following them.
+//! Transactions and the change feed.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -36,7 +36,7 @@ pub async fn change_feed(client: &ThemisClient) -> Result<(), BoxError> {
     users.patch("ada", &json!({ "age": 37 })).await?;
     let first = client.changes(None, Some("users")).next().await?;
     println!("{}", first.operation);
-    // After a restart, go on behind the last change that was handled.
+    // After a restart, resume after the last processed change.
     let second = client.changes(Some(&first.token), Some("users")).next().await?;
     println!("{} to {}", second.operation, second.document.unwrap_or_default()["age"]);
     Ok(())

@@ -1,4 +1,4 @@
-//! Documents: one, many, and what happens when two want the same.
+//! Documents: single and batch operations, and concurrent updates.
 
 use std::fmt::Write;
 
@@ -27,10 +27,10 @@ pub async fn write_and_read(client: &ThemisClient) -> Result<()> {
 pub async fn many_at_once(client: &ThemisClient) -> Result<()> {
     let users = client.create_collection("users").await?;
     let documents = [json!({ "_key": "ada" }), json!({ "_key": "" }), json!({ "_key": "bob" })];
-    let answer = users.batch_put(&documents, None).await?;
-    let errors = answer.items.iter().filter_map(|each| each.as_ref().err());
+    let response = users.batch_put(&documents, None).await?;
+    let errors = response.items.iter().filter_map(|each| each.as_ref().err());
     let codes: Vec<&str> = errors.map(|error| error.code_text()).collect();
-    println!("{} written, failed: {}", answer.written, codes.join(", "));
+    println!("{} written, failed: {}", response.written, codes.join(", "));
     let found: Vec<Option<Document>> = users.batch_get(&["ada", "tim"]).await?;
     let state = |at: usize| if found[at].is_some() { "is there" } else { "is missing" };
     println!("ada {}, tim {}", state(0), state(1));
@@ -43,15 +43,15 @@ pub async fn bulk_import(client: &ThemisClient) -> Result<()> {
         let _ = writeln!(lines, "{}", json!({ "n": n }));
         lines
     });
-    let answer = numbers.import_lines(lines, "error").await?;
-    println!("{} created", answer.created);
+    let response = numbers.import_lines(lines, "error").await?;
+    println!("{} created", response.created);
     Ok(())
 }
 
 pub async fn conditional_write(client: &ThemisClient) -> Result<()> {
     let users = client.create_collection("users").await?;
     let read = users.put("ada", &json!({ "age": 36 })).await?;
-    users.patch("ada", &json!({ "age": 37 })).await?; // somebody else is faster
+    users.patch("ada", &json!({ "age": 37 })).await?; // a concurrent update
     match users.patch("ada", &json!({ "age": 40 })).if_match(&read.rev).await {
         Err(error) if error.code() == ErrorCode::PreconditionFailed => println!("changed meanwhile"),
         other => drop(other?),
@@ -62,7 +62,7 @@ pub async fn conditional_write(client: &ThemisClient) -> Result<()> {
 pub async fn idempotent_write(client: &ThemisClient) -> Result<()> {
     let orders = client.create_collection("orders").await?;
     for _ in 0..2 {
-        // Such as a button that was pressed twice.
+        // Simulates a duplicate submission, such as a double click.
         orders.batch_put(&[json!({ "item": "book" })], Some("cart-17")).await?;
     }
     println!("{} order", orders.count().await?);

@@ -35,7 +35,7 @@ async fn main() -> Result<(), BoxError> {
         queries::row_by_row
         queries::groups
         queries::upsert
-        queries::earlier_moment
+        queries::time_travel
         models::graph
         models::vectors
         models::texts

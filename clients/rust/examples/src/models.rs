@@ -1,4 +1,4 @@
-//! Graphs, vectors, texts, time series and places in the same database.
+//! Graphs, vector search, full-text search, time series and geospatial queries.
 
 use serde_json::json;
 use themisdb::{Collection, Result, ThemisClient};

@@ -1,4 +1,4 @@
-//! AQL: values, pages, groups, changes, and the past.
+//! AQL: bind parameters, paging, grouping, modifications and time travel.
 
 use futures_util::TryStreamExt;
 use serde_json::{Value, json};
@@ -59,7 +59,7 @@ pub async fn upsert(client: &ThemisClient) -> Result<()> {
     Ok(())
 }
 
-pub async fn earlier_moment(client: &ThemisClient) -> Result<()> {
+pub async fn time_travel(client: &ThemisClient) -> Result<()> {
     let prices = client.create_collection("prices").await?;
     let before = prices.put("tea", &json!({ "euros": 2 })).await?;
     prices.patch("tea", &json!({ "euros": 3 })).await?;

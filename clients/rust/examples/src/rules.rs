@@ -1,4 +1,4 @@
-//! Rules that hold for every write, and errors that say what is wrong.
+//! Constraints and error handling.
 
 use serde_json::{Value, json};
 use themisdb::{Result, ThemisClient};

@@ -12,7 +12,7 @@ async function findings(told: Verdict, seen: readonly BankDocument[]): Promise<s
   const bank = new Bank();
   bank.receipts[told].push('receipt');
   await bank.auditOnce('bank', async () => ({
-    type: 'answer',
+    type: 'response',
     status: 200,
     code: undefined,
     body: { results: [seen] },
@@ -30,7 +30,7 @@ test('a transfer with an open outcome may be seen wholly or not at all, but neve
   }
 });
 
-test('what the client was told has to be true', async () => {
+test('the outcome reported to the client must be true', async () => {
   expect(await findings('done', [])).toBe('acknowledged transfers are missing: receipt');
   expect(await findings('refused', transfer)).toBe('refused transfers happened: receipt');
 });

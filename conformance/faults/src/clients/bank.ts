@@ -1,8 +1,8 @@
-import type { Violation } from '../faults/kind.ts';
-import { verdictOf, type Answer, type Verdict } from './http-client.ts';
+import type { Violation } from './violation.ts';
+import { verdictOf, type Response, type Verdict } from './http-client.ts';
 import { entityPath, strong, work, type WorkerOptions } from './worker.ts';
 
-/** An account has a balance; a receipt has the other three. */
+/** An account, which has only a balance, or a receipt, which has the other three fields. */
 export interface BankDocument {
   readonly _key: string;
   readonly balance?: number;
@@ -14,11 +14,12 @@ export interface BankDocument {
 const accountCount = 24;
 
 /**
- * Transfers between accounts that begin at 0. Each is a transaction that writes two balances and a receipt, which mostly
- * lie on three shards. So whoever sees a part of one finds a balance that the receipts do not explain.
+ * Transfers money between accounts that start at 0. Each transfer writes two balances and a receipt,
+ * usually on three shards. A reader that sees a partial transfer therefore finds a balance that the
+ * receipts do not explain.
  */
 export class Bank {
-  /** The keys of the receipts, by what their clients were told. */
+  /** The receipt keys, grouped by the outcome that the client observed. */
   readonly receipts: Readonly<Record<Verdict, string[]>> = { done: [], refused: [], unknown: [] };
   readonly violations: Violation[] = [];
   audits = 0;
@@ -33,7 +34,7 @@ export class Bank {
     });
   }
 
-  /** Reads the whole bank with one query, at one node after the other. */
+  /** Reads the whole bank in one query, on each node in turn. */
   audit(options: WorkerOptions): Promise<void> {
     const { http, place } = options;
     return work(options, async () => {
@@ -44,11 +45,11 @@ export class Bank {
     });
   }
 
-  async auditOnce(collection: string, ask: (json: object) => Promise<Answer>): Promise<void> {
+  async auditOnce(collection: string, ask: (json: object) => Promise<Response>): Promise<void> {
     const acknowledged = [...this.receipts.done];
-    const answer = await ask({ query: `RETURN (FOR d IN ${collection} RETURN d)` });
-    if (answer.type !== 'answer' || answer.status !== 200) return;
-    const [documents] = (answer.body as { results: [BankDocument[]] }).results;
+    const response = await ask({ query: `RETURN (FOR d IN ${collection} RETURN d)` });
+    if (response.type !== 'response' || response.status !== 200) return;
+    const [documents] = (response.body as { results: [BankDocument[]] }).results;
     const keys = new Set(documents.map(({ _key }) => _key));
     this.audits++;
     this.#report(
@@ -116,8 +117,8 @@ async function transferOnce(
   return isWhole ? verdictOf(ended) : 'refused';
 }
 
-function balanceIn(answer: Answer): number | undefined {
-  if (answer.type !== 'answer') return undefined;
-  if (answer.code === 'ENTITY_NOT_FOUND') return 0;
-  return answer.status === 200 ? (answer.body as BankDocument).balance : undefined;
+function balanceIn(response: Response): number | undefined {
+  if (response.type !== 'response') return undefined;
+  if (response.code === 'ENTITY_NOT_FOUND') return 0;
+  return response.status === 200 ? (response.body as BankDocument).balance : undefined;
 }

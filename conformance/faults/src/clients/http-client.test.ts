@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { afterEach, expect, test } from 'vitest';
-import { HttpClient, isFinal, verdictOf, type Answer } from './http-client.ts';
+import { HttpClient, isFinal, verdictOf, type Response } from './http-client.ts';
 
 const servers: Server[] = [];
 
@@ -19,7 +19,7 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as { port: number }).port}`;
 }
 
-async function send(url: string, timeoutMs = 30_000): Promise<Answer> {
+async function send(url: string, timeoutMs = 30_000): Promise<Response> {
   const http = new HttpClient({ endpoints: [url], first: 0, timeoutMs });
   try {
     return await http.send('PUT', '/x', { json: {} });
@@ -28,35 +28,35 @@ async function send(url: string, timeoutMs = 30_000): Promise<Answer> {
   }
 }
 
-test('an answer is read whole', async () => {
+test('a response is read completely', async () => {
   const url = await serve((_, response) => {
     response.writeHead(412).end(JSON.stringify({ error: { code: 'PRECONDITION_FAILED' } }));
   });
   expect(await send(url)).toMatchObject({ status: 412, code: 'PRECONDITION_FAILED' });
 });
 
-test('nobody listens: the request was certainly not done', async () => {
+test('a refused connection means that the request had no effect', async () => {
   const url = await serve(() => undefined);
   await once(servers[0]!.close(), 'close');
   expect(await send(url)).toEqual({ type: 'refused' });
 });
 
 test.each<[string, RequestListener, number?]>([
-  ['no answer within the time', () => undefined, 20],
-  ['an answer that does not end within it', (_, response) => void response.write('{'), 20],
+  ['no response within the time', () => undefined, 20],
+  ['a response that does not end within it', (_, response) => void response.write('{'), 20],
   ['a connection broken off', (request) => request.socket.destroy()],
   [
-    'an answer broken off',
+    'a response broken off',
     (request, response) => {
       response.writeHead(200, { 'content-length': 100 });
       response.write('{', () => request.socket.destroy());
     },
   ],
-])('%s: nobody knows', async (_, listener, timeoutMs) => {
+])('%s: the outcome is unknown', async (_, listener, timeoutMs) => {
   expect(await send(await serve(listener), timeoutMs)).toEqual({ type: 'lost' });
 });
 
-test('it stays at a node until told to go on', async () => {
+test('the client stays on one node until it is told to switch', async () => {
   const first = await serve((_, response) => response.writeHead(503).end('{}'));
   const second = await serve((_, response) => response.end('{}'));
   const http = new HttpClient({ endpoints: [first, second], first: 2, timeoutMs: 30_000 });
@@ -81,7 +81,7 @@ test.each([
   [503, 'STORE_FAILED', 'unknown', false],
   [500, 'INTERNAL', 'unknown', false],
 ])('status %i, code %s: %s', (status, code, verdict, isLast) => {
-  const answer: Answer = { type: 'answer', status, code, body: undefined };
-  expect(verdictOf(answer)).toBe(verdict);
-  expect(isFinal(answer)).toBe(isLast);
+  const response: Response = { type: 'response', status, code, body: undefined };
+  expect(verdictOf(response)).toBe(verdict);
+  expect(isFinal(response)).toBe(isLast);
 });

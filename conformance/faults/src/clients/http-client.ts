@@ -1,15 +1,15 @@
 import { Agent, request } from 'node:http';
 
-export type Answer =
+export type Response =
   | {
-      readonly type: 'answer';
+      readonly type: 'response';
       readonly status: number;
       readonly code: string | undefined;
       readonly body: unknown;
     }
-  /** Nobody listens: the request was never sent. */
+  /** The connection was refused, so the request was never sent. */
   | { readonly type: 'refused' }
-  /** No whole answer came: it may or may not have had its effect. */
+  /** No complete response arrived, so the request may or may not have taken effect. */
   | { readonly type: 'lost' };
 
 export interface RequestOptions {
@@ -18,17 +18,17 @@ export interface RequestOptions {
 }
 
 export interface HttpClientOptions {
-  /** Looked at anew for each request: what stands at an index may change. */
+  /** Read on every request, because nodes may be replaced. */
   readonly endpoints: readonly string[];
-  /** Index of the endpoint it begins with. */
+  /** The index of the initial endpoint. */
   readonly first: number;
-  /** Time one attempt may take. */
+  /** The timeout of one attempt. */
   readonly timeoutMs: number;
 }
 
 /**
- * Sends each request once, to one endpoint, and stays there until told otherwise. Tells apart what the
- * history must tell apart; the client library hides just that.
+ * An HTTP client without retries or automatic failover. Histories must distinguish refused from lost
+ * requests, which the SDK hides.
  */
 export class HttpClient {
   readonly #options: HttpClientOptions;
@@ -52,7 +52,7 @@ export class HttpClient {
     this.goTo(this.#at + 1);
   }
 
-  send(method: string, path: string, { headers, json }: RequestOptions = {}): Promise<Answer> {
+  send(method: string, path: string, { headers, json }: RequestOptions = {}): Promise<Response> {
     const type = json === undefined ? {} : { 'content-type': 'application/json' };
     return new Promise((resolve) => {
       const outgoing = request(this.endpoint + path, {
@@ -61,20 +61,20 @@ export class HttpClient {
         headers: { ...type, ...headers },
       });
       const timer = setTimeout(() => outgoing.destroy(), this.#options.timeoutMs);
-      const end = (answer: Answer): void => {
+      const end = (response: Response): void => {
         clearTimeout(timer);
-        resolve(answer);
+        resolve(response);
       };
       outgoing.on('error', (error: NodeJS.ErrnoException) =>
         end({ type: error.code === 'ECONNREFUSED' ? 'refused' : 'lost' }),
       );
-      // A request destroyed by the timer after its answer began reports no error.
+      // A request that the timer destroys after its response has begun emits no error.
       outgoing.on('close', () => end({ type: 'lost' }));
       outgoing.on('response', (message) => {
         const chunks: Buffer[] = [];
         message.on('data', (chunk: Buffer) => chunks.push(chunk));
         message.on('error', () => end({ type: 'lost' }));
-        message.on('end', () => end(readAnswer(message.statusCode!, Buffer.concat(chunks))));
+        message.on('end', () => end(readResponse(message.statusCode!, Buffer.concat(chunks))));
       });
       outgoing.end(json === undefined ? undefined : JSON.stringify(json));
     });
@@ -85,34 +85,37 @@ export class HttpClient {
   }
 }
 
-function readAnswer(status: number, bytes: Buffer): Answer {
+function readResponse(status: number, bytes: Buffer): Response {
   const text = bytes.toString();
   const body: unknown = text === '' ? undefined : JSON.parse(text);
   const code = (body as { error?: { code?: string } } | undefined)?.error?.code;
-  return { type: 'answer', status, code, body };
+  return { type: 'response', status, code, body };
 }
 
-/** Whether a write had its effect: `refused` is certain that it had none. */
+/** Whether a write took effect. `refused` means that it certainly did not. */
 export type Verdict = 'done' | 'refused' | 'unknown';
 
-/** Errors by which a server says that a write was not done, though their status is above 499. */
+/** Error codes with a 5xx status that guarantee the write had no effect. */
 const notDone: ReadonlySet<string> = new Set(['NOT_LEADER', 'NO_LEADER', 'SHUTTING_DOWN']);
-/** Errors below 500 that leave it open. */
+/** Error codes that leave the outcome unknown even with a status below 500. */
 const open: ReadonlySet<string> = new Set(['REQUEST_TIMEOUT', 'UNKNOWN_OUTCOME']);
 
-export function verdictOf(answer: Answer): Verdict {
-  if (answer.type === 'refused') return 'refused';
-  if (answer.type === 'lost') return 'unknown';
-  const { status, code } = answer;
+export function verdictOf(response: Response): Verdict {
+  if (response.type === 'refused') return 'refused';
+  if (response.type === 'lost') return 'unknown';
+  const { status, code } = response;
   if (status < 300) return 'done';
   if (code !== undefined && notDone.has(code)) return 'refused';
   return status < 500 && !open.has(code ?? '') ? 'refused' : 'unknown';
 }
 
-/** An answer that stays the same however often one asks: the server did, or will not do, the request. */
-export function isFinal(answer: Answer): boolean {
-  if (answer.type !== 'answer') return false;
-  const { status, code } = answer;
+/**
+ * Whether a retry would get the same response, because the server has run or permanently rejected the
+ * request.
+ */
+export function isFinal(response: Response): boolean {
+  if (response.type !== 'response') return false;
+  const { status, code } = response;
   if (status < 300) return true;
   return status < 500 && status !== 429 && status !== 409 && !open.has(code ?? '');
 }

@@ -1,5 +1,5 @@
-import { now, type History, type ListStep, type ListTransaction } from '../history.ts';
-import { verdictOf, type Answer, type RequestOptions } from './http-client.ts';
+import { now, type History, type ListStep, type ListTransaction } from './history.ts';
+import { verdictOf, type Response, type RequestOptions } from './http-client.ts';
 import { entityPath, strong, work, type WorkerOptions } from './worker.ts';
 
 const keysPerRound = 4;
@@ -14,7 +14,7 @@ export function useLists(options: WorkerOptions, history: History<ListTransactio
   let count = 0;
   let epoch = 0;
 
-  /** The steps done, and whether all of them were. */
+  /** Returns the completed steps, and whether all steps completed. */
   async function runSteps(
     id: string,
     plan: readonly ListStep[],
@@ -23,8 +23,8 @@ export function useLists(options: WorkerOptions, history: History<ListTransactio
     const steps: ListStep[] = [];
     for (const step of plan) {
       const path = entityPath(place.lists, step.key.split('/')[1]!);
-      const answer = await http.send('GET', path, { headers });
-      const values = listIn(answer);
+      const response = await http.send('GET', path, { headers });
+      const values = listIn(response);
       if (values === undefined) return { steps, isWhole: false };
       if (step.type === 'read') {
         steps.push({ ...step, values });
@@ -65,14 +65,14 @@ export function useLists(options: WorkerOptions, history: History<ListTransactio
   });
 }
 
-function listIn(answer: Answer): readonly string[] | undefined {
-  if (answer.type !== 'answer') return undefined;
-  if (answer.code === 'ENTITY_NOT_FOUND') return [];
-  return answer.status === 200 ? (answer.body as { values: string[] }).values : undefined;
+function listIn(response: Response): readonly string[] | undefined {
+  if (response.type !== 'response') return undefined;
+  if (response.code === 'ENTITY_NOT_FOUND') return [];
+  return response.status === 200 ? (response.body as { values: string[] }).values : undefined;
 }
 
-function outcomeOf(answer: Answer): ListTransaction['outcome'] {
-  const verdict = verdictOf(answer);
+function outcomeOf(response: Response): ListTransaction['outcome'] {
+  const verdict = verdictOf(response);
   if (verdict === 'done') return 'committed';
   return verdict === 'refused' ? 'failed' : 'unknown';
 }

@@ -1,9 +1,9 @@
-import type { Violation } from '../faults/kind.ts';
-import { now } from '../history.ts';
-import { isFinal, verdictOf, type Answer } from './http-client.ts';
+import type { Violation } from './violation.ts';
+import { now } from './history.ts';
+import { isFinal, verdictOf, type Response } from './http-client.ts';
 import { entityPath, sleep, strong, work, type WorkerOptions } from './worker.ts';
 
-/** An insert that was acknowledged, and when the attempt that brought the answer began and ended. */
+/** An acknowledged insert, with the start and end times of the successful attempt. */
 export interface Ack {
   readonly key: string;
   readonly attempted: number;
@@ -13,7 +13,7 @@ export interface Ack {
 export interface ProbeLog {
   readonly name: string;
   readonly acks: Ack[];
-  /** Inserts certainly not done: they must not be found. */
+  /** Inserts that were certainly rejected and must not be found. */
   readonly refused: string[];
   readonly violations: Violation[];
   strongReads: number;
@@ -22,9 +22,8 @@ export interface ProbeLog {
 const retryMs = 20;
 
 /**
- * Inserts documents of fresh keys, one after the other, each again and again under one idempotency
- * key until it is acknowledged: as an application does that needs the write. After each success it
- * moves on; after each failure it tries another node.
+ * Inserts documents with new keys, one at a time. Like a real application, it retries each insert with
+ * an idempotency key until it is acknowledged, switching nodes after each failure.
  */
 export function probe(
   options: WorkerOptions & { readonly padBytes: number },
@@ -42,18 +41,18 @@ export function probe(
     const attempts: string[] = [];
     for (let wasRefused = true; ;) {
       const attempted = now();
-      const answer = await http.send('PUT', entityPath(place.acks, key), {
+      const response = await http.send('PUT', entityPath(place.acks, key), {
         headers,
         json: { value: key, pad },
       });
-      const verdict = verdictOf(answer);
-      // A node that is down has nothing to tell.
-      if (answer.type !== 'refused') attempts.push(describe(http.endpoint, attempted, answer));
+      const verdict = verdictOf(response);
+      // Refused connections only mean that the node is down, so they are not recorded.
+      if (response.type !== 'refused') attempts.push(describe(http.endpoint, attempted, response));
       if (verdict === 'done') {
         log.acks.push({ key, attempted, returned: now() });
         return;
       }
-      if (isFinal(answer) && answer.type === 'answer') {
+      if (isFinal(response) && response.type === 'response') {
         const text = `insert of ${key} under one idempotency key: ${attempts.join('; ')}`;
         log.violations.push({ type: 'other', count: 1, text });
         return;
@@ -70,8 +69,9 @@ export function probe(
 }
 
 /** `127.0.0.1:8001 at 1234: 503 NO_LEADER`. */
-function describe(endpoint: string, attempted: number, answer: Answer): string {
-  const what = answer.type === 'answer' ? `${answer.status} ${detailOf(answer.body)}` : answer.type;
+function describe(endpoint: string, attempted: number, response: Response): string {
+  const what =
+    response.type === 'response' ? `${response.status} ${detailOf(response.body)}` : response.type;
   return `${endpoint.replace('http://', '')} at ${Math.round(attempted)}: ${what}`;
 }
 
@@ -80,7 +80,7 @@ function detailOf(body: unknown): string {
   return `${detail} ${JSON.stringify(error)}`;
 }
 
-/** Reads, at any node, the newest insert another client heard to be done: a strong read must find it. */
+/** Checks that a strong read on any node finds the newest insert acknowledged to another client. */
 export function watch(
   options: WorkerOptions,
   logs: readonly ProbeLog[],
@@ -93,11 +93,13 @@ export function watch(
     if (newest === undefined) return;
     http.goTo(prng.below(1000));
     const called = now();
-    const answer = await http.send('GET', entityPath(place.acks, newest.key), { headers: strong });
-    if (answer.type !== 'answer') return;
-    if (answer.status === 200) mine.strongReads++;
-    if (answer.status === 404) {
-      const text = `stale strong read at ${http.endpoint}: ${newest.key} was acknowledged at ${newest.returned}, read at ${called} and not found (${answer.code})`;
+    const response = await http.send('GET', entityPath(place.acks, newest.key), {
+      headers: strong,
+    });
+    if (response.type !== 'response') return;
+    if (response.status === 200) mine.strongReads++;
+    if (response.status === 404) {
+      const text = `stale strong read at ${http.endpoint}: ${newest.key} was acknowledged at ${newest.returned}, read at ${called} and not found (${response.code})`;
       mine.violations.push({ type: 'stale-read', count: 1, text });
     }
   });

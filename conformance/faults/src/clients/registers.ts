@@ -1,5 +1,5 @@
-import { now, type History, type RegisterOperation } from '../history.ts';
-import { isFinal, verdictOf, type Answer, type RequestOptions } from './http-client.ts';
+import { now, type History, type RegisterOperation } from './history.ts';
+import { isFinal, verdictOf, type Response, type RequestOptions } from './http-client.ts';
 import { entityPath, sleep, strong, work, type WorkerOptions } from './worker.ts';
 
 const keysPerRound = 4;
@@ -15,13 +15,13 @@ interface Seen {
 }
 
 export interface RegisterOptions extends WorkerOptions {
-  /** Sends writes again under an idempotency key while their outcome is open, instead of giving up. */
+  /** Whether to retry writes of unknown outcome with an idempotency key instead of giving up. */
   readonly isPersistent: boolean;
 }
 
 /**
- * Reads, writes and compares-and-sets registers, which are documents. No value is written twice, so
- * that the version a compare-and-set names (If-Match) stands for the value it expects.
+ * Runs reads, writes and compare-and-sets on registers stored as documents. Values are unique, so the
+ * version in a compare-and-set's `If-Match` header identifies the expected value.
  */
 export function useRegisters(
   options: RegisterOptions,
@@ -37,10 +37,10 @@ export function useRegisters(
     const returned = outcome.type === 'unknown' ? Infinity : now();
     const process = `${name}.${epoch}`;
     history.add({ process, key: `${place.round}/${key}`, input, call, returned, outcome });
-    // What it did may still be under way: it goes on as another process.
+    // The operation may still be in flight, so the client continues as a new process.
     if (outcome.type === 'unknown') {
       epoch++;
-      // Each open write multiplies what the checker has to try.
+      // Each pending write multiplies the checker's search space.
       await sleep(afterOpenMs);
     }
     return outcome;
@@ -49,9 +49,11 @@ export function useRegisters(
   async function read(key: string): Promise<Seen | undefined> {
     let seen: Seen | undefined;
     await record(key, { type: 'read' }, async () => {
-      const answer = await http.send('GET', entityPath(place.registers, key), { headers: strong });
-      seen = seenIn(answer);
-      // A read without an answer has no effect either way.
+      const response = await http.send('GET', entityPath(place.registers, key), {
+        headers: strong,
+      });
+      seen = seenIn(response);
+      // A read without a response has no effect either way.
       if (seen === undefined) return { type: 'failed' };
       return { type: 'ok', output: { type: 'read', value: seen.value } };
     });
@@ -63,7 +65,7 @@ export function useRegisters(
     key: string,
     value: string,
     conditions: Record<string, string>,
-  ): Promise<Answer[]> {
+  ): Promise<Response[]> {
     const request: RequestOptions = {
       headers: {
         ...conditions,
@@ -71,13 +73,13 @@ export function useRegisters(
       },
       json: { value },
     };
-    const answers: Answer[] = [];
+    const responses: Response[] = [];
     for (;;) {
-      const answer = await http.send('PUT', entityPath(place.registers, key), request);
-      answers.push(answer);
-      if (isFinal(answer)) return answers;
+      const response = await http.send('PUT', entityPath(place.registers, key), request);
+      responses.push(response);
+      if (isFinal(response)) return responses;
       http.next();
-      if (!options.isPersistent || options.isOver()) return answers;
+      if (!options.isPersistent || options.isOver()) return responses;
       await sleep(retryMs);
     }
   }
@@ -96,12 +98,12 @@ export function useRegisters(
     const condition: Record<string, string> =
       seen.rev === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${seen.rev}"` };
     await record(key, { type: 'cas', expected: seen.value, value }, async () => {
-      const answers = await put(key, value, condition);
-      const last = answers.at(-1)!;
-      const verdict = verdictOfAll(answers);
+      const responses = await put(key, value, condition);
+      const last = responses.at(-1)!;
+      const verdict = verdictOfAll(responses);
       if (verdict === 'done') return { type: 'ok', output: { type: 'cas', swapped: true } };
       if (verdict === 'unknown') return { type: 'unknown' };
-      if (last.type === 'answer' && last.status === 412) {
+      if (last.type === 'response' && last.status === 412) {
         return { type: 'ok', output: { type: 'cas', swapped: false } };
       }
       return { type: 'failed' };
@@ -118,20 +120,20 @@ export function useRegisters(
   });
 }
 
-function seenIn(answer: Answer): Seen | undefined {
-  if (answer.type !== 'answer') return undefined;
-  if (answer.code === 'ENTITY_NOT_FOUND') return { value: null, rev: undefined };
-  if (answer.status !== 200) return undefined;
-  const { value, _rev: rev } = answer.body as { value: string; _rev: string };
+function seenIn(response: Response): Seen | undefined {
+  if (response.type !== 'response') return undefined;
+  if (response.code === 'ENTITY_NOT_FOUND') return { value: null, rev: undefined };
+  if (response.status !== 200) return undefined;
+  const { value, _rev: rev } = response.body as { value: string; _rev: string };
   return { value, rev };
 }
 
 /**
- * The final answer counts for all attempts under one idempotency key: the server ran the request
- * once, or refused it for good. Without one, a single open attempt leaves all open.
+ * Combines the attempts made with one idempotency key. A final response decides the outcome of all of
+ * them. Without one, any attempt of unknown outcome makes the whole outcome unknown.
  */
-function verdictOfAll(answers: readonly Answer[]): 'done' | 'refused' | 'unknown' {
-  const last = answers.at(-1)!;
+function verdictOfAll(responses: readonly Response[]): 'done' | 'refused' | 'unknown' {
+  const last = responses.at(-1)!;
   if (isFinal(last)) return verdictOf(last);
-  return answers.every((answer) => verdictOf(answer) === 'refused') ? 'refused' : 'unknown';
+  return responses.every((response) => verdictOf(response) === 'refused') ? 'refused' : 'unknown';
 }

@@ -1,8 +1,8 @@
 import type { Prng } from '@themisdb/base';
 import type { HttpClient } from './http-client.ts';
 
-/** Where the clients of one round work: collections of its own, so that histories stay short. */
-export interface Place {
+/** The collections of one round. Each round has its own, to keep histories short. */
+export interface RoundCollections {
   readonly round: number;
   readonly acks: string;
   readonly registers: string;
@@ -10,7 +10,7 @@ export interface Place {
   readonly bank: string;
 }
 
-export function placeOf(round: number): Place {
+export function placeOf(round: number): RoundCollections {
   return {
     round,
     acks: `acks_${round}`,
@@ -22,10 +22,10 @@ export function placeOf(round: number): Place {
 
 export interface WorkerOptions {
   readonly name: string;
-  readonly place: Place;
+  readonly place: RoundCollections;
   readonly http: HttpClient;
   readonly prng: Prng;
-  /** Rest between two operations. */
+  /** The pause between two operations. */
   readonly pauseMs: number;
   readonly isOver: () => boolean;
 }

@@ -8,22 +8,22 @@ export interface ClusterOptions {
   readonly folder: string;
   readonly nodes: number;
   readonly shards: number;
-  /** For the process of one node. */
+  /** Returns the environment variables for a node's process. */
   readonly variablesOf?: (node: number) => Readonly<Record<string, string>>;
-  /** Starts nodes again whose replica has stopped, as whatever runs a server does. */
+  /** Whether to restart nodes whose replica has failed, as a process supervisor would. */
   readonly isSupervised?: boolean;
 }
 
-/** The exit code of a node whose replica has stopped: started again, it may mend itself. */
+/** The exit code of a node whose replica has failed. It may repair itself after a restart. */
 const failedReplicaExitCode = 74;
 const superviseMs = 200;
 
 /**
- * Server processes on loopback with a network between them that can be cut. Nodes count from 0; another
- * process may take the place of a node, and is that node from then on.
+ * Server processes on loopback, connected by a network that can be partitioned. Nodes are indexed from
+ * 0, and a replacement takes over the index of the node it replaces.
  */
 export class ClusterUnderTest {
-  /** The same list all along, for clients that hold it. */
+  /** Updated in place, because clients keep a reference to it. */
   readonly urls: string[];
   readonly network: Network;
   readonly #servers: ServerCluster;
@@ -63,7 +63,7 @@ export class ClusterUnderTest {
     await this.untilHealthy(180_000);
   }
 
-  /** Every node ready, and one of them leading. */
+  /** Waits until every node is ready and there is a leader. */
   async untilHealthy(timeoutMs = 60_000): Promise<void> {
     await Promise.all(this.nodes.map((node) => this.#untilReady(node, timeoutMs)));
     const end = performance.now() + timeoutMs;
@@ -73,19 +73,22 @@ export class ClusterUnderTest {
     }
   }
 
-  /** It does not run, and will not unless somebody does something. */
+  /** Whether the process has exited and will not be restarted automatically. */
   isDown(node: ServerProcess): boolean {
     return !node.isRunning && !this.#isToBeStarted(node);
   }
 
-  /** The node that says it leads; for a shard other than the first, the one that is said to. */
+  /**
+   * Returns the leader's index: self-reported for shard 1, and as known to a running node for other
+   * shards.
+   */
   leader(shard = 1): Promise<number | undefined> {
     return shard === 1 ? findLeader(this.nodes) : findShardLeader(this.nodes, shard);
   }
 
   /**
-   * A new server, with a new number and an empty folder, takes the place of one that does not run and
-   * will not again: the steps of docs/how-to/replace-a-node.md, while the others serve.
+   * Replaces a permanently failed node with a new, empty one while the others keep serving, following
+   * docs/how-to/replace-a-node.md.
    */
   async replace(node: number): Promise<Replacement> {
     const id = this.#servers.idOf(node);
@@ -119,7 +122,7 @@ export class ClusterUnderTest {
     await this.network.close();
   }
 
-  /** At once, for when something went wrong. */
+  /** Shuts everything down immediately after an error. */
   async abandon(): Promise<void> {
     clearInterval(this.#supervisor);
     await Promise.all(this.nodes.map((node) => node.kill()));

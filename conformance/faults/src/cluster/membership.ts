@@ -1,7 +1,7 @@
-import { HttpClient, type Answer } from '../clients/http-client.ts';
+import { HttpClient, type Response } from '../clients/http-client.ts';
 import { sleep } from '../clients/worker.ts';
 
-/** A node that does not come back, and the one that comes instead, by their numbers. */
+/** The ids of a failed node and its replacement. */
 export interface Replacement {
   readonly id: number;
   readonly by: number;
@@ -16,8 +16,8 @@ const changeTimeoutMs = 60_000;
 const pauseMs = 100;
 
 /**
- * Tells the cluster, as an operator would: again as long as it is refused, since the new node may not be
- * connected yet. Where it stays open whether it was done, the topology tells.
+ * Requests a replacement as an operator would. It retries while the request is refused, because the new
+ * node may not be connected yet, and resolves an unknown outcome by reading the topology.
  */
 export async function replaceMember(urls: readonly string[], change: Replacement): Promise<void> {
   const http = new HttpClient({ endpoints: urls, first: 0, timeoutMs: changeTimeoutMs });
@@ -25,9 +25,9 @@ export async function replaceMember(urls: readonly string[], change: Replacement
   const json = { type: 'replace', ...change };
   try {
     for (;;) {
-      const answer = await http.send('POST', '/api/admin/members', { json });
-      if (isReplaced(membersIn(answer) ?? (await membersOf(http)), change)) return;
-      if (performance.now() > end) throw new Error(textOf(change, answer));
+      const response = await http.send('POST', '/api/admin/members', { json });
+      if (isReplaced(membersIn(response) ?? (await membersOf(http)), change)) return;
+      if (performance.now() > end) throw new Error(textOf(change, response));
       http.next();
       await sleep(pauseMs);
     }
@@ -41,22 +41,22 @@ function isReplaced(members: readonly Member[], { id, by }: Replacement): boolea
   return comes?.is_voter === true && members.every((member) => member.id !== id);
 }
 
-function membersIn(answer: Answer): readonly Member[] | undefined {
-  if (answer.type !== 'answer' || answer.status !== 200) return undefined;
-  return (answer.body as { members: Member[] }).members;
+function membersIn(response: Response): readonly Member[] | undefined {
+  if (response.type !== 'response' || response.status !== 200) return undefined;
+  return (response.body as { members: Member[] }).members;
 }
 
-/** As the leader knows them; none when nobody does. */
+/** Returns the members as known to the leader, or none if there is no leader. */
 async function membersOf(http: HttpClient): Promise<readonly Member[]> {
-  const answer = await http.send('GET', '/api/admin/topology');
-  if (answer.type !== 'answer' || answer.status !== 200) return [];
-  const { leader, nodes } = answer.body as {
+  const response = await http.send('GET', '/api/admin/topology');
+  if (response.type !== 'response' || response.status !== 200) return [];
+  const { leader, nodes } = response.body as {
     leader: number | null;
     nodes: { id: number; members?: Member[] }[];
   };
   return nodes.find(({ id }) => id === leader)?.members ?? [];
 }
 
-function textOf({ id, by }: Replacement, answer: Answer): string {
-  return `node ${by} did not take the place of node ${id}: ${JSON.stringify(answer)}`;
+function textOf({ id, by }: Replacement, response: Response): string {
+  return `node ${by} did not take the place of node ${id}: ${JSON.stringify(response)}`;
 }

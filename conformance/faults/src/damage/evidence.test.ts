@@ -14,7 +14,7 @@ function cut(offset: number, tornBytes: number): string {
   return JSON.stringify({ ...fields, level: 'warn', message });
 }
 
-test('a refusal counts as one with its place when it names the file, and no offset behind the flip', () => {
+test('a refusal locates the flip if it names the file and no later offset', () => {
   expect(findEvidence(refused('segment-0000000001.wal', 21984), wal)).toBe('refused');
   expect(findEvidence(refused('segment-0000000002.wal', 21984), wal)).toBeUndefined();
   expect(findEvidence(refused('segment-0000000001.wal', 22576), wal)).toBeUndefined();
@@ -38,7 +38,7 @@ test('a checksum counts for the table that is named', () => {
   expect(findEvidence('compacted /data/state/000009.sst', sst)).toBeUndefined();
 });
 
-test('that a state is fetched anew is read in what the server says', () => {
+test('a rebuild is recognized in the server log', () => {
   expect(
     saysItRebuilds('{"message":"the engine is damaged; its state is fetched from a peer"}'),
   ).toBe(true);

@@ -1,18 +1,21 @@
 import { basename } from 'node:path';
 import type { Flip } from './flip.ts';
 
-/** How the server came to know of a flip. */
+/** How the server detected a bit flip. */
 export type Evidence =
-  /** It did not start, and named the file and an offset at or before the flip. */
+  /** It refused to start, and named the file and an offset at or before the flip. */
   | 'refused'
-  /** It did not start, and said nothing that fits: to be told by who tried to start it. */
+  /** It refused to start without naming the location. Set by the code that tried to start it. */
   | 'refused-unnamed'
-  /** Cut off the end of the log, as it does with what a crash left incomplete. */
+  /** It truncated the damaged end of the WAL as a torn tail. */
   | 'cut'
-  /** A checksum of that file did not match, at the start or when it was read. */
+  /** It reported a checksum mismatch in that file, at startup or on a read. */
   | 'checksum';
 
-/** What the log of a process, from the flip on, tells of just this flip; undefined when it does not. */
+/**
+ * Searches a server's log, from the time of the flip, for evidence that it detected this particular
+ * flip.
+ */
 export function findEvidence(
   log: string,
   flip: Pick<Flip, 'path' | 'offset'>,
@@ -20,13 +23,16 @@ export function findEvidence(
   for (const line of log.split('\n')) {
     const found = evidenceIn(line, flip);
     if (found !== undefined) return found;
-    // What follows is told of other files, of the same names.
+    // After a rebuild, log lines refer to new files with the same names.
     if (saysItRebuilds(line)) return undefined;
   }
   return undefined;
 }
 
-/** Whether it said that it throws its state away and fetches it, or will at the next start. */
+/**
+ * Whether the log says that the server discards its state and fetches it from a peer, now or at the next
+ * start.
+ */
 export function saysItRebuilds(log: string): boolean {
   return log.includes('its state is fetched from a peer') || log.includes('"willRebuild":true');
 }
@@ -50,7 +56,10 @@ function evidenceIn(
   return isDamage && namesBlock(line, name, offset) ? 'checksum' : undefined;
 }
 
-/** RocksDB names the table, and mostly the block in it; a checksum of five bytes stands behind each. */
+/**
+ * RocksDB's errors name the table file and usually the block. Each block is followed by a five-byte
+ * trailer with its checksum.
+ */
 function namesBlock(line: string, name: string, offset: number): boolean {
   const at = line.indexOf(`/state/${name}`);
   if (at < 0) return false;

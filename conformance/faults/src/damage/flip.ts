@@ -2,16 +2,19 @@ import { closeSync, existsSync, openSync, readFileSync, readdirSync, writeSync }
 import { join } from 'node:path';
 import type { Prng } from '@themisdb/base';
 
-/** A bit of a file that turned over. */
+/** A flipped bit in a file. */
 export interface Flip {
   readonly path: string;
   readonly offset: number;
   readonly bit: number;
-  /** What the byte holds since. */
+  /** The value of the byte after the flip. */
   readonly damaged: number;
 }
 
-/** Any bit of the used part of a random file, not turned yet; undefined when there is no such file. */
+/**
+ * Picks a random bit in the used part of a random file, without flipping it. Undefined if there is no
+ * such file.
+ */
 export function chooseBit(prng: Prng, folder: string, ending: string): Flip | undefined {
   const names = readdirSync(folder).filter((name) => name.endsWith(ending));
   if (names.length === 0) return undefined;
@@ -24,17 +27,17 @@ export function chooseBit(prng: Prng, folder: string, ending: string): Flip | un
   return { path, offset, bit, damaged: bytes[offset]! ^ (1 << bit) };
 }
 
-export function turnOver({ path, offset, damaged }: Flip): void {
+export function applyFlip({ path, offset, damaged }: Flip): void {
   write(path, offset, damaged);
 }
 
-/** Unless the file was merged into others meanwhile, or the byte written anew. */
-export function turnBack(flip: Flip): void {
+/** Restores the bit, unless the file was compacted away or the byte overwritten. */
+export function revertFlip(flip: Flip): void {
   const { path, offset, bit, damaged } = flip;
-  if (isStillThere(flip)) write(path, offset, damaged ^ (1 << bit));
+  if (isFlipPresent(flip)) write(path, offset, damaged ^ (1 << bit));
 }
 
-export function isStillThere({ path, offset, damaged }: Flip): boolean {
+export function isFlipPresent({ path, offset, damaged }: Flip): boolean {
   return existsSync(path) && readFileSync(path)[offset] === damaged;
 }
 

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { Prng, utf8Encode } from '@themisdb/base';
 import { openRocksDB } from '@themisdb/kv-rocksdb';
 import { afterAll, expect, test } from 'vitest';
-import { chooseBit, isStillThere, turnBack, turnOver, type Flip } from './flip.ts';
+import { chooseBit, isFlipPresent, revertFlip, applyFlip, type Flip } from './flip.ts';
 import { DamageLedger } from './ledger.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-damage-'));
@@ -23,7 +23,7 @@ function flipIn(name: string): Flip {
   const path = join(folder, name);
   writeFileSync(path, Uint8Array.of(1, 2, 3));
   const flip = { path, offset: 1, bit: 0, damaged: 3 };
-  turnOver(flip);
+  applyFlip(flip);
   return flip;
 }
 
@@ -31,7 +31,7 @@ function say(line: string): void {
   appendFileSync(logPath, `${line}\n`);
 }
 
-test('nothing damaged, nothing told', () => {
+test('there is no summary without damage', () => {
   expect(new DamageLedger().summary({ isWell: true })).toBeUndefined();
 });
 
@@ -44,7 +44,7 @@ test('flips are counted by what the logs say of them, from the flip on', () => {
   a!.repair = 'replaced';
   rmSync(join(folder, 'd.wal'));
   expect(ledger.summary({ isWell: true })).toBe(
-    'damage: 4 bits turned over, 1 detected (1 refused at the start with file and offset), 1 repaired (1 by a new node that took the place), 1 in files that were removed before anybody read them, 2 in bytes nobody needs',
+    'damage: 4 bits flipped, 1 detected (1 refused at the start with file and offset), 1 repaired (1 by a new node that took the place), 1 in files that were removed before they were read, 2 in unused bytes',
   );
   expect(ledger.summary({ isWell: false })).toContain(
     '3 not noticed by any server; see the violations',
@@ -63,11 +63,11 @@ test('a table that was found damaged is mended once the state was fetched', () =
   rmSync(join(folder, 'state.damaged'));
   ledger.look();
   expect(ledger.summary({ isWell: true })).toBe(
-    'damage: 1 bit turned over, 1 detected (1 found by a checksum), 1 repaired (1 by the state of a peer)',
+    'damage: 1 bit flipped, 1 detected (1 found by a checksum), 1 repaired (1 by the state of a peer)',
   );
 });
 
-test('a flip in a record that nobody read is found by the scan at the end', async () => {
+test('the final scan finds a flip in an unread record', async () => {
   const path = join(folder, 'node9', 'data', 'state');
   const engine = await openRocksDB({ path });
   const prng = new Prng(1);
@@ -84,12 +84,12 @@ test('a flip in a record that nobody read is found by the scan at the end', asyn
   for (const offset of [10_000, 100_000]) {
     const byte = readFileSync(join(path, name))[offset]!;
     const flip = { path: join(path, name), offset, bit: 3, damaged: byte ^ 8 };
-    turnOver(flip);
+    applyFlip(flip);
     ledger.add(flip, logPath);
   }
   await ledger.scan();
   expect(ledger.summary({ isWell: true })).toBe(
-    'damage: 2 bits turned over, 0 detected, 0 repaired, 2 in records nobody read (a scan of all files finds them)',
+    'damage: 2 bits flipped, 0 detected, 0 repaired, 2 in unread records (a scan of all files finds them)',
   );
 });
 
@@ -103,7 +103,7 @@ test('a flip is latent where it stands until it is noticed, or its file is gone'
   expect(ledger.isLatentAt(logPath)).toBe(false);
 });
 
-test('what was found and not mended is told, and what the run itself turned back is no repair', () => {
+test('unrepaired flips are reported, and a restored bit does not count as a repair', () => {
   const ledger = new DamageLedger();
   const one = ledger.add(flipIn('e.wal'), logPath);
   const two = ledger.add(flipIn('f.wal'), logPath);
@@ -111,7 +111,7 @@ test('what was found and not mended is told, and what the run itself turned back
   two.evidence = 'refused-unnamed';
   two.repair = 'turned-back';
   expect(ledger.summary({ isWell: true })).toBe(
-    'damage: 2 bits turned over, 2 detected (1 refused at the start with file and offset, 1 refused at the start without the place), 0 repaired, 1 turned back by the run, 1 NOT REPAIRED',
+    'damage: 2 bits flipped, 2 detected (1 refused at the start with file and offset, 1 refused at the start without the place), 0 repaired, 1 turned back by the run, 1 NOT REPAIRED',
   );
 });
 
@@ -123,9 +123,9 @@ test('a bit is chosen in the used part of a file, and can be turned back', () =>
   for (let seed = 1; seed <= 20; seed++) {
     const flip = chooseBit(new Prng(seed), data, '.wal')!;
     expect(flip.offset).toBeLessThan(3);
-    turnOver(flip);
-    expect(isStillThere(flip)).toBe(true);
-    turnBack(flip);
-    expect(isStillThere(flip)).toBe(false);
+    applyFlip(flip);
+    expect(isFlipPresent(flip)).toBe(true);
+    revertFlip(flip);
+    expect(isFlipPresent(flip)).toBe(false);
   }
 });

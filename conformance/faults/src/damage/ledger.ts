@@ -1,21 +1,21 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { findEvidence, saysItRebuilds, type Evidence } from './evidence.ts';
-import { isStillThere, turnBack, type Flip } from './flip.ts';
+import { isFlipPresent, revertFlip, type Flip } from './flip.ts';
 import { scanState } from './whole-state.ts';
 
-/** How a node became whole again. */
+/** How a damaged node was repaired. */
 export type Repair =
-  /** Another node, with a new number and an empty folder, took its place. */
+  /** It was replaced by a new, empty node. */
   | 'replaced'
-  /** It threw its state away and fetched another from a peer. */
+  /** It discarded its state and fetched a snapshot from a peer. */
   | 'fetched'
-  /** It was sent again what it had cut off. */
+  /** The leader resent the entries that it had truncated. */
   | 'sent-again'
-  /** By the run, that turned the bit back: there was no other copy to repair from. */
+  /** The harness restored the bit, because there was no other copy to repair from. */
   | 'turned-back';
 
-/** One flip and what came of it. */
+/** One bit flip and its outcome. */
 export interface Damage {
   readonly flip: Flip;
   /** The log file of the process, and its length when the bit flipped. */
@@ -23,11 +23,11 @@ export interface Damage {
   readonly logFrom: number;
   evidence: Evidence | undefined;
   repair: Repair | undefined;
-  /** No server has noticed it, since none read the record: one that does would be told. */
+  /** The flip is detectable, but no server has read the affected record. */
   isDormant: boolean;
 }
 
-/** All flips of a run. What is counted was read in the logs of the servers, or done to them. */
+/** Tracks all bit flips of a run, using the servers' logs and the harness's own repairs. */
 export class DamageLedger {
   readonly #all: Damage[] = [];
 
@@ -45,16 +45,16 @@ export class DamageLedger {
     return damage;
   }
 
-  /** Whether a flip that nobody noticed still stands in a file of the server that writes that log. */
+  /** Whether the server with this log file still has an undetected flip. */
   isLatentAt(logPath: string): boolean {
     return this.#unnoticed().some((damage) => {
-      return damage.logPath === logPath && isStillThere(damage.flip);
+      return damage.logPath === logPath && isFlipPresent(damage.flip);
     });
   }
 
   /**
-   * When all nodes are ready: what was noticed since, and whether the node got over it by itself. A flip
-   * may be found by a read long after, or by another start.
+   * Records which flips have since been detected and repaired automatically. Call it when all nodes are
+   * ready. A flip may be detected much later, by a read or a restart.
    */
   look(): void {
     for (const damage of this.#all) {
@@ -65,8 +65,8 @@ export class DamageLedger {
   }
 
   /**
-   * Once the servers have stopped: which of the flips that none noticed lie in records that none read. Each
-   * one found is turned back, so that those behind it are found as well.
+   * After the servers have stopped, finds the undetected flips that lie in unread records. Each one
+   * found is restored, so that the scan can reach the next.
    */
   async scan(): Promise<void> {
     for (const folder of new Set(this.#unnoticed().map(({ flip }) => dirname(flip.path)))) {
@@ -74,7 +74,10 @@ export class DamageLedger {
     }
   }
 
-  /** One line; undefined when nothing was damaged. `isWell` says that no check found anything wrong. */
+  /**
+   * Returns a one-line summary, or undefined if nothing was damaged. `isWell` means that all checks
+   * passed.
+   */
   summary({ isWell }: { readonly isWell: boolean }): string | undefined {
     if (this.#all.length === 0) return undefined;
     const detected = this.#all.filter(({ evidence }) => evidence !== undefined);
@@ -82,7 +85,7 @@ export class DamageLedger {
       ({ repair }) => repair !== undefined && repair !== 'turned-back',
     );
     return [
-      `damage: ${this.#all.length} ${this.#all.length === 1 ? 'bit' : 'bits'} turned over`,
+      `damage: ${this.#all.length} ${this.#all.length === 1 ? 'bit' : 'bits'} flipped`,
       counted(
         `${detected.length} detected`,
         evidenceWords,
@@ -110,17 +113,17 @@ export class DamageLedger {
       );
       if (found === undefined) return;
       found.isDormant = true;
-      turnBack(found.flip);
+      revertFlip(found.flip);
     }
   }
 }
 
-/** What the process has written since the bit turned over, in all its lives. */
+/** Returns the server's log since the flip, across restarts. */
 export function logOf({ logPath, logFrom }: Pick<Damage, 'logPath' | 'logFrom'>): string {
   return readFileSync(logPath).subarray(logFrom).toString();
 }
 
-/** A damaged state is marked as such until another one is there. */
+/** A damaged state stays marked until a fetched one replaces it. */
 function isStateFetched(damage: Damage): boolean {
   const mark = join(dirname(dirname(damage.flip.path)), 'state.damaged');
   return saysItRebuilds(logOf(damage)) && !existsSync(mark);
@@ -166,13 +169,11 @@ function unnoticed(rest: readonly Damage[], isWell: boolean): string[] {
   if (rest.length === 0) return [];
   if (!isWell) return [`${rest.length} not noticed by any server; see the violations`];
   const dormant = rest.filter(({ isDormant }) => isDormant).length;
-  const gone = rest.filter(({ flip, isDormant }) => !isDormant && !isStillThere(flip)).length;
+  const gone = rest.filter(({ flip, isDormant }) => !isDormant && !isFlipPresent(flip)).length;
   const unneeded = rest.length - dormant - gone;
   return [
-    ...(dormant === 0
-      ? []
-      : [`${dormant} in records nobody read (a scan of all files finds them)`]),
-    ...(gone === 0 ? [] : [`${gone} in files that were removed before anybody read them`]),
-    ...(unneeded === 0 ? [] : [`${unneeded} in bytes nobody needs`]),
+    ...(dormant === 0 ? [] : [`${dormant} in unread records (a scan of all files finds them)`]),
+    ...(gone === 0 ? [] : [`${gone} in files that were removed before they were read`]),
+    ...(unneeded === 0 ? [] : [`${unneeded} in unused bytes`]),
   ];
 }

@@ -1,7 +1,7 @@
 import { isThemisError } from '@themisdb/base';
 import { openRocksDB } from '@themisdb/kv-rocksdb';
 
-/** Reads every record in the state of a server that does not run. What is damaged; undefined when nothing is. */
+/** Reads every record of a stopped server. Returns a description of any damage found. */
 export async function scanState(folder: string): Promise<string | undefined> {
   try {
     const engine = await openRocksDB({ path: folder, cacheBytes: 0 });

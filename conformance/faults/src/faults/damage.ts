@@ -1,23 +1,22 @@
 import { basename, join, resolve } from 'node:path';
 import { sleep } from '../clients/worker.ts';
 import { findEvidence } from '../damage/evidence.ts';
-import { chooseBit, turnBack, turnOver } from '../damage/flip.ts';
+import { chooseBit, revertFlip, applyFlip } from '../damage/flip.ts';
 import { logOf, type Damage } from '../damage/ledger.ts';
-import type { FaultKind, Scene } from './kind.ts';
+import type { FaultKind, FaultContext } from './kind.ts';
 import { randomNode, restart } from './processes.ts';
 
 /**
- * A bit that turned over while a node was down. The node may refuse to start, then another one takes
- * its place; or mend itself from its peers. The one thing it must not do is answer wrongly, which the
- * check after each round would see. Only where no majority is left to repair from, the bit is turned
- * back, so that the run goes on.
+ * Bit flips while a node is down. The node may refuse to start, in which case it is replaced, or repair
+ * itself from its peers. It must never return wrong data, which the check after each round would detect.
+ * The bit is restored only if no majority is left to repair from.
  */
 export const damageFaults: readonly FaultKind[] = [
   flip('flip-log', 'in a segment of the log', 'SIGKILL', 'log', '.wal'),
   flip('flip-sst', 'in a table of the state', 'SIGTERM', 'state', '.sst'),
 ];
 
-const damages = new WeakMap<Scene, Damage>();
+const damages = new WeakMap<FaultContext, Damage>();
 const nodesToReplaceOne = 3;
 const lookMs = 60_000;
 
@@ -30,7 +29,7 @@ function flip(
 ): FaultKind {
   return {
     name,
-    summary: `a bit ${where} of a random node turns over while it is down`,
+    summary: `a bit ${where} of a random node flips while it is down`,
     holdMs: 1000,
     isSupervised: true,
     strike: async (scene) => {
@@ -43,7 +42,7 @@ function flip(
       if (found === undefined) scene.note(`there is no file *${ending} yet`);
       else {
         damages.set(scene, scene.damage.add(found, node.logPath));
-        turnOver(found);
+        applyFlip(found);
       }
       node.start();
     },
@@ -54,30 +53,30 @@ function flip(
       const isWell = await readAll(scene, victim!);
       damage.evidence = findEvidence(logOf(damage), damage.flip);
       const { path, offset } = damage.flip;
-      const noticed = wordsOf(damage) ?? 'not noticed; whether it mattered, the checks tell';
-      scene.note(`bit turned in ${placeOf(path)} at ${offset}: ${noticed}`);
+      const noticed = logLineOf(damage) ?? 'not detected; the checks will show whether it mattered';
+      scene.note(`bit flipped in ${placeOf(path)} at ${offset}: ${noticed}`);
       if (!isWell) await repair(scene, victim!, damage);
     },
   };
 }
 
 /**
- * A random node, but one in which a flip waits to be noticed stays the victim: with damage in every
- * copy there would be none to repair from.
+ * Picks a random node, unless one still has an undetected flip. Damaging every copy would leave none to
+ * repair from.
  */
-function chooseVictim(scene: Scene): number {
+function chooseVictim(scene: FaultContext): number {
   const { cluster, damage } = scene;
   const latent = cluster.nodes.findIndex(({ logPath }) => damage.isLatentAt(logPath));
   return latent < 0 ? randomNode(scene) : latent;
 }
 
-async function repair(scene: Scene, victim: number, damage: Damage): Promise<void> {
+async function repair(scene: FaultContext, victim: number, damage: Damage): Promise<void> {
   const { cluster } = scene;
   const node = cluster.nodes[victim]!;
   if (cluster.isDown(node)) damage.evidence ??= 'refused-unnamed';
   if (cluster.nodes.length < nodesToReplaceOne) {
     await node.kill();
-    turnBack(damage.flip);
+    revertFlip(damage.flip);
     damage.repair = 'turned-back';
     return restart(scene);
   }
@@ -94,14 +93,17 @@ function placeOf(path: string): string {
   return `${basename(resolve(path, '../../..'))}/${basename(path)}`;
 }
 
-/** The line of the server that tells of it. */
-function wordsOf(damage: Damage): string | undefined {
+/** Returns the server's log line about the damage. */
+function logLineOf(damage: Damage): string | undefined {
   const lines = logOf(damage).split('\n');
   return lines.find((line) => findEvidence(line, damage.flip) !== undefined)?.slice(0, 300);
 }
 
-/** Reads all documents at the node, once it is ready. False when it is down, or does not get so far. */
-async function readAll({ cluster }: Scene, victim: number): Promise<boolean> {
+/**
+ * Reads all documents on the node once it is ready. Returns false if it is down or does not get that
+ * far.
+ */
+async function readAll({ cluster }: FaultContext, victim: number): Promise<boolean> {
   const node = cluster.nodes[victim]!;
   const end = performance.now() + lookMs;
   while (!cluster.isDown(node) && performance.now() < end) {
@@ -110,7 +112,7 @@ async function readAll({ cluster }: Scene, victim: number): Promise<boolean> {
       for (const name of await collectionsAt(node.url)) await scanAt(node.url, name);
       return true;
     } catch {
-      // It may find the damage now, end, and mend itself at the next start.
+      // The node may detect the damage now, exit, and repair itself at the next start.
       await sleep(100);
     }
   }
@@ -118,12 +120,12 @@ async function readAll({ cluster }: Scene, victim: number): Promise<boolean> {
 }
 
 async function scanAt(url: string, collection: string): Promise<void> {
-  const answer = await fetch(`${url}/query/aql`, {
+  const response = await fetch(`${url}/query/aql`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ query: wholeScan(collection) }),
   });
-  if (!answer.ok) throw new Error(await answer.text());
+  if (!response.ok) throw new Error(await response.text());
 }
 
 /** A count alone would not read the documents. */
@@ -132,7 +134,7 @@ function wholeScan(collection: string): string {
 }
 
 async function collectionsAt(url: string): Promise<string[]> {
-  const answer = await fetch(`${url}/collections`);
-  const { collections } = (await answer.json()) as { collections: { name: string }[] };
+  const response = await fetch(`${url}/collections`);
+  const { collections } = (await response.json()) as { collections: { name: string }[] };
   return collections.map(({ name }) => name);
 }

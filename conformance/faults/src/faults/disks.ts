@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../clients/worker.ts';
-import { reasonNoCompiler } from '../native.ts';
+import { reasonNoCompiler } from './native.ts';
 import { cutPower, mountPath, prepareImages, reasonNoImages, remountImage } from './images.ts';
-import type { FaultKind, Scene } from './kind.ts';
+import type { FaultKind, FaultContext } from './kind.ts';
 import { kill, randomNode, restart } from './processes.ts';
 import { EIO, ENOSPC, LIE, prepareShim, setShim, type ShimState } from './shim.ts';
 
@@ -25,7 +25,7 @@ export const diskFaults: readonly FaultKind[] = [
     name: 'disk-full',
     summary: 'the file system of a random node is full for 3 s',
     holdMs: 3000,
-    // What is allocated ahead lasts for a while.
+    // Large documents use up the preallocated space sooner.
     padBytes: 20_000,
     reasonToSkip: reasonNoImages,
     prepare: (folder, nodes) => prepareImages(folder, nodes, imageMiB),
@@ -81,7 +81,7 @@ function failing(name: string, summary: string, state: ShimState): FaultKind {
     },
     heal: async (scene) => {
       noteStopped(scene);
-      // What the system still holds of a file whose sync failed is uncertain: only a restart tells.
+      // After a failed sync the cached contents of a file are unreliable, so the node must restart.
       for (const node of scene.cluster.nodes.keys()) {
         if (scene.victims.has(node)) await kill(scene, [node]);
         setShim(scene.folder, node, {});
@@ -94,7 +94,7 @@ function failing(name: string, summary: string, state: ShimState): FaultKind {
 function powerCut(
   name: string,
   summary: string,
-  choose: (scene: Scene) => Iterable<number>,
+  choose: (scene: FaultContext) => Iterable<number>,
 ): FaultKind {
   return {
     name,
@@ -113,14 +113,14 @@ function powerCut(
   };
 }
 
-function cutPowerOf(scene: Scene, nodes: Iterable<number>): void {
+function cutPowerOf(scene: FaultContext, nodes: Iterable<number>): void {
   for (const node of nodes) scene.victims.add(node);
   cutPower(scene.folder, scene.victims);
   for (const node of scene.victims) scene.cluster.nodes[node]!.signal('SIGKILL');
 }
 
-/** A file that takes all the space there is. */
-function fill(scene: Scene, node: number): void {
+/** Creates a file that takes up all free space. */
+function fill(scene: FaultContext, node: number): void {
   const { bavail, bsize } = statfsSync(mountPath(scene.folder, node));
   const bytes = String(bavail * bsize - 64 * 1024);
   execFileSync('fallocate', ['-l', bytes, ballastPath(scene.folder, node)]);
@@ -130,12 +130,12 @@ function ballastPath(folder: string, node: number): string {
   return join(mountPath(folder, node), 'ballast');
 }
 
-/** Whether nodes stopped by themselves is worth knowing: some errors leave no other way. */
-function noteStopped(scene: Scene): void {
+/** Reports nodes that exited on their own, which is the only safe reaction to some errors. */
+function noteStopped(scene: FaultContext): void {
   scene.cluster.nodes.forEach((node, n) => {
     if (node.isRunning) return;
     scene.note(
-      `node ${n + 1} stopped by itself (exit code ${node.exitCode}): ${lastLine(node.log)}`,
+      `node ${n + 1} exited on its own (exit code ${node.exitCode}): ${lastLine(node.log)}`,
     );
   });
 }

@@ -2,10 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleep } from '../clients/worker.ts';
-import { buildPowerCut, hasProgram, reasonNoCompiler } from '../native.ts';
+import { buildPowerCut, hasProgram, reasonNoCompiler } from './native.ts';
 import type { Preparation } from './kind.ts';
 
-/** Each node's data on a file system of its own, in an image file: one that can lose its power. */
+/**
+ * Explains why disk images are unavailable, if they are. Power cuts need each node's data on its own
+ * mounted image.
+ */
 export function reasonNoImages(): string | undefined {
   if (process.getuid?.() !== 0) return 'needs root, to mount disk images';
   if (!hasProgram('mkfs.ext4')) return 'needs mkfs.ext4 (Debian package e2fsprogs)';
@@ -35,13 +38,16 @@ export async function prepareImages(
   };
 }
 
-/** At one moment, as far as one process can. What no fsync covered is gone after `remountImage`. */
+/**
+ * Cuts the power of the nodes' file systems, nearly simultaneously. Unsynced data is gone after
+ * `remountImage`.
+ */
 export function cutPower(folder: string, nodes: Iterable<number>): void {
   const paths = [...nodes].map((node) => mountPath(folder, node));
   execFileSync(buildPowerCut(), paths, { stdio: 'inherit' });
 }
 
-/** Once no process has a file on it. */
+/** Remounts a node's image. No process may have a file open on it. */
 export async function remountImage(folder: string, node: number): Promise<void> {
   await unmountImage(folder, node);
   mountImage(folder, node);

@@ -1,7 +1,7 @@
-import type { FaultKind, Scene } from './kind.ts';
+import type { FaultKind, FaultContext } from './kind.ts';
 import { randomNode } from './processes.ts';
 
-/** The network between nodes; clients reach all of them all the time. */
+/** Faults of the network between nodes. Clients can always reach every node. */
 export const partitionFaults: readonly FaultKind[] = [
   partition('partition-leader', 'the leader is cut off from the others', {
     isFailover: true,
@@ -10,7 +10,7 @@ export const partitionFaults: readonly FaultKind[] = [
   partition('partition-follower', 'a node that does not lead is cut off', {
     cut: (scene) => scene.cluster.network.isolate(follower(scene)),
   }),
-  partition('partition-majority', 'nobody reaches anybody: there is no majority', {
+  partition('partition-majority', 'all nodes are isolated: there is no majority', {
     cut: ({ cluster }) => cluster.network.cutAll(),
   }),
   partition('partition-leader-mute', 'the leader hears the others, they do not hear it', {
@@ -37,7 +37,7 @@ export const partitionFaults: readonly FaultKind[] = [
 function partition(
   name: string,
   summary: string,
-  { cut, isFailover }: { readonly cut: (scene: Scene) => void; readonly isFailover?: true },
+  { cut, isFailover }: { readonly cut: (scene: FaultContext) => void; readonly isFailover?: true },
 ): FaultKind {
   return {
     name,
@@ -50,6 +50,6 @@ function partition(
   };
 }
 
-function follower({ cluster, leader, prng }: Scene): number {
+function follower({ cluster, leader, prng }: FaultContext): number {
   return (leader + 1 + prng.below(cluster.nodes.length - 1)) % cluster.nodes.length;
 }

@@ -1,6 +1,6 @@
-import type { FaultKind, Scene } from './kind.ts';
+import type { FaultKind, FaultContext } from './kind.ts';
 
-/** Processes that die, and processes that stand still. */
+/** Faults that kill or pause processes. */
 export const processFaults: readonly FaultKind[] = [
   {
     name: 'kill-leader',
@@ -52,26 +52,30 @@ export const processFaults: readonly FaultKind[] = [
   },
 ];
 
-export function randomNode({ cluster, prng }: Scene): number {
+export function randomNode({ cluster, prng }: FaultContext): number {
   return prng.below(cluster.nodes.length);
 }
 
-export async function kill({ cluster }: Scene, nodes: Iterable<number>): Promise<void> {
+export async function kill({ cluster }: FaultContext, nodes: Iterable<number>): Promise<void> {
   for (const node of nodes) cluster.nodes[node]!.signal('SIGKILL');
 }
 
-/** Starts whatever does not run. */
-export async function restart({ cluster }: Scene): Promise<void> {
+/** Starts all nodes that are not running. */
+export async function restart({ cluster }: FaultContext): Promise<void> {
   for (const node of cluster.nodes) {
     if (node.isRunning && node.wasKilled) await node.untilEnd();
     if (!node.isRunning) node.start();
   }
 }
 
-async function signal({ cluster }: Scene, node: number, name: NodeJS.Signals): Promise<void> {
+async function signal(
+  { cluster }: FaultContext,
+  node: number,
+  name: NodeJS.Signals,
+): Promise<void> {
   cluster.nodes[node]!.signal(name);
 }
 
-async function wake({ cluster }: Scene): Promise<void> {
+async function wake({ cluster }: FaultContext): Promise<void> {
   for (const node of cluster.nodes) node.signal('SIGCONT');
 }

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { buildShim } from '../native.ts';
+import { buildShim } from './native.ts';
 
-/** What the shim in a node's process does; see native/fault-shim.c. */
+/** The faults that the shim injects into a node's process. See native/fault-shim.c. */
 export interface ShimState {
   readonly syncErrno?: number;
   readonly writeErrno?: number;
@@ -15,7 +15,10 @@ export const ENOSPC = 28;
 /** Reports success and syncs nothing. */
 export const LIE = 255;
 
-/** The control files of all nodes, all off. Gives what their processes need. */
+/**
+ * Creates each node's control file with all faults off, and returns the environment that its process
+ * needs.
+ */
 export function prepareShim(
   folder: string,
   nodes: number,
@@ -27,13 +30,13 @@ export function prepareShim(
   return (node) => ({ LD_PRELOAD: shim, FAULT_SHIM_CONTROL: controlPath(folder, node) });
 }
 
-/** Takes effect at once in the running process, and holds for those that follow. */
+/** Takes effect immediately in the running process, and persists across restarts. */
 export function setShim(folder: string, node: number, state: ShimState): void {
   const bytes = Buffer.alloc(4096);
   bytes[0] = state.syncErrno ?? 0;
   bytes[1] = state.writeErrno ?? 0;
   bytes[2] = state.share ?? 100;
-  // In place: the process maps the file.
+  // Write in place, because the process maps the file.
   writeFileSync(controlPath(folder, node), bytes, { flag: 'r+' });
 }
 

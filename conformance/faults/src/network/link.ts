@@ -4,18 +4,18 @@ import { Pump, type After, type PumpOptions } from './pump.ts';
 import type { Rules } from './rules.ts';
 
 export interface LinkOptions {
-  /** The node that opens the connections, and the one that takes them. */
+  /** The connecting node. `to` is the accepting node. */
   readonly from: number;
   readonly to: number;
-  /** Where the latter listens. */
+  /** The port on which the accepting node listens. */
   readonly targetPort: number;
   readonly rules: Rules;
   readonly after: After;
 }
 
 /**
- * A TCP proxy for the connections one node opens to another. Their bytes flow in both directions,
- * each under the rule of its own: what the taker answers is cut with `to → from`.
+ * A TCP proxy for the connections from one node to another. Each direction follows its own rule, so
+ * cutting `to → from` blocks the responses.
  */
 export class Link {
   readonly #options: LinkOptions;
@@ -48,7 +48,7 @@ export class Link {
     return this.#options.targetPort;
   }
 
-  /** Bytes so far, and those that wait, `there` along the link and `back`. */
+  /** Returns the bytes forwarded and held back in one direction: `there` is `from → to`. */
   stats(direction: 'there' | 'back'): { readonly passedBytes: number; readonly heldBytes: number } {
     const held = [...this.#pumps].filter(([, way]) => way === direction);
     return {
@@ -63,7 +63,10 @@ export class Link {
     await once(this.#server.close(), 'close');
   }
 
-  /** A handshake needs both directions: until then the caller waits, taken but not answered. */
+  /**
+   * A handshake needs both directions. While either is cut, the connection is accepted but not
+   * forwarded.
+   */
   #accept(caller: Socket): void {
     this.#keep(caller);
     caller.pause();
@@ -107,7 +110,7 @@ export class Link {
   #keep(socket: Socket): void {
     socket.setNoDelay(true);
     this.#sockets.add(socket);
-    // A broken connection is news for the other end: 'close' follows and is passed on.
+    // Ignore the error: a 'close' event follows and is forwarded to the other end.
     socket.on('error', () => undefined);
     socket.once('close', () => this.#sockets.delete(socket));
   }

@@ -75,7 +75,7 @@ test('bytes pass both ways', async () => {
   expect(network.link(0, 1).stats('back')).toEqual({ passedBytes: 8, heldBytes: 0 });
 });
 
-test('a cut direction holds what is sent, the other one goes on; healed, all arrives in order', async () => {
+test('a cut holds back one direction only, and everything arrives in order after healing', async () => {
   const { nodes, network } = await makeNetwork(2);
   const end = await dial(network, 0, 1);
   end.socket.write('a');
@@ -91,22 +91,22 @@ test('a cut direction holds what is sent, the other one goes on; healed, all arr
   await until(() => nodes[1]!.received === 'abc');
 });
 
-test('the answers on a link are cut with the direction they take', async () => {
+test('responses are cut according to their own direction', async () => {
   const { nodes, network } = await makeNetwork(2);
   const end = await dial(network, 0, 1);
   end.socket.write('a');
   await until(() => nodes[1]!.received === 'a');
   network.cut(1, 0);
-  nodes[1]!.accepted[0]!.write('answer');
+  nodes[1]!.accepted[0]!.write('result');
   await until(() => network.link(0, 1).stats('back').heldBytes === 6);
   end.socket.write('b');
   await until(() => nodes[1]!.received === 'ab');
   expect(end.received).toBe('');
   network.heal();
-  await until(() => end.received === 'answer');
+  await until(() => end.received === 'result');
 });
 
-test('that a node is gone is not heard through a cut', async () => {
+test('a close does not pass through a cut', async () => {
   const { nodes, network } = await makeNetwork(2);
   const end = await dial(network, 0, 1);
   end.socket.write('a');
@@ -190,7 +190,7 @@ test('a node that is replaced is reached at new ports, under the rules of its pl
   await until(() => network.link(0, 2).stats('there').heldBytes === 1);
 });
 
-test('nobody listens: the caller is refused', async () => {
+test('a connection to a node that is not listening is refused', async () => {
   const { nodes, network } = await makeNetwork(2);
   nodes[1]!.server.close();
   const socket = connect(network.portOf(0, 1), '127.0.0.1');

@@ -3,9 +3,9 @@ import type { After } from './pump.ts';
 import { Rules } from './rules.ts';
 
 /**
- * The network between the nodes of a cluster on one machine: each node reaches each other one through
- * a proxy of its own, and any direction can be cut or slowed down. Nodes count from 0. Nothing is ever
- * lost or reordered inside a connection, as TCP promises; what is cut waits.
+ * The network of a cluster on one machine. Each ordered pair of nodes has its own proxy, so any
+ * direction can be cut or delayed. Nodes are indexed from 0. As in TCP, bytes are never lost or
+ * reordered within a connection: a cut only holds them back.
  */
 export class Network {
   readonly #nodes: number;
@@ -29,8 +29,8 @@ export class Network {
   }
 
   /**
-   * Another process, which listens at `peerPort`, is `node` from now on. It and the others reach each
-   * other at new ports; the rules stay.
+   * Replaces `node` with a process that listens on `peerPort`. Its links get new ports, and the rules
+   * are kept.
    */
   async replace(node: number, peerPort: number): Promise<void> {
     for (const [from, to] of this.#pairs()) {
@@ -41,7 +41,7 @@ export class Network {
     }
   }
 
-  /** Where `from` finds `to`. */
+  /** Returns the port at which `from` reaches `to`. */
   portOf(from: number, to: number): number {
     return this.link(from, to).port;
   }
@@ -52,12 +52,12 @@ export class Network {
     return link;
   }
 
-  /** What `from` sends to `to` no longer arrives. */
+  /** Blocks traffic from `from` to `to`. */
   cut(from: number, to: number): void {
     this.#rules.change(from, to, { isCut: true });
   }
 
-  /** In both directions, from all others. */
+  /** Cuts a node off from all others, in both directions. */
   isolate(node: number): void {
     this.cutOutgoing(node);
     this.cutIncoming(node);
@@ -71,7 +71,7 @@ export class Network {
     for (const [from, to] of this.#pairs()) if (to === node) this.cut(from, to);
   }
 
-  /** Nobody reaches anybody. */
+  /** Isolates every node. */
   cutAll(): void {
     for (const [from, to] of this.#pairs()) this.cut(from, to);
   }
@@ -80,7 +80,7 @@ export class Network {
     for (const [from, to] of this.#pairs()) this.#rules.change(from, to, { delayMs });
   }
 
-  /** All directions are open and fast again; what waited arrives. */
+  /** Removes all cuts and delays, and delivers the held bytes. */
   heal(): void {
     for (const [from, to] of this.#pairs()) {
       this.#rules.change(from, to, { isCut: false, delayMs: 0 });

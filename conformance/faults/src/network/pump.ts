@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Rule } from './rules.ts';
 
-/** Runs something later; `setTimeout` but for tests. */
+/** Schedules a callback. It is `setTimeout` except in tests. */
 export type After = (delayMs: number, run: () => void) => void;
 
 export interface PumpOptions {
@@ -10,24 +10,23 @@ export interface PumpOptions {
   readonly rule: Readonly<Rule>;
   readonly after: After;
   readonly onBytes: (count: number) => void;
-  /** The direction is closed, and the target heard of it. */
+  /** Called once this direction is closed and the target has been notified. */
   readonly onOver: () => void;
 }
 
-/** Bytes, the end of the stream, or its breaking off. */
+/** A unit of delivery: bytes, the end of the stream, or a reset. */
 interface Piece {
   readonly content: Buffer | 'end' | 'broken';
-  /** Its delay is over. */
+  /** Whether its delay has elapsed. */
   isDue: boolean;
 }
 
-/** The source is read no further while this much waits. */
+/** Reading from the source pauses while this many bytes are held. */
 const heldBytesMax = 256 * 1024;
 
 /**
- * Carries one direction of a connection. While the direction is cut everything waits, in order, and
- * so does the news that the sender is gone: as with lost packets, which TCP sends again. Call
- * `flush` when the rule has changed.
+ * Forwards one direction of a connection. While the direction is cut, all data and any close are held in
+ * order, as if TCP were retransmitting lost packets. Call `flush` after the rule changes.
  */
 export class Pump {
   readonly #options: PumpOptions;

@@ -1,12 +1,12 @@
 import { EventEmitter } from 'node:events';
 
-/** What happens to bytes on the way from one node to another. */
+/** The cut and delay settings for one direction between two nodes. */
 export interface Rule {
   isCut: boolean;
   delayMs: number;
 }
 
-/** The state of every direction between any two nodes; listeners hear of each change. */
+/** The rules for all directions between nodes. Listeners are notified of each change. */
 export class Rules {
   readonly #rules: readonly (readonly Rule[])[];
   readonly #changes = new EventEmitter().setMaxListeners(0);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CallIds } from './call-ids.ts';
 
-test('ids go round without 0 and leave out those that are taken', () => {
+test('ids wrap around, skipping 0 and ids in use', () => {
   const ids = new CallIds(2 ** 32 - 3);
   const taken = new Set([2, 3, 2 ** 32 - 1]);
   const given = Array.from({ length: 4 }, () => ids.next(taken));

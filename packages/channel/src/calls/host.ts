@@ -2,7 +2,7 @@ import type { PeerIdentity } from '../contract.ts';
 import type { Deadlines } from '../deadlines.ts';
 import type { ChannelLimits } from '../limits.ts';
 
-/** What a call in progress needs from its channel. */
+/** The parts of the channel that a call in flight uses. */
 export interface CallHost {
   readonly peer: PeerIdentity;
   readonly limits: ChannelLimits;
@@ -23,5 +23,5 @@ export interface CallHost {
   /** Called when the last frame of the call was received or sent, which frees its id. */
   over(callId: number): void;
   /** Reports an error thrown by a handler that is not a ThemisError. */
-  defect(operation: string, error: unknown): void;
+  bug(operation: string, error: unknown): void;
 }

@@ -1,6 +1,6 @@
 import { emptyBytes, type Abortable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CallOptions, DuplexAnswer } from '../contract.ts';
+import type { CallOptions, DuplexResponse } from '../contract.ts';
 import type { Expiring } from '../deadlines.ts';
 import { decodeError } from '../wire/error-body.ts';
 import { FrameFault } from '../wire/faults.ts';
@@ -11,9 +11,8 @@ import { pump } from './pump.ts';
 import { SendWindow } from './send-window.ts';
 
 /**
- * A call made by this side. The answer, a deadline, a cancellation or the closing of the channel
- * settles it for the caller. Its id is free again only when the peer's last frame for it has
- * arrived.
+ * A call made by this side. It settles for the caller on the response, the deadline, a cancellation or the
+ * closing of the channel. Its id is reused only after the peer's last frame for it has arrived.
  */
 export abstract class OutgoingCall implements Expiring {
   readonly id: number;
@@ -43,9 +42,9 @@ export abstract class OutgoingCall implements Expiring {
     return this.#isSettled;
   }
 
-  onAnswer(flags: number, body: Uint8Array): void {
+  onResponse(flags: number, body: Uint8Array): void {
     const isEnd = (flags & frameFlags.end) !== 0;
-    if (!this.#isSettled) this.answer(isEnd, body);
+    if (!this.#isSettled) this.response(isEnd, body);
     if (isEnd) this.#finish();
   }
 
@@ -64,11 +63,11 @@ export abstract class OutgoingCall implements Expiring {
   onCredit(_bytes: number): void {}
 
   expire(): void {
-    const message = `${this.operation}: no answer within the deadline`;
+    const message = `${this.operation}: no response within the deadline`;
     this.giveUp(themisError('REQUEST_TIMEOUT', { message, details: { sent: true } }));
   }
 
-  /** Cancels the call: the caller no longer wants the answer. */
+  /** Cancels the call, because the caller no longer wants the response. */
   giveUp(reason: unknown): void {
     if (this.#isSettled) return;
     this.settle();
@@ -83,7 +82,7 @@ export abstract class OutgoingCall implements Expiring {
     this.fail(error);
   }
 
-  protected abstract answer(isEnd: boolean, body: Uint8Array): void;
+  protected abstract response(isEnd: boolean, body: Uint8Array): void;
   protected abstract chunk(isEnd: boolean, body: Uint8Array): void;
   protected abstract fail(error: unknown): void;
 
@@ -120,8 +119,8 @@ export class UnaryCall extends OutgoingCall {
     this.#reject = reject;
   }
 
-  protected override answer(isEnd: boolean, body: Uint8Array): void {
-    if (!isEnd) throw outOfPlace('answer without the end flag', this.operation);
+  protected override response(isEnd: boolean, body: Uint8Array): void {
+    if (!isEnd) throw outOfPlace('response without the end flag', this.operation);
     this.#resolve(body);
   }
 
@@ -134,7 +133,7 @@ export class UnaryCall extends OutgoingCall {
   }
 }
 
-/** A call whose answer arrives in chunks: a stream or a duplex call. */
+/** A call whose response arrives in chunks: a stream or a duplex call. */
 abstract class ChunkedCall extends OutgoingCall {
   readonly chunks: ChunkQueue;
 
@@ -142,7 +141,7 @@ abstract class ChunkedCall extends OutgoingCall {
     super(host, id, operation);
     this.chunks = new ChunkQueue(host.limits.windowBytes, {
       credit: (bytes) => {
-        if (!this.isSettled) host.send(frameTypes.answerCredit, 0, id, 0, bytes, emptyBytes);
+        if (!this.isSettled) host.send(frameTypes.responseCredit, 0, id, 0, bytes, emptyBytes);
       },
       left: () => this.giveUp(undefined),
     });
@@ -160,14 +159,14 @@ abstract class ChunkedCall extends OutgoingCall {
 }
 
 export class StreamCall extends ChunkedCall {
-  protected override answer(): void {
-    throw outOfPlace('answer frame for a stream', this.operation);
+  protected override response(): void {
+    throw outOfPlace('response frame for a stream', this.operation);
   }
 }
 
 export class DuplexCall extends ChunkedCall {
   readonly #window: SendWindow;
-  readonly #resolve: (answer: DuplexAnswer) => void;
+  readonly #resolve: (response: DuplexResponse) => void;
   readonly #reject: (error: unknown) => void;
   #hasHead = false;
 
@@ -175,7 +174,7 @@ export class DuplexCall extends ChunkedCall {
     host: CallHost,
     id: number,
     operation: string,
-    resolve: (answer: DuplexAnswer) => void,
+    resolve: (response: DuplexResponse) => void,
     reject: (error: unknown) => void,
   ) {
     super(host, id, operation);
@@ -203,8 +202,8 @@ export class DuplexCall extends ChunkedCall {
     this.#window.grant(bytes);
   }
 
-  protected override answer(isEnd: boolean, body: Uint8Array): void {
-    if (isEnd || this.#hasHead) throw outOfPlace('answer frame', this.operation);
+  protected override response(isEnd: boolean, body: Uint8Array): void {
+    if (isEnd || this.#hasHead) throw outOfPlace('response frame', this.operation);
     this.#hasHead = true;
     this.#resolve({ head: body, chunks: this.chunks });
   }

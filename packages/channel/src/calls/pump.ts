@@ -1,9 +1,9 @@
 import type { SendWindow } from './send-window.ts';
 
 /**
- * Sends the chunks as fast as the window allows and resolves after the last one, or when the window
- * closes. Rejects with what `chunks` or `send` throws. Calls `return` on the iterator unless it
- * ended by itself.
+ * Sends the chunks as fast as the window allows. Resolves after the last chunk or when the window
+ * closes, and
+ * rejects if `chunks` or `send` throws. Closes the iterator if it has not finished.
  */
 export async function pump(
   chunks: AsyncIterable<Uint8Array>,

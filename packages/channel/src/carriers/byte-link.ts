@@ -140,8 +140,9 @@ export class ByteLink implements FrameLink {
   }
 
   /**
-   * Answers a ping, unless much data is still waiting to be sent: that data shows that this side is
-   * alive, and a peer that pings without reading must not fill its memory.
+   * Replies to a ping, unless much data is already queued. That data also proves that this side is
+   * alive, and a
+   * peer that pings without reading must not be able to exhaust this side's memory.
    */
   #pong(): void {
     if (this.#writer.bufferedBytes > pongsBytesMax) return;
@@ -155,7 +156,7 @@ export class ByteLink implements FrameLink {
 
   #deliver(type: number, flags: number, callId: number, body: Uint8Array): void {
     const fixed = fixedBytesOf(type);
-    if (body.length < fixed) throw new FrameFault('bad-frame', `frame ${type} is cut short`);
+    if (body.length < fixed) throw new FrameFault('bad-frame', `frame ${type} is truncated`);
     if (fixed === 0) return this.#sink!.frame(type, flags, callId, 0, 0, body);
     const operation = fixed === 4 ? 0 : readU16(body, 0);
     const value = fixed === 2 ? 0 : readU32(body, fixed - 4);

@@ -13,12 +13,12 @@ function setUp() {
   const scheduled: (() => void)[] = [];
   const writer = new FrameWriter(connection, 2_000, (flush) => void scheduled.push(flush));
   const send = (bytes: number): void =>
-    writer.send(frameTypes.answer, 0, 1, 0, 0, bytes === 0 ? emptyBytes : new Uint8Array(bytes));
+    writer.send(frameTypes.response, 0, 1, 0, 0, bytes === 0 ? emptyBytes : new Uint8Array(bytes));
   const turn = (): void => scheduled.splice(0).forEach((flush) => flush());
   return { writer, writes, state, send, turn };
 }
 
-test('what is sent in a turn is one write', () => {
+test('frames sent in one event loop iteration are batched into one write', () => {
   const { writes, send, turn } = setUp();
   for (let i = 0; i < 10; i++) send(90);
   expect(writes).toEqual([]);
@@ -47,7 +47,7 @@ test('nothing is written to a full connection before it has drained', () => {
   expect(writes).toEqual([100, 100, 2_010]);
 });
 
-test('nor when it filled up after a write was planned', () => {
+test('nothing is written if the connection fills up after a write was scheduled', () => {
   const { writer, writes, state, send, turn } = setUp();
   send(90);
   state.takesMore = false;

@@ -17,12 +17,12 @@ export class MessageAssembly {
     this.#messageBytesMax = messageBytesMax + fixedBytesMax;
   }
 
-  get isUnderWay(): boolean {
+  get isInFlight(): boolean {
     return this.#parts.length > 0;
   }
 
   begin(type: number, flags: number, callId: number, body: Uint8Array): void {
-    if (this.isUnderWay)
+    if (this.isInFlight)
       throw new FrameFault('out-of-place', 'a second long message before the end of the first');
     this.#type = type;
     this.#flags = flags & ~frameFlags.more;
@@ -33,7 +33,7 @@ export class MessageAssembly {
 
   /** Adds the next part. Returns true if it was the last one. */
   addPart(flags: number, callId: number, body: Uint8Array): boolean {
-    if (!this.isUnderWay) throw new FrameFault('out-of-place', 'a continuation without a message');
+    if (!this.isInFlight) throw new FrameFault('out-of-place', 'a continuation without a message');
     if (callId !== this.#callId || (flags & ~frameFlags.more) !== 0 || body.length === 0) {
       throw new FrameFault(
         'out-of-place',

@@ -16,10 +16,10 @@ export const frameTypes = {
   request: 0x11,
   requestChunk: 0x12,
   cancel: 0x13,
-  /** u32: how many more bytes of the answer the serving side may send. */
-  answerCredit: 0x14,
-  answer: 0x20,
-  answerChunk: 0x21,
+  /** u32: how many more bytes of the response the serving side may send. */
+  responseCredit: 0x14,
+  response: 0x20,
+  responseChunk: 0x21,
   error: 0x22,
   /** u32: how many more bytes of the request the caller may send. */
   requestCredit: 0x23,
@@ -52,7 +52,7 @@ export function fixedBytesOf(type: number): number {
       return 2;
     case frameTypes.request:
       return 6;
-    case frameTypes.answerCredit:
+    case frameTypes.responseCredit:
     case frameTypes.requestCredit:
       return 4;
     default:
@@ -62,5 +62,5 @@ export function fixedBytesOf(type: number): number {
 
 /** Whether the frame goes from the caller to the serving side. */
 export function isFromCaller(type: number): boolean {
-  return type >= frameTypes.request && type <= frameTypes.answerCredit;
+  return type >= frameTypes.request && type <= frameTypes.responseCredit;
 }

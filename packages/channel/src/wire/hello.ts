@@ -165,7 +165,7 @@ class HelloReader {
   #take(length: number): number {
     const at = this.#at;
     if (this.#body.length - at < length)
-      throw new FrameFault('bad-frame', 'the hello is cut short');
+      throw new FrameFault('bad-frame', 'the hello is truncated');
     this.#at += length;
     return at;
   }

@@ -2,16 +2,16 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { themisError } from '@themisdb/protocol';
 
-/** One file of a backup. Those of kind `changes` follow the one before them without a gap. */
+/** One file of a backup. A `changes` file is incremental and continues the previous file without a gap. */
 export interface BackupPart {
   readonly file: string;
   readonly kind: 'full' | 'changes';
-  /** Token of the change log up to which it goes. */
+  /** The change log's resume token at the end of this file. */
   readonly to: string;
-  /** The last version in it, and when that was. */
+  /** The last version that the file contains; `time` is its wall-clock time. */
   readonly version: string;
   readonly time: string;
-  /** Documents, or changes. */
+  /** The number of documents (full backup) or changes (incremental backup). */
   readonly count: number;
   readonly bytes: number;
   readonly sha256: string;
@@ -24,7 +24,7 @@ export interface Manifest {
 
 const name = 'backup.json';
 
-/** The manifest of a backup folder; an empty one where there is none. BACKUP_DAMAGED. */
+/** Reads a backup folder's manifest, or returns an empty one if there is none. @throws BACKUP_CORRUPT */
 export function readManifest(folder: string): Manifest {
   const path = join(folder, name);
   if (!existsSync(path)) return { format: 1, parts: [] };
@@ -34,10 +34,10 @@ export function readManifest(folder: string): Manifest {
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
   }
-  throw themisError('BACKUP_DAMAGED', { message: `${path} is not what themisdb backup writes` });
+  throw themisError('BACKUP_CORRUPT', { message: `${path} is not a valid backup manifest` });
 }
 
-/** Replaced at once: a crash leaves the old list or the new one. */
+/** Replaces the manifest atomically: a crash leaves either the old one or the new one. */
 export function writeManifest(folder: string, manifest: Manifest): void {
   const path = join(folder, name);
   writeFileSync(`${path}.new`, `${JSON.stringify(manifest, undefined, 2)}\n`);
@@ -45,8 +45,9 @@ export function writeManifest(folder: string, manifest: Manifest): void {
 }
 
 /**
- * The parts of the backup in a folder that lead to a moment: the last full one before it, and the changes behind that. Without a time
- * all of them. INVALID_FIELD when the backup does not reach back so far.
+ * Selects the files needed for point-in-time recovery to `time`: the last full backup before it and the
+ * incremental backups that follow. Without `time`, selects the files for the latest state.
+ * @throws INVALID_FIELD if the oldest full backup is newer than `time`.
  */
 export function partsUpTo(folder: string, time: Date | undefined): readonly BackupPart[] {
   const { parts } = readManifest(folder);
@@ -59,14 +60,14 @@ export function partsUpTo(folder: string, time: Date | undefined): readonly Back
       message:
         first === undefined
           ? `there is no backup in ${folder}; give the folder that themisdb backup wrote`
-          : `the oldest full backup is of ${first}: it cannot be restored to an earlier time`,
+          : `the oldest full backup is from ${first}: it cannot be restored to an earlier time`,
     });
   }
   const wanted = [parts[start]!];
   for (const part of parts.slice(start + 1)) {
     if (part.kind === 'full') break;
     wanted.push(part);
-    // This one goes beyond the moment; what comes later is not needed.
+    // This file ends after the target time, so later files are not needed.
     if (!isWanted(part)) break;
   }
   return wanted;

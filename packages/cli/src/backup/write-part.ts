@@ -10,8 +10,8 @@ import type { BackupPart } from './manifest.ts';
 const tailBytes = 4096;
 
 /**
- * Writes what the server sends as one compressed file, and says what is in it. The file has its name only once
- * it is whole and on disk. BACKUP_DAMAGED when the stream was cut off.
+ * Writes the server's backup stream to one compressed file and returns its manifest entry. The file gets its
+ * final name only after it is complete and synced. @throws BACKUP_CORRUPT if the stream is truncated.
  */
 export async function writePart(
   folder: string,
@@ -20,7 +20,7 @@ export async function writePart(
   onProgress: (documents: number, expected: number | undefined) => void,
 ): Promise<BackupPart> {
   const partial = join(folder, `${String(number).padStart(6, '0')}.partial`);
-  const watch = new LineWatch(onProgress);
+  const watch = new BackupStreamInspector(onProgress);
   const hash = createHash('sha256');
   let bytes = 0;
   const count = new Transform({
@@ -55,8 +55,8 @@ interface Head {
   readonly collections: readonly { readonly count: number }[];
 }
 
-/** Looks at the first and the last line of what passes, and counts those between. */
-class LineWatch {
+/** Records the first and last line of a stream and counts the lines in between. */
+class BackupStreamInspector {
   readonly #onProgress: (documents: number, expected: number | undefined) => void;
   readonly #first: Buffer[] = [];
   #head: Head | undefined;
@@ -74,12 +74,12 @@ class LineWatch {
     }
   }
 
-  /** BACKUP_DAMAGED. */
+  /** Returns the stream's header and trailer. @throws BACKUP_CORRUPT if the stream is truncated. */
   ends(): { readonly head: Head; readonly end: { readonly count: number } } {
     const line = this.#last.toString().trimEnd().split('\n').at(-1) ?? '';
     if (this.#head === undefined || !line.startsWith('{"$end":')) {
-      throw themisError('BACKUP_DAMAGED', {
-        message: 'the server stopped sending in the middle: run the backup again',
+      throw themisError('BACKUP_CORRUPT', {
+        message: 'the backup stream ended prematurely: run the backup again',
       });
     }
     return { head: this.#head, end: (JSON.parse(line) as { $end: { count: number } }).$end };

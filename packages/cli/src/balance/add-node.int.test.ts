@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Terminal } from '../terminal.ts';
 import { findNode } from './add-node.ts';
 
-test('a router is not taken for the node that answers through it', async () => {
+test('a router is not mistaken for the node behind it', async () => {
   const flags = {
     port: 0,
     roles: 'router',

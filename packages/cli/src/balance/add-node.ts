@@ -21,12 +21,12 @@ export interface NodePlace {
   readonly rack: string | undefined;
 }
 
-/** The flags that say where a node is. */
+/** Adds the flags that describe a node's address and location. */
 export function withPlace(command: Command): Command {
   return command
-    .option('--endpoint <host:port>', 'where clients reach the node', checkedEndpoint)
-    .option('--datacenter <name>', 'where it stands; the replicas of a shard are kept apart')
-    .option('--rack <name>', 'its rack in that datacenter')
+    .option('--endpoint <host:port>', 'client address of the node', checkedEndpoint)
+    .option('--datacenter <name>', "the node's datacenter; replicas are spread across datacenters")
+    .option('--rack <name>', "the node's rack within its datacenter")
     .hook('preAction', () => {
       const { endpoint, datacenter, rack } = command.opts<PlaceFlags>();
       if (endpoint === undefined && (datacenter ?? rack) !== undefined)
@@ -39,27 +39,27 @@ export function urlOfEndpoint(endpoint: string, terminal: Terminal): string {
   return new URL(endpoint.includes('://') ? endpoint : `${scheme}://${endpoint}`).origin;
 }
 
-/** Finds the number of the node at the endpoint, and its port for other nodes. `known` is the cluster's topology. */
+/** Looks up the id and peer address of the node at the endpoint. `known` is the cluster's topology. */
 export async function findNode(
   known: Topology,
   { endpoint, datacenter, rack }: PlaceFlags,
   terminal: Terminal,
 ): Promise<NodePlace> {
   const url = urlOfEndpoint(endpoint!, terminal);
-  // A member may want a login, which a new node does not know yet.
-  const there = known.nodes.filter((node) => node.url === url);
+  // Look among the members first: they may require credentials, which a new node does not have yet.
+  const members = known.nodes.filter((node) => node.url === url);
   const { id, address } =
-    there.find((node) => node.is_reachable) ??
+    members.find((node) => node.is_reachable) ??
     (await askNode(url, terminal).catch((error: unknown) => {
       if (!hasCode(error, 'UNAUTHENTICATED')) throw error;
-      if (there[0] !== undefined) return there[0];
+      if (members[0] !== undefined) return members[0];
       throw themisError('MEMBER_CHANGE_REFUSED', {
-        message: `the node at ${url} has users, so it is not new: start it in an empty folder, with cluster.join. If it is a member, name it as themisdb topology does`,
+        message: `the node at ${url} has users, so it is not new: start it in an empty folder, with cluster.join. If it is already a member, use the address shown by themisdb topology`,
       });
     }));
   if (address === undefined)
     throw themisError('MEMBER_CHANGE_REFUSED', {
-      message: `the node at ${url} does not listen for others: start it again with --cluster-node NUMBER --cluster-listen HOST:PORT`,
+      message: `the node at ${url} does not listen for peers: restart it with --cluster-node NUMBER --cluster-listen HOST:PORT`,
     });
   return {
     id,
@@ -70,7 +70,7 @@ export async function findNode(
   };
 }
 
-/** Resolves when the change is made, or takes so long that the cluster goes on with it by itself. */
+/** Resolves when the membership change is complete, or when the cluster continues it in the background. */
 export async function changeMembers(
   client: ThemisClient,
   json: object,
@@ -89,10 +89,10 @@ export function topologyOf(client: ThemisClient): Promise<Topology> {
 async function askNode(url: string, terminal: Terminal): Promise<Topology['nodes'][number]> {
   const client = new ThemisClient({ url, tls: tlsOf(terminal) });
   try {
-    // A router would pass the next question on, and be taken for the node that answers.
+    // A router would forward the next request and be mistaken for the node that responds.
     if ((await client.request<{ is_router?: boolean }>('GET', '/livez')).is_router === true)
       throw themisError('MEMBER_CHANGE_REFUSED', {
-        message: `${url} is a router: it stores nothing, and serves without being added`,
+        message: `${url} is a router: it stores no data and does not need to be added`,
       });
     const { node, nodes } = await topologyOf(client);
     return nodes.find(({ id }) => id === node)!;

@@ -1,6 +1,6 @@
 import { alignColumns } from '../render/columns.ts';
 
-/** The answer of GET /api/admin/rebalance. */
+/** The response of GET /api/admin/rebalance. */
 export interface Balance {
   readonly state: 'balanced' | 'moving' | 'paused' | 'stuck';
   readonly ranges: readonly {
@@ -13,9 +13,9 @@ export interface Balance {
     readonly entities: number;
     readonly bytes: number;
     readonly done: number;
-    readonly left_ms?: number;
+    readonly remaining_ms?: number;
     readonly bytes_per_second?: number;
-    readonly is_held_back?: boolean;
+    readonly is_throttled?: boolean;
   };
   readonly replicas: readonly {
     readonly shard_id: string;
@@ -38,10 +38,10 @@ export interface Balance {
 const rowsMax = 20;
 
 const states: Readonly<Record<Balance['state'], string>> = {
-  balanced: 'Everything is where it should be.',
-  moving: 'Moving. Everything is served meanwhile.',
-  paused: 'Paused. Go on with: themisdb rebalance resume',
-  stuck: 'Stuck; it is tried again every few seconds.',
+  balanced: 'The cluster is balanced.',
+  moving: 'Moving data. Reads and writes continue.',
+  paused: 'Paused. To continue, run: themisdb rebalance resume',
+  stuck: 'Stuck; retrying every few seconds.',
 };
 
 export function balanceText(
@@ -57,7 +57,7 @@ export function balanceText(
   if (warning !== undefined) parts.push(`Warning: ${warning}\n`);
   for (const id of unreachable)
     parts.push(
-      `Node ${id} does not answer: start it, or run themisdb node replace ${id} --by NUMBER\n`,
+      `Node ${id} is not responding: start it, or run themisdb node replace ${id} --by NUMBER\n`,
     );
   const [first] = ranges;
   if (first !== undefined && progress !== undefined)
@@ -72,16 +72,16 @@ export function balanceText(
 }
 
 function describe(progress: NonNullable<Balance['progress']>): string {
-  const { done, bytes, entities, left_ms, bytes_per_second: rate, is_held_back } = progress;
+  const { done, bytes, entities, remaining_ms, bytes_per_second: rate, is_throttled } = progress;
   const parts = [
     `${Math.floor(done * 100)} % complete`,
     `${entities.toLocaleString('en')} entities, ${(bytes / 1e6).toFixed(1)} MB moved`,
   ];
   if (rate !== undefined)
     parts.push(
-      `${(rate / 1e6).toFixed(1)} MB/s${is_held_back === true ? ' (held back, as requests have become slow)' : ''}`,
+      `${(rate / 1e6).toFixed(1)} MB/s${is_throttled === true ? ' (throttled because request latency has risen)' : ''}`,
     );
-  if (left_ms !== undefined) parts.push(`about ${Math.ceil(left_ms / 1000)} s left`);
+  if (remaining_ms !== undefined) parts.push(`about ${Math.ceil(remaining_ms / 1000)} s left`);
   return parts.join(', ');
 }
 

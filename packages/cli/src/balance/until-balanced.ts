@@ -7,7 +7,10 @@ import { balanceText, type Balance } from './balance-text.ts';
 export const balancePath = '/api/admin/rebalance';
 const pollMs = 250;
 
-/** Shows the progress until nothing moves any more. The moves are the cluster's, and go on when this is interrupted. */
+/**
+ * Shows progress until all moves have finished. The cluster runs the moves, so they continue if this is
+ * interrupted.
+ */
 export async function untilBalanced(client: ThemisClient, terminal: Terminal): Promise<void> {
   const progress = new Progress(progressSink(terminal), 'entities');
   let problem: string | undefined;
@@ -18,7 +21,7 @@ export async function untilBalanced(client: ThemisClient, terminal: Terminal): P
       terminal.stdout.write(balanceText(balance));
       return;
     }
-    // No retry mends a signature.
+    // Retrying cannot fix a rejected signature.
     if (balance.problem?.includes(signatureRefused) === true) {
       progress.end();
       throw themisError('SIGNATURE_INVALID', { message: balance.problem });

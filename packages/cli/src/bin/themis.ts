@@ -2,7 +2,7 @@
 import { main } from '../main.ts';
 import { processTerminal } from '../terminal.ts';
 
-// A reader that has seen enough, as in `themisdb export films | head`, is no failure.
+// A closed pipe, as in `themisdb export films | head`, is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit(0);

@@ -20,7 +20,7 @@ interface Topology {
 
 type Heads = readonly (AuditHead & { readonly node: number })[];
 
-/** The log of one node, and how far it had got according to the others. */
+/** The audit log of one node, and its last position as recorded by the other nodes. */
 interface Log {
   readonly name: string;
   readonly lines: AsyncIterable<string>;
@@ -32,8 +32,8 @@ export const setupAudit: Setup = (command, terminal, fail) => {
     .addHelpText(
       'after',
       `
-show prints the logs of all nodes, the oldest entry first. verify checks them, or a copy on this machine: it
-names the first entry that was changed, removed or moved.
+"show" prints the audit logs of all nodes, oldest entry first. "verify" checks the hash chain of each log,
+or of a local copy, and reports the first entry that was modified, removed or reordered.
 
 Examples:
   $ themisdb audit verify
@@ -60,7 +60,7 @@ Examples:
     });
 };
 
-/** The logs of all nodes; `clients` gets the connections that have to be closed after reading. */
+/** Opens the logs of all nodes. Connections are added to `clients`, which the caller must close. */
 async function logsOfNodes(
   flags: Flags,
   terminal: Terminal,
@@ -88,9 +88,7 @@ async function verify(logs: readonly Log[], { stdout }: Terminal): Promise<numbe
     const fault = await faultOf(lines, audit);
     const { entries, removed } = audit;
     const gone = removed === 0 ? '' : `; the first ${removed} of them were removed`;
-    stdout.write(
-      `  ${name}   ${fault ?? `${entries} entries, each fits the one before it${gone}`}\n`,
-    );
+    stdout.write(`  ${name}   ${fault ?? `${entries} entries, hash chain intact${gone}`}\n`);
     if (fault !== undefined) code = exitCodes.failed;
   }
   return code;
@@ -112,7 +110,7 @@ async function faultOf(
   return audit.end();
 }
 
-/** Merges the logs by the time of their entries. Says which cannot be read, and leaves them out. */
+/** Merges the logs by entry time. Unreadable logs are reported and skipped. */
 async function* oldestFirst(logs: readonly Log[], { stderr }: Terminal): AsyncGenerator<string> {
   const next = async (lines: AsyncIterator<string>): Promise<Next | undefined> => {
     const { done, value: line } = await lines.next();

@@ -9,7 +9,7 @@ import { ThemisClient } from '@themisdb/client';
 import { makeConfig, open, startServer, type Database, type RunningServer } from '@themisdb/server';
 import { main } from '../main.ts';
 
-// A drill: a shop is backed up while somebody buys, changed, backed up again, and made anew from that.
+// Backs up a shop during purchases, changes it, backs it up again, and restores it.
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-backup-'));
 const target = join(folder, 'backup');
@@ -93,7 +93,7 @@ const shop = `RETURN {
   load: (FOR p IN cpu RETURN [p.host, p.time, p.value])
 }`;
 
-test('a backup is of one moment, later ones hold what changed, and both come back', async () => {
+test('full backups are consistent, incremental ones hold the changes, and both restore', async () => {
   let isOver = false;
   let bought = 0;
   const buying = (async () => {
@@ -128,7 +128,7 @@ test('a backup is of one moment, later ones hold what changed, and both come bac
   ];
   const all = { users: 3000 + bought, changed: -2, found: ['u7'], friends: 10, stock: 4, load };
   expect(await now.query(shop).first()).toEqual(all);
-  // Each buyer came with an edge, in one transaction.
+  // Each buyer was inserted with an edge in one transaction.
   const alone = 'FOR k IN knows FILTER DOCUMENT(k._from) == null RETURN k';
   expect(await now.query(alone).all()).toEqual([]);
   const urn = (await client.collection('users').get('u7'))!['_urn'];
@@ -149,14 +149,14 @@ test('a backup is of one moment, later ones hold what changed, and both come bac
   expect(await then.query(shop).first()).toEqual({
     ...all,
     stock: 5,
-    // Points are as of the last backup before that moment.
+    // Time series are restored as of the last backup before the target time.
     load: [load[0], ['a1', 2000, 2], load[1]],
   });
   expect(then.collections().map(({ name }) => name)).not.toContain('later');
   await then.close();
 });
 
-test('what is damaged, missing or in the way is refused before anything is written', async () => {
+test('damaged or missing files and an occupied target are rejected before anything is written', async () => {
   const file = join(
     target,
     readdirSync(target).find((name) => name.includes('full'))!,
@@ -169,17 +169,19 @@ test('what is damaged, missing or in the way is refused before anything is writt
   expect((await run('restore', target, '--data', data)).err).toContain('its checksum differs');
   writeFileSync(file, whole);
   const early = await run('restore', target, '--data', data, '--to', '2001-01-01');
-  expect(early.err).toContain('the oldest full backup is of 20');
+  expect(early.err).toContain('the oldest full backup is from 20');
   const taken = await run('restore', target, '--data', join(folder, 'now'));
   expect([taken.code, taken.err]).toEqual([1, expect.stringContaining('is not empty')]);
   expect((await run('restore', folder, '--data', data)).err).toContain(
     `there is no backup in ${folder};`,
   );
-  expect((await run('backup', file)).err).toContain(`cannot write ${file}: a file is in its place`);
+  expect((await run('backup', file)).err).toContain(
+    `cannot write ${file}: a file with that name exists`,
+  );
   expect(readdirSync(folder)).not.toContain('never');
 });
 
-test('time series that began after the full backup come back', async () => {
+test('restores time series created after the full backup', async () => {
   await client.collection('users').truncate();
   await client.collection('users').put('last', { email: 'last' });
   await run('backup', target, '--full');
@@ -191,12 +193,12 @@ test('time series that began after the full backup come back', async () => {
   await database.close();
 });
 
-test('the moment before a collection was dropped has it, with its indexes', async () => {
+test('point-in-time recovery restores a dropped collection with its indexes', async () => {
   await client.collection('later').put('y', {});
   const moment = new Date().toISOString();
   await new Promise((resolve) => setTimeout(resolve, 5));
   await client.collection('users').drop();
-  // The documents of that moment do not fit this index.
+  // The documents at the target time would violate this index.
   await client.collection('later').put('y', { n: 1 });
   await client.collection('later').createIndex({ fields: ['n'], unique: true });
   await run('backup', target);
@@ -207,7 +209,7 @@ test('the moment before a collection was dropped has it, with its indexes', asyn
   await database.close();
 });
 
-test('a moment that the backup does not reach is not claimed', async () => {
+test('reports a target time that the backup does not reach', async () => {
   const { out, err } = await run(
     'restore',
     target,

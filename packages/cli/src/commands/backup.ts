@@ -16,11 +16,11 @@ interface BackupFlags extends ConnectionFlags {
 export const setupBackup: Setup = (command, terminal) => {
   command
     .option('-u, --url <url>', 'address of the server (or THEMIS_URL)')
-    .option('--full', 'copy everything, also where changes since the last backup would do', false)
+    .option('--full', 'take a full backup even if an incremental one is possible', false)
     .addHelpText(
       'after',
       `
-The first backup in a folder copies everything, later ones what has changed since. Others work on meanwhile.
+The first backup in a folder is a full backup; later ones are incremental. Reads and writes continue meanwhile.
 
 Examples:
   $ npx themisdb backup /backups/shop
@@ -64,7 +64,7 @@ async function backUpInto(
     } catch (error) {
       if (after === undefined || !hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
       terminal.stderr.write(
-        'The changes since the last backup are not kept any more, so everything is copied.\n',
+        'The changes since the last backup are no longer retained; taking a full backup.\n',
       );
       return await copy(undefined);
     }

@@ -8,7 +8,7 @@ export const setupConsole: Setup = (command, terminal) => {
     const client = connect(flags, terminal);
     try {
       const { code } = await client.request<{ code: string }>('POST', '/auth/codes');
-      terminal.stdout.write(`  ${first}/ui#code=${code}   good for one login within 60 s\n`);
+      terminal.stdout.write(`  ${first}/ui#code=${code}   valid for one login within 60 s\n`);
     } finally {
       await client.close();
     }

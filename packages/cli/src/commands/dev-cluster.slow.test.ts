@@ -11,7 +11,7 @@ import { freePorts } from '@themisdb/testing/server-process';
 import { isCommandBuilt, sleep, until } from '../testing/processes.ts';
 
 const command = fileURLToPath(new URL('../../dist/bin/themis.js', import.meta.url));
-/** Whoever types does so at a terminal. */
+/** Makes the command treat its standard input as a terminal. */
 const asTerminal = 'data:text/javascript,process.stdin.isTTY=true';
 
 const canSeeChildren = existsSync(childrenPath(process.pid));
@@ -55,7 +55,7 @@ describe.skipIf(!isCommandBuilt())('themisdb dev-cluster', () => {
     });
   }
 
-  /** Ends with this code, and none of its nodes is left. */
+  /** Expects this exit code, and that no node is left running. */
   async function expectEnd(code: number, urls: readonly string[]): Promise<void> {
     if (child.exitCode === null) await once(child, 'exit');
     expect(child.exitCode, out).toBe(code);
@@ -63,7 +63,7 @@ describe.skipIf(!isCommandBuilt())('themisdb dev-cluster', () => {
     for (const url of urls) await expect(fetch(`${url}/livez`)).rejects.toThrow('fetch failed');
   }
 
-  test('a secured cluster lets in its administrator, and whom he lets in', async () => {
+  test('a secured cluster admits its administrator and the users they add', async () => {
     const urls = await start(3, [], { secure: true });
     const admin = { THEMIS_CERTS: join(folder, 'certs', 'admin') };
     const run = (args: readonly string[], variables: Record<string, string>): string =>
@@ -81,16 +81,16 @@ describe.skipIf(!isCommandBuilt())('themisdb dev-cluster', () => {
     await anna.createCollection({ name: 'c' });
     await anna.put('c/a', { n: 1 });
     expect(await anna.get('c/a')).toMatchObject({ n: 1 });
-    const stranger = new ThemisClient({ url: urls, tls: { ca } });
-    await expect(stranger.get('c/a')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+    const anonymous = new ThemisClient({ url: urls, tls: { ca } });
+    await expect(anonymous.get('c/a')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
     const trusting = new ThemisClient({ url: urls, retry: { attemptsMax: 1 } });
     await expect(trusting.get('c/a')).rejects.toThrow(/is not trusted/);
-    await Promise.all([anna, stranger, trusting].map((client) => client.close()));
+    await Promise.all([anna, anonymous, trusting].map((client) => client.close()));
     child.kill('SIGINT');
     await expectEnd(0, urls);
   });
 
-  test('three nodes take writes, one is killed when somebody says so, and q ends all', async () => {
+  test('three nodes accept writes, k kills one, and q stops all', async () => {
     const urls = await start(3, ['--import', asTerminal]);
     expect(out).toContain(`3 nodes are ready:  ${urls.join('  ')}`);
     if (canSeeChildren) expect(pids).toHaveLength(3);
@@ -110,7 +110,7 @@ describe.skipIf(!isCommandBuilt())('themisdb dev-cluster', () => {
     await expectEnd(0, urls);
   });
 
-  test('Ctrl-C ends all', async () => {
+  test('Ctrl-C stops all nodes', async () => {
     const urls = await start(2);
     child.kill('SIGINT');
     await untilWritten('stopping the nodes one by one');
@@ -120,11 +120,11 @@ describe.skipIf(!isCommandBuilt())('themisdb dev-cluster', () => {
 
 async function put(url: string, method: string, body: object): Promise<void> {
   const headers = { 'content-type': 'application/json' };
-  const answer = await fetch(url, { method, headers, body: JSON.stringify(body) });
-  expect(answer.status, await answer.text()).toBe(201);
+  const response = await fetch(url, { method, headers, body: JSON.stringify(body) });
+  expect(response.status, await response.text()).toBe(201);
 }
 
-/** As Linux tells; elsewhere nothing is known of them. */
+/** Returns the child process ids. Works only on Linux. */
 function childrenOf(pid: number): number[] {
   const path = childrenPath(pid);
   if (!existsSync(path)) return [];
@@ -144,7 +144,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-/** The first of so many ports in a row that nobody listens at. */
+/** Returns the first of `count` consecutive free ports. */
 async function freeRange(count: number): Promise<number> {
   for (;;) {
     const [first] = (await freePorts(1)) as [number];

@@ -19,23 +19,33 @@ interface Flags {
 
 export const setupDevCluster: Setup = (command, terminal, fail) => {
   command
-    .option('--nodes <count>', 'how many, 2 to 9', whole(2, 9), 3)
+    .option('--nodes <count>', 'number of nodes, 2 to 9', whole(2, 9), 3)
     .option('--data <folder>', 'folder for data and configuration files', './data/dev-cluster')
-    .option('--port <port>', 'HTTP port of node 1; the others follow', whole(1, 65_000), 8081)
-    .option('--peer-port <port>', 'port of node 1 for its peers', whole(1, 65_000), 7081)
+    .option(
+      '--port <port>',
+      'HTTP port of node 1; other nodes use the next ports',
+      whole(1, 65_000),
+      8081,
+    )
+    .option(
+      '--peer-port <port>',
+      'peer port of node 1; other nodes use the next ports',
+      whole(1, 65_000),
+      7081,
+    )
     .addOption(
-      new Option('--engine <engine>', 'where data is kept')
+      new Option('--engine <engine>', 'storage engine')
         .choices(['rocksdb', 'memory'])
         .default('rocksdb'),
     )
-    .option('--shards <count>', 'into how many shards new data is split', whole(1, 1024))
-    .option('--secure', 'encrypt everything, and let in only who can prove who they are', false)
+    .option('--shards <count>', 'number of shards of a new cluster', whole(1, 1024))
+    .option('--secure', 'enable TLS and require authentication', false)
     .action(async (flags: Flags) => fail(await run(flags, terminal)));
 };
 
 async function run(flags: Flags, terminal: Terminal): Promise<number> {
   const { nodes, data: folder, port, peerPort, engine, shards, secure } = flags;
-  // Refused here, so that not every node does.
+  // Validate here, so that the error is reported once instead of by every node.
   makeConfig({ 'cluster-shards': shards });
   const command = [process.execPath, ...process.execArgv, process.argv[1]!];
   const cluster = new DevCluster(
@@ -44,7 +54,7 @@ async function run(flags: Flags, terminal: Terminal): Promise<number> {
     terminal,
   );
   const interrupts = new Interrupts();
-  // When the terminal is closed the nodes still have to be stopped.
+  // The nodes must still be stopped after the terminal has closed.
   for (const stream of [terminal.stdout, terminal.stderr]) stream.on('error', () => {});
   try {
     await Promise.race([cluster.start(), interrupts.next()]);
@@ -67,7 +77,7 @@ async function run(flags: Flags, terminal: Terminal): Promise<number> {
   return isCutShort ? exitCodes.failed : exitCodes.ok;
 }
 
-/** Ctrl-C, SIGTERM and the end of the terminal, however often. */
+/** Receives Ctrl-C, SIGTERM and terminal hangups, any number of times. */
 class Interrupts {
   count = 0;
   #waiting: (() => void)[] = [];
@@ -86,13 +96,13 @@ class Interrupts {
   }
 }
 
-/** Until a signal comes, or `q` is typed. Lets go of the terminal: while it is read the process lives on. */
+/** Waits for a signal or for `q`. Then releases standard input, which would keep the process alive. */
 async function untilStopped(
   cluster: DevCluster,
   interrupts: Interrupts,
   terminal: Terminal,
 ): Promise<void> {
-  // Without a terminal nobody types.
+  // Commands are read only from a terminal.
   if (!terminal.isInTerminal) return interrupts.next();
   const lines = createInterface({ input: terminal.stdin });
   try {
@@ -102,10 +112,10 @@ async function untilStopped(
   }
 }
 
-/** Obeys what is typed, until that is `q`. */
+/** Runs the user's commands until `q` is entered. */
 async function untilQuit(cluster: DevCluster, lines: Interface): Promise<void> {
-  for await (const line of lines) if (!(await cluster.obey(line))) return;
-  // The end of input is no wish to stop.
+  for await (const line of lines) if (!(await cluster.handleCommand(line))) return;
+  // End of input does not stop the cluster.
   return new Promise(() => {});
 }
 

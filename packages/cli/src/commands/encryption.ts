@@ -22,8 +22,8 @@ export const setupEncryption: Setup = (command, terminal) => {
     .addHelpText(
       'after',
       `
-rotate waits until all entities have the new key; the server goes on if the command is interrupted.
-destroy asks for the name of the namespace once more, or reads it from standard input.
+"rotate" waits until all documents are encrypted with the new key. If you interrupt it, the server continues.
+"destroy" asks you to confirm the namespace's name, or reads the name from standard input.
 
 Examples:
   $ themis-admin encryption status
@@ -36,7 +36,7 @@ Examples:
       }
       if (action !== 'status' && namespace === undefined) command.error('error: which namespace?');
       if (action === 'destroy') {
-        const question = `What is encrypted in ${namespace} will be lost. Type its name: `;
+        const question = `All encrypted data in ${namespace} will be lost. Type its name to confirm: `;
         const typed = await ask(terminal, question, { isSecret: false });
         if (typed.trim() !== namespace)
           command.error('error: the names differ; nothing was destroyed');
@@ -50,10 +50,10 @@ Examples:
         await client.close();
       }
       if (action === 'rotate')
-        terminal.stdout.write('Take a backup, so that one has the new keys.\n');
+        terminal.stdout.write('Take a backup now, so that the new keys are backed up.\n');
       if (action !== 'destroy') return;
       terminal.stdout.write(
-        `Earlier backups can be read until you destroy the root keys that ${namespace} has used, too.\n`,
+        `Earlier backups remain readable until you also destroy the root keys that ${namespace} has used.\n`,
       );
     });
 };

@@ -93,7 +93,7 @@ test.each(['jsonl', 'json', 'csv', 'csv.gz'])(
   },
 );
 
-test('a column that first appears late is there, and rows of any shape', async () => {
+test('exports columns that first appear late, and rows of any shape', async () => {
   const query = 'FOR i IN 1..5000 RETURN i == 4711 ? { i, rare: "only here" } : { i }';
   const path = join(cli.folder, 'late.csv');
   expect(await cli.run(['export', '-q', query, '-o', path])).toMatchObject({
@@ -112,14 +112,14 @@ test('a column that first appears late is there, and rows of any shape', async (
   expect(mixed.out).toBe('value,a\r\n1,\r\n,2\r\n,\r\n');
 });
 
-test('CSV says what it cannot hold; an unknown format is refused by its name', async () => {
+test('warns about values that CSV cannot hold, and rejects unknown formats', async () => {
   const nested = await cli.run(['export', '-f', 'csv', '-q', 'RETURN { tags: [1] }']);
   expect(nested.err).toContain('tags holds arrays or objects');
   const excel = await cli.run(['export', '-q', 'RETURN 1', '-o', join(cli.folder, 'x.xlsx')]);
   expect(excel).toMatchObject({ code: 1, err: expect.stringMatching(/\.xlsx .*\.csv/) as string });
 });
 
-test('what a query returns is written whole; a failed export leaves no file', async () => {
+test('exports query results unchanged; a failed export leaves no file', async () => {
   const { out } = await cli.run(['export', '-q', 'RETURN { _id: "c/1" }']);
   expect(out).toBe('{"_id":"c/1"}\n');
   const path = join(cli.folder, 'failed.jsonl');

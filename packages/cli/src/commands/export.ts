@@ -25,15 +25,16 @@ export const setupExport: Setup = (command, terminal, fail) => {
     .option('-q, --query <aql>', 'export the rows of this query instead of a collection')
     .option(
       '-o, --output <file>',
-      'file to write, packed if it ends in .gz (default: standard output)',
+      'output file, compressed if its name ends in .gz (default: standard output)',
     )
     .addOption(
-      new Option('-f, --format <format>', 'default: by the ending of the file, else jsonl').choices(
-        ['jsonl', 'json', 'csv'],
-      ),
+      new Option(
+        '-f, --format <format>',
+        'output format (default: from the file extension, or jsonl)',
+      ).choices(['jsonl', 'json', 'csv']),
     )
-    .option('--fields <names>', 'comma-separated attributes to write; default all', namesOf)
-    .option('--system', 'write _id, _rev and _urn as well', false)
+    .option('--fields <names>', 'comma-separated attributes to export (default: all)', namesOf)
+    .option('--system', 'include _id, _rev and _urn', false)
     .addHelpText(
       'after',
       `
@@ -73,7 +74,7 @@ function formatOf({ format, output }: ExportFlags): FileFormat {
   const ending = extname(output.replace(/\.gz$/i, ''));
   const what =
     ending === ''
-      ? `the name ${output} does not tell the format`
+      ? `cannot infer the format from the name ${output}`
       : `${ending} files cannot be written`;
   throw themisError('INVALID_FIELD', {
     message: `${what}; name the file .csv, .json or .jsonl, or give --format`,
@@ -137,7 +138,7 @@ const derived = new Set(['_id', '_rev', '_urn']);
 function select(row: unknown, fields: readonly string[] | undefined, system: boolean): unknown {
   if (typeof row !== 'object' || row === null || Array.isArray(row)) return row;
   const entries = Object.entries(row);
-  // What a query made up itself is kept whole.
+  // Objects that the query constructed are exported unchanged.
   const isEntity = Object.hasOwn(row, '_key') && Object.hasOwn(row, '_urn');
   const kept =
     fields === undefined

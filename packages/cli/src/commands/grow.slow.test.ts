@@ -9,7 +9,7 @@ import { ThemisClient } from '@themisdb/client';
 import { freePorts } from '@themisdb/testing/server-process';
 import { commandPath, isCommandBuilt, sleep } from '../testing/processes.ts';
 
-// Runs the commands of docs/how-to/grow.md as they stand there, on other ports.
+// Runs the commands in docs/how-to/grow.md verbatim, except for the ports.
 
 const page = readFileSync(new URL('../../../../docs/how-to/grow.md', import.meta.url), 'utf8');
 const folder = mkdtempSync(join(tmpdir(), 'themis-grow-'));

@@ -56,14 +56,14 @@ describe.skipIf(!isCommandBuilt())('an import of rows without keys', () => {
     expect(refused).toBe(1);
     const [code] = (await once(startImport(file, '--resume'), 'exit')) as [number];
     expect(code).toBe(0);
-    const answer = await fetch(`${server.url}/query/aql`, {
+    const response = await fetch(`${server.url}/query/aql`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({
         query: 'FOR r IN rows COLLECT AGGREGATE c = COUNT(1), s = SUM(r.n) RETURN [c, s]',
       }),
     });
-    expect(((await answer.json()) as { results: unknown }).results).toEqual([
+    expect(((await response.json()) as { results: unknown }).results).toEqual([
       [rowCount, (rowCount * (rowCount - 1)) / 2],
     ]);
   });
@@ -73,11 +73,11 @@ describe.skipIf(!isCommandBuilt())('an import of rows without keys', () => {
     writeFileSync(file, '_key,price,zip\na,3.10,10001\n');
     expect(await once(startImport(file, '--create', '--number', 'prize'), 'exit')).toContain(1);
     await once(startImport(file, '--number', 'price', '--text', 'zip'), 'exit');
-    const answer = await fetch(`${server.url}/entity/prices/a`);
-    expect(await answer.json()).toMatchObject({ price: 3.1, zip: '10001' });
+    const response = await fetch(`${server.url}/entity/prices/a`);
+    expect(await response.json()).toMatchObject({ price: 3.1, zip: '10001' });
   });
 
-  test('does not go on in another collection of the same name', async () => {
+  test('does not resume into a recreated collection', async () => {
     const file = join(folder, 'again.csv');
     writeFileSync(file, `n\n${Array.from({ length: rowCount }, (_, i) => i).join('\n')}\n`);
     await interrupt(startImport(file, '--create', '--chunk', '5000'), file, 'SIGINT');
@@ -86,7 +86,7 @@ describe.skipIf(!isCommandBuilt())('an import of rows without keys', () => {
       (await once(startImport(file, ...flags), 'exit'))[0];
     expect(await codeOf('--resume', '--create')).toBe(1);
     expect(await codeOf('--restart')).toBe(0);
-    const answer = await fetch(`${server.url}/collections/again`);
-    expect(await answer.json()).toMatchObject({ count: rowCount });
+    const response = await fetch(`${server.url}/collections/again`);
+    expect(await response.json()).toMatchObject({ count: rowCount });
   });
 });

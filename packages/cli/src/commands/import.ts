@@ -6,7 +6,7 @@ import type { ThemisClient } from '@themisdb/client';
 import { connect, urlOf, withConnection, type ConnectionFlags } from '../connection.ts';
 import {
   importFile,
-  rememberedMs,
+  idempotencyRetentionMs,
   type ImportChoices,
   type ImportResult,
 } from '../input/import-file.ts';
@@ -40,42 +40,47 @@ interface ImportFlags extends ConnectionFlags {
 
 export const setupImport: Setup = (command, terminal, fail) => {
   withConnection(command)
-    .option('-c, --collection <name>', 'collection to load into (default: the name of the file)')
-    .option('--create', 'create the collection when it does not exist', false)
+    .option('-c, --collection <name>', 'target collection (default: the file name)')
+    .option('--create', 'create the collection if it does not exist', false)
     .addOption(
       new Option(
         '-f, --format <format>',
-        'default: by the ending of the file; json is an array, or objects one after the other',
+        'input format; json is an array or a sequence of objects (default: from the file extension)',
       ).choices(['jsonl', 'json', 'csv']),
     )
     .option('--key <name>', 'column or attribute that becomes the _key')
     .addOption(
-      new Option('--on-duplicate <action>', 'when the _key is taken')
+      new Option('--on-duplicate <action>', 'what to do if the _key already exists')
         .choices(['error', 'ignore', 'replace', 'update'])
         .default('error'),
     )
     .option(
       '--encoding <name>',
-      'of the file, as windows-1252 (default: UTF-8 or UTF-16, by its first bytes)',
+      'character encoding, such as windows-1252 (default: detect UTF-8 or UTF-16)',
     )
-    .option('--null <text>', 'CSV: a cell that means null, as NA; may be repeated', collect, [])
+    .option('--null <text>', 'CSV: treat this text as null, such as NA (repeatable)', collect, [])
     .option(
       '--number <column>',
-      'CSV: a column of numbers, as prices like 3.10; may be repeated',
+      'CSV: read this column as numbers, such as the price 3.10 (repeatable)',
       collect,
       [],
     )
-    .option('--text <column>', 'CSV: a column of text, as post codes; may be repeated', collect, [])
+    .option(
+      '--text <column>',
+      'CSV: read this column as text, such as postal codes (repeatable)',
+      collect,
+      [],
+    )
     .option('--strings', 'CSV: keep every cell as text', false)
     .option(
       '--delimiter <character>',
-      'CSV: what separates cells (default: by the first line)',
+      'CSV: field delimiter (default: detected from the first line)',
       delimiter,
     )
-    .option('--resume', 'go on where the last import of this file was interrupted', false)
-    .option('--restart', 'begin anew, although the last import of this file was interrupted', false)
-    .option('--errors-max <count>', 'failed records to show', wholeNumber, 20)
-    .option('--chunk <bytes>', 'bytes of the file sent in one request', wholeNumber, 1_048_576)
+    .option('--resume', 'resume an interrupted import of this file', false)
+    .option('--restart', 'start an interrupted import of this file from the beginning', false)
+    .option('--errors-max <count>', 'maximum number of failed records to show', wholeNumber, 20)
+    .option('--chunk <bytes>', 'bytes of input to send per request', wholeNumber, 1_048_576)
     .option('--json', 'print the result as JSON', false)
     .addHelpText('after', helpText)
     .action(async (file: string, flags: ImportFlags) => {
@@ -95,8 +100,8 @@ export const setupImport: Setup = (command, terminal, fail) => {
 };
 
 const helpText = `
-A record that cannot be loaded is named by its line, and the others are. An import that was
-interrupted goes on with --resume, and stores every record once.
+Invalid records are reported by line number, and the remaining records are loaded. Use --resume to
+continue an interrupted import; every record is stored exactly once.
 
 Examples:
   $ npx themisdb import films.jsonl --create
@@ -136,7 +141,7 @@ async function runImport(
   let isStopping = false;
   const release = onInterrupt(() => {
     isStopping = true;
-    terminal.stderr.write('\nstopping after the records under way …\n');
+    terminal.stderr.write('\nstopping after the records in flight …\n');
   });
   const watcher = {
     started(notes: readonly string[], done: { records: number; fraction: number }): void {
@@ -159,7 +164,10 @@ async function runImport(
   }
 }
 
-/** What an interrupted import left. It is neither forgotten nor taken up without being asked for. */
+/**
+ * Returns the state of an interrupted import. The user must choose explicitly between resuming and
+ * restarting.
+ */
 function stateOf(file: string, flags: ImportFlags): ImportState<ImportChoices> | undefined {
   if (flags.restart) removeState(file);
   const state = readState<ImportChoices>(file);
@@ -167,15 +175,15 @@ function stateOf(file: string, flags: ImportFlags): ImportState<ImportChoices> |
     if (state === undefined) return undefined;
     const { lines } = state.totals;
     throw refuse(
-      `the last import of ${file} was interrupted after ${plural(lines, 'record')}; go on with --resume, or begin anew with --restart, which leaves in the collection what was loaded`,
+      `the last import of ${file} was interrupted after ${plural(lines, 'record')}; continue with --resume, or start over with --restart, which keeps the records already loaded`,
     );
   }
-  if (state === undefined) throw refuse(`no import of ${file} was interrupted; leave --resume out`);
+  if (state === undefined) throw refuse(`no import of ${file} was interrupted; omit --resume`);
   if (!isSameFile(file, state))
-    throw refuse(`${file} has changed since its import was interrupted; begin anew with --restart`);
-  if (state.isUncertain && Date.now() - state.savedMs > rememberedMs)
+    throw refuse(`${file} has changed since its import was interrupted; start over with --restart`);
+  if (state.isUncertain && Date.now() - state.savedMs > idempotencyRetentionMs)
     throw refuse(
-      `the import of ${file} was cut off more than a day ago, and the server no longer knows which of the records from line ${state.next.line} on it has stored; empty the collection and begin anew with --restart`,
+      `the import of ${file} was interrupted more than a day ago, so the server no longer knows which records it stored from line ${state.next.line} on; empty the collection and start over with --restart`,
     );
   return state;
 }
@@ -187,7 +195,9 @@ function refuse(message: string): Error {
 function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): ImportChoices {
   const format = flags.format ?? formatOfName(file);
   if (format === undefined)
-    throw refuse(`the name of ${file} does not tell its format; give --format csv, json or jsonl`);
+    throw refuse(
+      `cannot infer the format from the name ${file}; specify --format csv, json or jsonl`,
+    );
   const stem = basename(file)
     .replace(/\.gz$/i, '')
     .replace(/\.[^.]*$/, '');
@@ -218,7 +228,7 @@ async function createIfAbsent(client: ThemisClient, name: string): Promise<void>
 
 function noCollection(name: string, cause: unknown): Error {
   return themisError('COLLECTION_NOT_FOUND', {
-    message: `there is no collection "${name}"; add --create to make it, or name another with --collection`,
+    message: `there is no collection "${name}"; add --create to create it, or choose another with --collection`,
     cause,
   });
 }
@@ -231,12 +241,12 @@ function collectionGone(name: string, file: string, cause: unknown): Error {
 }
 
 function report(
-  { totals, remarks, isComplete }: ImportResult,
+  { totals, warnings, isComplete }: ImportResult,
   flags: ImportFlags,
   terminal: Terminal,
 ): number {
   const { errors, failed } = totals;
-  for (const remark of remarks) terminal.stderr.write(`${remark}\n`);
+  for (const remark of warnings) terminal.stderr.write(`${remark}\n`);
   if (flags.json) terminal.stdout.write(JSON.stringify(totals) + '\n');
   else {
     for (const { line, error } of errors)
@@ -251,7 +261,7 @@ function report(
     );
   }
   if (!isComplete) {
-    terminal.stderr.write(`interrupted; to go on, run the import again with --resume\n`);
+    terminal.stderr.write(`interrupted; to continue, run the import again with --resume\n`);
     return exitCodes['interrupted']!;
   }
   return failed > 0 ? exitCodes['failed']! : exitCodes['ok']!;

@@ -1,76 +1,76 @@
 import type { Command } from 'commander';
 import type { Terminal } from '../terminal.ts';
 
-/** Gives a command its flags and what it does; `fail` sets the exit code. */
+/** Defines a command's flags and action. `fail` sets the exit code. */
 export type Setup = (command: Command, terminal: Terminal, fail: (code: number) => void) => void;
 
 export interface CommandSpec {
   /** Name and arguments. */
   readonly usage: string;
   readonly description: string;
-  /** Whether it changes the cluster, which an operator has to sign. */
+  /** Whether the command changes the cluster, so that an operator must sign its requests. */
   readonly signs?: boolean;
-  /** Only the command that runs is loaded: the server takes as long as all others together. */
+  /**
+   * Commands are loaded lazily, because the server takes as long to load as all other commands together.
+   */
   readonly load: () => Promise<Setup>;
 }
 
 export const commands: Readonly<Record<string, CommandSpec>> = {
   start: {
     usage: 'start',
-    description: 'Start one node with all roles: HTTP API and data in one folder.',
+    description: 'Start a node that serves the HTTP API and stores its data in one folder.',
     load: async () => (await import('./start.ts')).setupStart,
   },
   'dev-cluster': {
     usage: 'dev-cluster',
-    description:
-      'Start several nodes on this machine, to play with: kill one, and see what happens.',
+    description: 'Start a cluster on this machine for development and failover experiments.',
     load: async () => (await import('./dev-cluster.ts')).setupDevCluster,
   },
   import: {
     usage: 'import <file>',
-    description: 'Load a CSV, JSON or JSONL file into a collection; .gz as well.',
+    description: 'Import a CSV, JSON or JSONL file, optionally gzipped, into a collection.',
     load: async () => (await import('./import.ts')).setupImport,
   },
   export: {
     usage: 'export [collection]',
-    description: 'Write a collection, or the result of a query, as JSONL, JSON or CSV.',
+    description: 'Export a collection or a query result as JSONL, JSON or CSV.',
     load: async () => (await import('./export.ts')).setupExport,
   },
   types: {
     usage: 'types',
-    description: 'Write TypeScript types for the documents of all collections.',
+    description: 'Generate TypeScript types for the documents of all collections.',
     load: async () => (await import('./types.ts')).setupTypes,
   },
   backup: {
     usage: 'backup <folder>',
-    description: 'Copy the whole database, as it is at one moment, from a running server.',
+    description: 'Take a consistent full or incremental backup of a running server.',
     load: async () => (await import('./backup.ts')).setupBackup,
   },
   restore: {
     usage: 'restore <folder>',
-    description: 'Make a database of a backup, in an empty folder.',
+    description: 'Restore a backup into an empty folder, optionally to a point in time.',
     load: async () => (await import('./restore.ts')).setupRestore,
   },
   shell: {
     usage: 'shell',
-    description: 'An interactive AQL shell with history and completion.',
+    description: 'Start an interactive AQL shell with history and completion.',
     load: async () => (await import('./shell.ts')).setupShell,
   },
   secure: {
     usage: 'secure [addresses...]',
     description:
-      'Make the certificates for a server, or for a cluster on these addresses: everything is encrypted then, and everybody has to prove who they are.',
+      'Create a certificate authority and certificates for a server or cluster, to enable TLS and require authentication.',
     load: async () => (await import('./secure.ts')).setupSecure,
   },
   topology: {
     usage: 'topology',
-    description: 'Show the nodes, who leads, and how long their certificates are valid.',
+    description: 'Show the nodes, the leaders, and when the node certificates expire.',
     load: async () => (await import('./topology.ts')).setupTopology,
   },
   audit: {
     usage: 'audit <action> [folder]',
-    description:
-      'Show who changed rights, keys and the cluster, or verify that nobody changed that: show, verify.',
+    description: 'Show the audit log, or verify that it has not been tampered with: show, verify.',
     load: async () => (await import('./audit.ts')).setupAudit,
   },
   encryption: {
@@ -82,7 +82,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   revoke: {
     signs: true,
     usage: 'revoke <certificate>',
-    description: 'Make a certificate worthless, for example of a stolen machine.',
+    description: 'Revoke a certificate, for example that of a stolen machine.',
     load: async () => (await import('./revoke.ts')).setupRevoke,
   },
   node: {
@@ -94,31 +94,30 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   'init-shard': {
     signs: true,
     usage: 'init-shard',
-    description: 'Make a node with its data the first one of a cluster that grows.',
+    description: 'Turn a standalone node, with its data, into the first node of a cluster.',
     load: async () => (await import('./shard.ts')).setupInitShard,
   },
   'add-shard': {
     signs: true,
     usage: 'add-shard',
-    description: 'Add a shard, and a node for it, while everything is served.',
+    description: 'Add a shard, and optionally a node for it, without downtime.',
     load: async () => (await import('./shard.ts')).setupAddShard,
   },
   'restore-metadata': {
     signs: true,
     usage: 'restore-metadata',
-    description:
-      'Fill an etcd or PostgreSQL that has lost the state of the cluster with the copy of the nodes.',
+    description: "Restore lost cluster metadata to etcd or PostgreSQL from the nodes' copy.",
     load: async () => (await import('./restore-metadata.ts')).setupRestoreMetadata,
   },
   rebalance: {
     signs: true,
     usage: 'rebalance [action]',
-    description: 'Move ranges of tokens between shards, while everything is served.',
+    description: 'Move token ranges between shards without downtime.',
     load: async () => (await import('./rebalance.ts')).setupRebalance,
   },
   'rebalance-status': {
     usage: 'rebalance-status',
-    description: 'Show what moves between shards and nodes, and how long it will take.',
+    description: 'Show the progress and remaining time of range and replica moves.',
     load: async () => (await import('./rebalance.ts')).setupRebalanceStatus,
   },
   'verify-shards': {
@@ -128,39 +127,39 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   console: {
     usage: 'console',
-    description: 'Print an address that opens the web console, logged in as you are here.',
+    description: 'Print a one-time URL that opens the web console with your current login.',
     load: async () => (await import('./console.ts')).setupConsole,
   },
   login: {
     usage: 'login [user]',
-    description: 'Log in to a server that has users; other commands use the login from then on.',
+    description: 'Log in to a server and save the login for other commands.',
     load: async () => (await import('./login.ts')).setupLogin,
   },
   logout: {
     usage: 'logout',
-    description: 'End the login.',
+    description: 'Log out and remove the saved login.',
     load: async () => (await import('./login.ts')).setupLogout,
   },
   user: {
     usage: 'user <action> [name]',
     description:
-      'Manage users: list, add, grant, password, remove. The first one is the administrator; from then on everybody has to log in.',
+      'Manage users: list, add, grant, password, remove. The first user must be an administrator; adding it enables authentication.',
     load: async () => (await import('./user.ts')).setupUser,
   },
   role: {
     usage: 'role <action> [name]',
-    description: 'Manage roles of your own: list, set, remove.',
+    description: 'Manage custom roles: list, set, remove.',
     load: async () => (await import('./role.ts')).setupRole,
   },
   key: {
     usage: 'key <action> [id]',
-    description: 'Manage API keys, by which programs log in: list, add, remove.',
+    description: 'Manage API keys for applications: list, add, remove.',
     load: async () => (await import('./key.ts')).setupKey,
   },
   sim: {
     usage: 'sim',
     description:
-      'Try to break a group of replicas: whole nodes on simulated time, network and disks, with faults drawn from a seed. A seed that fails does so again.',
+      'Test replication by deterministic simulation: run nodes on a simulated clock, network and disks, and inject faults. Every failure can be reproduced from its seed.',
     load: async () => (await import('./sim.ts')).setupSim,
   },
 };

@@ -25,13 +25,13 @@ const dayMs = 86_400_000;
 
 export const setupKey: Setup = (command, terminal) => {
   withGrant(command)
-    .option('--user <name>', 'the user for whom the key acts')
-    .option('--label <text>', 'what the key is for')
-    .option('--days <count>', 'how long it lasts; default: until it is removed', days)
+    .option('--user <name>', 'user that the key authenticates as')
+    .option('--label <text>', 'description of the key')
+    .option('--days <count>', 'days until the key expires (default: never)', days)
     .addHelpText(
       'after',
       `
-With --role the key may do less than its user.
+Use --role to give the key fewer permissions than its user has.
 
 Examples:
   $ export THEMIS_TOKEN=$(npx themisdb key add --user anna --label reports --role viewer)
@@ -60,16 +60,16 @@ Examples:
 
 function days(text: string): number {
   if (/^[1-9]\d{0,4}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('Give a whole number of days, from 1.');
+  throw new InvalidArgumentError('Give a whole number of days, at least 1.');
 }
 
-/** Only the key itself goes to standard output, so that a variable can take it. */
+/** Writes only the key to standard output, so that a shell variable can capture it. */
 async function add(client: ThemisClient, flags: KeyFlags, terminal: Terminal): Promise<void> {
   const { user, label, days: lasts } = flags;
   const expires_in_ms = lasts === undefined ? undefined : lasts * dayMs;
   const json = { user, label, grants: grantsOf(flags), expires_in_ms };
   const made = await client.request<ApiKey & { key: string }>('POST', path, { json });
-  terminal.stderr.write(`a key for ${made.user}, shown once:\n`);
+  terminal.stderr.write(`API key for ${made.user}, shown once:\n`);
   terminal.stdout.write(`${made.key}\n`);
 }
 
@@ -79,8 +79,8 @@ async function list(client: ThemisClient, { width }: Terminal): Promise<string> 
     id,
     user,
     label,
-    may: grants === undefined ? 'what the user may do' : describeGrants(grants),
-    until: expires?.slice(0, 10) ?? 'it is removed',
+    permissions: grants === undefined ? 'same as the user' : describeGrants(grants),
+    expires: expires?.slice(0, 10) ?? 'never',
   }));
   return renderTable(rows, { width });
 }

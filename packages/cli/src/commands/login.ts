@@ -11,19 +11,19 @@ interface Flags {
   readonly newPassword?: boolean;
 }
 
-/** The one connection flag of commands that concern the whole server. */
+/** Adds `--url`, the only connection flag of commands that are not tied to a namespace. */
 export function withUrl(command: Command): Command {
   return command.option('-u, --url <url>', 'address of the server (or THEMIS_URL)');
 }
 
 export const setupLogin: Setup = (command, terminal) => {
   withUrl(command)
-    .option('--new-password', 'also choose another password, which ends your other logins')
+    .option('--new-password', 'also change your password, which ends your other sessions')
     .addHelpText(
       'after',
       `
-The password is asked for, or read from standard input. The login lasts 12 hours, or one without use, and is kept in
-~/.themis_logins. Programs better have an API key: themisdb key add.`,
+Prompts for the password, or reads it from standard input. The login is saved in ~/.themis_logins and expires
+after 12 hours, or after one hour of inactivity. Applications should use an API key instead: themisdb key add.`,
     )
     .action(async (given: string | undefined, flags: Flags) => {
       const url = urlOf(flags, terminal);
@@ -33,7 +33,7 @@ The password is asked for, or read from standard input. The login lasts 12 hours
         string,
         string?,
       ];
-      // A server takes a certificate before a password, so none is shown.
+      // The server prefers a client certificate to a password, so do not present one.
       const { cert, key: _key, ...trust } = tlsOf(terminal) ?? {};
       const tls = trust.ca === undefined ? undefined : trust;
       const client = new ThemisClient({ url: url.split(','), tls });
@@ -50,7 +50,7 @@ The password is asked for, or read from standard input. The login lasts 12 hours
         terminal.stderr.write(`logged in to ${url} as ${user}\n`);
         if (cert !== undefined)
           terminal.stderr.write(
-            'Commands still act as the holder of the certificate in THEMIS_CERTS: name a folder with only root.crt and url there.\n',
+            'Commands still authenticate with the certificate in THEMIS_CERTS. To use this login, point THEMIS_CERTS to a folder with only root.crt and url.\n',
           );
       } finally {
         await client.close();

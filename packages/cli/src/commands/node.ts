@@ -19,13 +19,13 @@ const actions = ['add', 'remove', 'replace'];
 
 export const setupNode: Setup = (command, terminal) => {
   withPlace(withUrl(command))
-    .option('--by <id>', 'for replace: the number of the new node')
+    .option('--by <id>', 'with replace: the id of the new node')
     .addHelpText(
       'after',
       `
-A new node must be running, with cluster.join. It gets its share of the replicas; a node that is removed gives its
-replicas to the others first. Everything is served meanwhile. The command ends when all is in place; Ctrl-C ends
-only the waiting. A node in cluster.peers of all others needs no --endpoint.
+A new node must already be running with cluster.join. An added node receives its share of the replicas; a removed
+node first hands its replicas to the others. Reads and writes continue meanwhile. The command waits until all
+replicas have moved; Ctrl-C only stops the waiting. Omit --endpoint if all other nodes list the node in cluster.peers.
 
 Examples:
   $ npx themisdb node add 4 --endpoint node4:8080 --datacenter dc2

@@ -19,14 +19,14 @@ test.each([
   expect([code, err]).toEqual([2, expect.stringMatching(why)]);
 });
 
-test('the status does not say that all is well while a node is dead', () => {
+test('the status reports a dead node', () => {
   const idle = { ranges: [], replicas: [], leaving: [], suggestions: [] };
   expect(balanceText({ ...idle, state: 'balanced', unreachable: [3] })).toMatch(
-    /^Nothing is moving\.\nNode 3 does not answer/,
+    /^Nothing is moving\.\nNode 3 is not responding/,
   );
 });
 
-test('a node that wants a login is a member that has just come back, or is refused', async () => {
+test('a node that requires a login is accepted only if it is already a member', async () => {
   await cli.run(['user', 'add', 'root', '--role', 'admin']);
   const find = (nodes: Topology['nodes']): Promise<unknown> =>
     findNode({ nodes } as Topology, { endpoint: cli.url }, { variables: {} } as Terminal);

@@ -21,23 +21,27 @@ const actions = ['start', 'split', 'merge', 'throttle', ...verbs];
 
 export const setupRebalance: Setup = (command, terminal) => {
   withUrl(command)
-    .option('--from <shard>', 'the shard that gives, such as shard-001')
-    .option('--to <shard>', 'the shard that takes')
-    .option('--token-range <first:last>', 'only these tokens, in hexadecimal digits', tokenRange)
-    .option('--max-transfer-rate <rate>', 'such as 100MB/s, the default', bytesPerSecond)
+    .option('--from <shard>', 'source shard, such as shard-001')
+    .option('--to <shard>', 'target shard')
+    .option(
+      '--token-range <first:last>',
+      'move only this range of ring tokens (hexadecimal)',
+      tokenRange,
+    )
+    .option('--max-transfer-rate <rate>', 'transfer rate limit (default: 100MB/s)', bytesPerSecond)
     .addOption(
-      new Option('--mode <mode>', 'gradual: in small steps, while everything is served')
+      new Option('--mode <mode>', 'gradual: move in small steps, without downtime')
         .choices(['gradual'])
         .default('gradual'),
     )
     .option('--dry-run', 'only show what would move', false)
-    .option('--wait', 'show the progress, and end when everything has moved', false)
+    .option('--wait', 'show progress until the move has finished', false)
     .addHelpText(
       'after',
       `
-Without an action, ranges of tokens move until all shards own about as many. "split" moves half of what
---from has to --to, or to a new shard, and "merge" all of it. "pause", "resume", "throttle" and "cancel" act on what
-is under way; "undo" moves the ranges back that were moved last. Ctrl-C ends only the waiting.
+Without an action, token ranges are moved until all shards own about the same share. "split" moves half of the
+--from shard to the --to shard or to a new shard; "merge" moves all of it. "pause", "resume", "throttle" and "cancel"
+apply to the running job. "undo" reverses the last move. Ctrl-C only stops the waiting.
 
 Examples:
   $ npx themisdb rebalance --dry-run
@@ -55,14 +59,12 @@ Examples:
         command.error(`error: ${verb} acts on the whole job, and takes neither --from nor --to`);
       if (verbs.includes(verb) && flags.maxTransferRate !== undefined)
         command.error(
-          `error: ${verb} takes no --max-transfer-rate; rebalance throttle changes the rate`,
+          `error: ${verb} takes no --max-transfer-rate; use rebalance throttle to change the rate`,
         );
       if (verb === 'throttle' && flags.maxTransferRate === undefined)
         command.error('error: throttle needs --max-transfer-rate');
       if (verb !== 'start' && flags.tokenRange !== undefined)
-        command.error(
-          `error: ${verb} takes no --token-range; leave ${verb} out to move these tokens`,
-        );
+        command.error(`error: ${verb} takes no --token-range; omit ${verb} to move this range`);
       const client = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {
         const balance = await act(client, verb, flags);
@@ -76,7 +78,7 @@ Examples:
 
 export const setupRebalanceStatus: Setup = (command, terminal) => {
   withUrl(command)
-    .option('--wait', 'go on showing the progress until everything has moved', false)
+    .option('--wait', 'show progress until all moves have finished', false)
     .action(async (flags: Pick<Flags, 'url' | 'wait'>) => {
       const client = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {

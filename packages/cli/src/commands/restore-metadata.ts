@@ -9,7 +9,9 @@ export const setupRestoreMetadata: Setup = (command, terminal) => {
         'POST',
         '/api/admin/metadata/restore',
       );
-      terminal.stdout.write(`Version ${version} of the cluster's state is in ${store}.\n`);
+      terminal.stdout.write(
+        `Version ${version} of the cluster metadata was restored to ${store}.\n`,
+      );
     }),
   );
 };

@@ -20,17 +20,17 @@ interface RestoreFlags {
 export const setupRestore: Setup = (command, terminal) => {
   command
     .option('-d, --data <folder>', 'empty or new folder for the database', './data')
-    .option('--to <time>', 'as it was then, for example 2026-12-17T18:00:00Z', parseTime)
+    .option('--to <time>', 'point in time to recover to, such as 2026-12-17T18:00:00Z', parseTime)
     .option(
       '--shards <count>',
-      'into how many shards the new database is split, whatever the old one had (default: 1)',
+      'number of shards of the restored database, independent of the original (default: 1)',
       whole(1, 1024),
     )
     .addHelpText(
       'after',
       `
-Every file is checked before anything is written. Start a server on the folder afterwards.
-The file that the web console downloads can stand in place of the folder; it has no checksum.
+Every file is verified before anything is written. Afterwards, start a server on the data folder.
+Instead of a backup folder, you can pass a file downloaded from the web console; such a file has no checksum.
 
 Example:
   $ npx themisdb restore /backups/shop --data ./restored --to 2026-12-17T18:00:00Z`,
@@ -40,7 +40,7 @@ Example:
       const { streams, expected, time } = isFile
         ? fromFile(folder, flags.to)
         : await fromFolder(folder, flags.to);
-      // Loaded here: the other commands need no server.
+      // Imported lazily, because other commands do not need the server.
       const { restoreInto, timestampOfMs, formatTimestamp } = await import('@themisdb/server');
       const progress = new Progress(progressSink(terminal), 'documents');
       const upTo =
@@ -64,7 +64,7 @@ Example:
 
 interface Source {
   readonly streams: readonly AsyncIterable<Uint8Array>[];
-  /** The number of records and their moment, where a manifest tells them. */
+  /** The number of records and the backup's time, if a manifest provides them. */
   readonly expected?: number;
   readonly time?: string;
 }
@@ -80,7 +80,7 @@ async function fromFolder(folder: string, to: Date | undefined): Promise<Source>
   };
 }
 
-/** A full backup as the server sends it, which is what the web console downloads. */
+/** Reads a full backup in the server's stream format, as downloaded from the web console. */
 function fromFile(path: string, to: Date | undefined): Source {
   if (to === undefined && path.endsWith('.jsonl')) return { streams: [createReadStream(path)] };
   throw themisError('INVALID_FIELD', {
@@ -98,19 +98,19 @@ function read(folder: string, { file }: BackupPart): AsyncIterable<Uint8Array> {
   return createReadStream(join(folder, file)).pipe(createGunzip());
 }
 
-/** BACKUP_DAMAGED when a file is not what was written. */
+/** Verifies a file against its checksum in the manifest. @throws BACKUP_CORRUPT */
 async function check(folder: string, { file, sha256 }: BackupPart): Promise<void> {
   const hash = createHash('sha256');
   try {
     for await (const chunk of createReadStream(join(folder, file))) hash.update(chunk as Buffer);
   } catch (error) {
-    throw themisError('BACKUP_DAMAGED', {
+    throw themisError('BACKUP_CORRUPT', {
       message: `${join(folder, file)} cannot be read`,
       cause: error,
     });
   }
   if (hash.digest('hex') === sha256) return;
-  throw themisError('BACKUP_DAMAGED', {
-    message: `${join(folder, file)} is not what was written: its checksum differs. Restore from another copy`,
+  throw themisError('BACKUP_CORRUPT', {
+    message: `${join(folder, file)} is damaged: its checksum differs. Restore from another copy`,
   });
 }

@@ -14,11 +14,11 @@ interface Flags {
 
 export const setupRevoke: Setup = (command, terminal) => {
   withUrl(command)
-    .option('--reason <text>', 'why, for the list of revoked certificates')
+    .option('--reason <text>', 'reason to record in the revocation list')
     .addHelpText(
       'after',
       `
-The certificate is given by its file, the folder it is in, or its serial number.
+Identify the certificate by its file, its folder, or its serial number.
 
 Examples:
   $ themisdb revoke shop/node3 --reason "the disk was stolen"
@@ -27,7 +27,7 @@ Examples:
     .action(async (given: string, flags: Flags) => {
       const json = { serial_number: serialOf(given), reason: flags.reason };
       const urls = urlOf(flags, terminal).split(',');
-      await atSomeNode(urls, async (url) => {
+      await onAnyNode(urls, async (url) => {
         const client = connect({ url }, terminal);
         try {
           await client.request('POST', '/api/admin/revocations', { json });
@@ -35,15 +35,15 @@ Examples:
           await client.close();
         }
       });
-      terminal.stdout.write(`${given} is revoked: nobody gets in with it any more\n`);
+      terminal.stdout.write(`${given} is revoked and can no longer be used to connect\n`);
     });
 };
 
 /**
- * Asks one node after the other, as the first may be the one that is cut off before it can answer. Revoking
- * twice does no harm.
+ * Tries each node in turn, because the first node may be the revoked one and be disconnected before it
+ * can respond. Revocation is idempotent.
  */
-async function atSomeNode(
+async function onAnyNode(
   urls: readonly string[],
   ask: (url: string) => Promise<void>,
 ): Promise<void> {
@@ -59,7 +59,10 @@ async function atSomeNode(
 
 const lostCodes = ['UNKNOWN_OUTCOME', 'CONNECTION_FAILED', 'SHUTTING_DOWN', 'NO_LEADER'];
 
-/** The serial number of a certificate, or of the one in a folder that `themis secure` made. */
+/**
+ * Returns the serial number of a certificate file, or of the certificate in a folder created by
+ * `themisdb secure`.
+ */
 function serialOf(given: string): string {
   const isFolder = existsSync(given) && statSync(given).isDirectory();
   const names = isFolder ? ['node.crt', 'client.crt'].map((name) => join(given, name)) : [given];
@@ -67,6 +70,6 @@ function serialOf(given: string): string {
   if (path !== undefined) return new X509Certificate(readFileSync(path)).serialNumber;
   if (/^([0-9A-Fa-f]{2}:?)+$/.test(given)) return given;
   throw themisError('INVALID_FIELD', {
-    message: `${JSON.stringify(given)} is neither a certificate, nor a folder with one, nor a serial number`,
+    message: `${JSON.stringify(given)} is neither a certificate, a certificate folder nor a serial number`,
   });
 }

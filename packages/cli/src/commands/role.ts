@@ -35,7 +35,11 @@ const actions: Readonly<Record<string, (client: ThemisClient, role: Role) => Pro
 
 export const setupRole: Setup = (command, terminal) => {
   withUrl(command)
-    .option('-p, --permissions <names>', 'separated by commas; list shows those of admin', namesIn)
+    .option(
+      '-p, --permissions <names>',
+      'comma-separated permissions; "role list" shows all of them under admin',
+      namesIn,
+    )
     .addHelpText(
       'after',
       `

@@ -28,7 +28,7 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
   }
 
   /** The commands of docs/how-to/secure.md, in their order; no file is edited. */
-  test('makes three nodes a cluster in which people log in', async () => {
+  test('sets up a three-node cluster that requires authentication', async () => {
     const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     const made = await themis('secure', '--cluster', 'shop', ...addresses);
     expect(made).toMatch(/Passphrase of shop\/ca, shown once: {3}(\w{4}-){5}\w{4}\n/);
@@ -71,19 +71,19 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
     const query = ['shell', '-n', 'shop', '--json', '-e', 'RETURN CURRENT_USER()'];
     expect((await run(process.execPath, [command, ...query], { env })).stdout).toBe('"anna"\n');
     expect(await themis('console')).toMatch(
-      /^ {2}https:\/\/127\.0\.0\.1:\d+\/ui#code=thc_\w+_[\w-]{43} {3}good for one login within 60 s\n$/,
+      /^ {2}https:\/\/127\.0\.0\.1:\d+\/ui#code=thc_\w+_[\w-]{43} {3}valid for one login within 60 s\n$/,
     );
   });
 
-  test('a stolen node is cut off, and the audit log tells who did it', async () => {
+  test('a revoked node is disconnected, and the audit log records who revoked it', async () => {
     const revoked = await themis('revoke', 'shop/node1', '--reason', 'stolen');
-    expect(revoked).toBe('shop/node1 is revoked: nobody gets in with it any more\n');
+    expect(revoked).toBe('shop/node1 is revoked and can no longer be used to connect\n');
     await until(async () => /1 +not reachable[^]*leader/.test(await themis('topology')));
     await until(async () => (await themis('audit', 'show')).includes('CERTIFICATE_REVOKED'));
     expect(await themis('audit', 'show')).toMatch(
       /"CERTIFICATE_REVOKED","who":"operator admin".*"reason":"stolen"/,
     );
     const log = await themis('audit', 'verify', 'shop/node2/data/audit');
-    expect(log).toMatch(/ entries, each fits the one before it\n$/);
+    expect(log).toMatch(/ entries, hash chain intact\n$/);
   });
 });

@@ -20,29 +20,32 @@ interface Flags extends LimitFlags {
 
 export const setupSecure: Setup = (command, terminal) => {
   command
-    .option('--cluster <name>', 'name of the cluster, and of the folder that is made', 'themis')
-    .option('--in <folder>', 'a folder made before, to add to it')
-    .option('--add <address>', 'with --in: one more node')
+    .option('--cluster <name>', 'name of the cluster and of the folder to create', 'themis')
+    .option('--in <folder>', 'add to this existing cluster folder')
+    .option('--add <address>', 'with --in: issue a certificate for a new node')
     .option('--role <role>', 'with --add: node, router or manager')
     .option(
       '--shards <names>',
-      'with --add: the only shards it may store, such as shard-002,shard-003',
+      'with --add: restrict the node to these shards, such as shard-002,shard-003',
     )
-    .option('--tokens <first:last>', 'with --add: the only tokens it may store, such as 0000:7fff')
-    .option('--datacenter <name>', 'with --add: where it stands')
-    .option('--user <name>', 'with --in: a certificate for a user')
-    .option('--operator <name>', 'with --in: a certificate for one more operator')
+    .option(
+      '--tokens <first:last>',
+      'with --add: restrict the node to this token range, such as 0000:7fff',
+    )
+    .option('--datacenter <name>', "with --add: the node's datacenter")
+    .option('--user <name>', 'with --in: issue a certificate for a user')
+    .option('--operator <name>', 'with --in: issue a certificate for an operator')
     .option(
       '--capabilities <names>',
       `with --operator, separated by commas: ${Object.keys(capabilities).join(', ')} (default: admin); with --role router: read, write, admin (default: read,write)`,
       (list) => list.split(',').map((name) => name.trim()),
     )
-    .option('--renew', 'with --in: new certificates for everybody, valid for a year', false)
+    .option('--renew', 'with --in: renew all certificates for one year', false)
     .addHelpText(
       'after',
       `
-An address may have a port, so that several nodes fit on one machine. Without addresses this
-machine is secured alone.
+An address may include a port, so several nodes can share a machine. Without addresses, certificates are
+created for a single server on this machine.
 
 Examples:
   $ npx themisdb secure --cluster shop 10.0.0.1 10.0.0.2 10.0.0.3
@@ -55,7 +58,7 @@ Examples:
     .action(async (addresses: readonly string[], flags: Flags) => {
       const names = [flags.cluster, flags.user ?? 'a', flags.operator ?? 'a'];
       const odd = names.find((name) => !isIdentityName(name));
-      if (odd !== undefined) command.error(`error: ${JSON.stringify(odd)} cannot be a name`);
+      if (odd !== undefined) command.error(`error: ${JSON.stringify(odd)} is not a valid name`);
       const { role, shards, tokens, datacenter } = flags;
       if (
         (role ?? shards ?? tokens ?? datacenter) !== undefined &&
@@ -97,8 +100,8 @@ function create(addresses: readonly string[], cluster: string, { stdout }: Termi
   const width = Math.max(...made.map(({ length }) => length));
   const [all, admin, ca] = made.map((text) => text.padEnd(width));
   stdout.write(`  ${all}   ${each}
-  ${admin}   your certificate: whoever holds it is administrator
-  ${ca}   keys of the authorities, encrypted: keep them off the machines
+  ${admin}   your certificate: it grants administrator access
+  ${ca}   encrypted certificate authority keys: do not copy them to the nodes
   Passphrase of ${cluster}/ca, shown once:   ${passphrase}
 ${startLines(cluster, nodes)}
   Then from here:     export THEMIS_CERTS=${cluster}/admin
@@ -139,6 +142,6 @@ function extend(folder: ClusterFolder, flags: Flags, profile: Profile, { stdout 
     const name = flags[kind];
     if (name === undefined) continue;
     const made = relative(process.cwd(), folder.addPerson(kind, name, flags.capabilities));
-    stdout.write(`${made}: for ${name}, who uses it with export THEMIS_CERTS=${made}\n`);
+    stdout.write(`${made}: for ${name}; use it with export THEMIS_CERTS=${made}\n`);
   }
 }

@@ -19,11 +19,15 @@ interface Flags extends PlaceFlags {
 
 export const setupInitShard: Setup = (command, terminal) => {
   withPlace(command)
-    .option('--shard-id <shard>', 'shard_001, which has the data of the node', shardNumber)
+    .option(
+      '--shard-id <shard>',
+      "shard that holds the node's data; must be shard_001",
+      shardNumber,
+    )
     .addHelpText(
       'after',
       `
-The node must be running, with --cluster-node 1 and --cluster-listen. Its data stays as it is.
+The node must be running with --cluster-node 1 and --cluster-listen. Its data is kept.
 
 Example:
   $ npx themis-admin init-shard --shard-id=shard_001 --endpoint=node1:8080 --datacenter=dc1`,
@@ -37,7 +41,7 @@ Example:
         const json = await findNode(await topologyOf(client), flags, terminal);
         await client.request('POST', '/api/admin/nodes', { json });
         terminal.stdout.write(
-          `shard-001 is on node ${json.id}, which others reach at ${json.address}.\n`,
+          `shard-001 is on node ${json.id}, whose peer address is ${json.address}.\n`,
         );
       });
     });
@@ -45,12 +49,16 @@ Example:
 
 export const setupAddShard: Setup = (command, terminal) => {
   withPlace(withUrl(command))
-    .option('--shard-id <shard>', 'such as shard_002; default: the next one', shardNumber)
+    .option(
+      '--shard-id <shard>',
+      'id of the new shard, such as shard_002 (default: the next id)',
+      shardNumber,
+    )
     .addHelpText(
       'after',
       `
-With --endpoint that node is added first. It must be running, with --cluster-join true. The new shard owns nothing until
-"rebalance" gives it its part. With --shard-id, a command that was interrupted can be repeated.
+With --endpoint, that node is added first; it must be running with --cluster-join true. The new shard stays empty
+until you run "rebalance". With --shard-id, it is safe to repeat an interrupted command.
 
 Examples:
   $ npx themis-admin add-shard --shard-id=shard_002 --endpoint=node2:8080 --datacenter=dc1
@@ -61,7 +69,7 @@ Examples:
         const known = await topologyOf(client);
         const next = known.shards!.length + 1;
         const { shardId = next } = flags;
-        // The cluster would refuse it, too, but only after it has added the node.
+        // The cluster would also reject this, but only after adding the node.
         if (shardId > next && flags.endpoint !== undefined)
           throw themisError('MOVE_REFUSED', {
             message: `shards are numbered without gaps: the next one is ${next}, not ${shardId}`,
@@ -75,10 +83,8 @@ Examples:
         const { shard_id } = await client.request<typeof json>('POST', '/api/admin/shards', {
           json,
         });
-        const done = shardId === next ? 'was added' : 'is there already';
-        terminal.stdout.write(
-          `${shard_id} ${done}. themisdb rebalance gives it its part of the data.\n`,
-        );
+        const done = shardId === next ? 'was added' : 'already exists';
+        terminal.stdout.write(`${shard_id} ${done}. Run themisdb rebalance to move data to it.\n`);
       }),
     );
 };

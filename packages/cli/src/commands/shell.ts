@@ -13,12 +13,12 @@ interface ShellFlags extends ConnectionFlags {
 
 export const setupShell: Setup = (command, terminal, fail) => {
   withConnection(command)
-    .option('-e, --execute <aql>', 'run one query and leave')
-    .option('--json', 'print rows as JSON, one a line, instead of tables', false)
+    .option('-e, --execute <aql>', 'run one query and exit')
+    .option('--json', 'print one JSON row per line instead of a table', false)
     .addHelpText(
       'after',
       `
-Statements that are piped in run until the first that fails; the exit code is then 1.
+Piped input stops at the first statement that fails, with exit code 1.
 
 Examples:
   $ npx themisdb shell -e 'FOR f IN films SORT f.year LIMIT 5 RETURN f'
@@ -40,7 +40,7 @@ Examples:
     });
 };
 
-/** False when a script ended at a statement that failed. People go on after an error. */
+/** Returns false if a script stopped at a failed statement. Interactive sessions continue after errors. */
 async function interact(session: ShellSession, terminal: Terminal): Promise<boolean> {
   const isTyped = terminal.isInTerminal && terminal.isOutTerminal;
   if (isTyped) {

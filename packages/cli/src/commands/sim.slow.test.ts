@@ -20,7 +20,7 @@ describe.skipIf(!isCommandBuilt())('themisdb sim', () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-sim-'));
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  test('runs seeds, tells what they went through, and that none failed', async () => {
+  test('runs seeds and prints a summary', async () => {
     const { code, out, err } = await sim('--seeds', '2');
     expect(out).toMatch(/^2 seeds, .* virtual hours, \d+ operations, \d+ commands, \d+ events$/m);
     expect(out).toMatch(/^ +\d states compared$/m);
@@ -40,7 +40,7 @@ describe.skipIf(!isCommandBuilt())('themisdb sim', () => {
     expect(second).toEqual(first);
   });
 
-  test('what cannot be counted is refused', async () => {
+  test('rejects invalid counts', async () => {
     expect(await sim('--seeds', 'many')).toMatchObject({
       code: 2,
       err: expect.stringContaining('a whole number above 0') as string,

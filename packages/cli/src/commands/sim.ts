@@ -15,20 +15,20 @@ interface SimFlags {
   readonly scenario?: string;
 }
 
-/** For people who doubt us: the simulator that tries to break a group of replicas. */
+/** Runs the deterministic simulator, so that users can test the replication guarantees themselves. */
 export const setupSim: Setup = (command, terminal, fail) => {
   const print = (line: string): void => void terminal.stdout.write(`${line}\n`);
   command
-    .option('--seeds <n>', 'runs', count, 100)
-    .option('--from <seed>', 'the first seed', count, 1)
-    .option('--nodes <n>', 'first members of the group; drawn from the seed when not given', count)
-    .option('--seconds <n>', 'virtual seconds with faults in each run', count)
-    .option('--workers <n>', 'processes', count, 1)
-    .option('--double-check', 'run each seed in two processes and compare what happened', false)
-    .option('--shrink', 'reduce seeds that fail to what they need to fail', false)
-    .option('--scenario <file>', 'run what a scenario file says instead')
+    .option('--seeds <n>', 'number of seeds to run', count, 100)
+    .option('--from <seed>', 'first seed', count, 1)
+    .option('--nodes <n>', 'initial number of replicas (default: derived from the seed)', count)
+    .option('--seconds <n>', 'simulated seconds of fault injection per run', count)
+    .option('--workers <n>', 'number of parallel processes', count, 1)
+    .option('--double-check', 'run each seed in two processes to check determinism', false)
+    .option('--shrink', 'reduce each failing seed to a minimal scenario', false)
+    .option('--scenario <file>', 'run a scenario file instead of random seeds')
     .action(async (flags: SimFlags) => {
-      // Simulated disks and clocks are loaded only when asked for.
+      // Imported lazily, because other commands do not need the simulator.
       const simulator = await import('@themisdb/simulator/run');
       if (flags.scenario !== undefined) {
         const settings = simulator.parseScenario(readFileSync(flags.scenario, 'utf8'));

@@ -15,7 +15,7 @@ import {
   Writer,
 } from '../testing/processes.ts';
 
-/** On a busy machine a leader may stand still for a while; one that died is noticed by its connections. */
+/** A leader may stall on a busy machine. A dead leader is still detected by its closed connections. */
 const variables = { THEMIS_CLUSTER_ELECTION_MS: '2000' };
 
 describe.skipIf(!isCommandBuilt())('three processes', () => {
@@ -44,12 +44,12 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
 
   async function expectEverywhere(keys: readonly string[]): Promise<void> {
     for (const node of nodes) {
-      const there = new Set(await keysAt(node));
-      expect(keys.filter((key) => !there.has(key))).toEqual([]);
+      const members = new Set(await keysAt(node));
+      expect(keys.filter((key) => !members.has(key))).toEqual([]);
     }
   }
 
-  test('what is written at any node is read at every one', async () => {
+  test('a write to any node is readable on every node', async () => {
     for (let round = 0; round < 10; round++) {
       for (const [n, writer] of nodes.entries()) {
         const path = `/entity/c/any${n}`;
@@ -67,7 +67,7 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
     }
   });
 
-  test('a node that hears of no other tells only what each level allows', async () => {
+  test('an isolated node serves only the reads that the consistency level allows', async () => {
     const [leader, other, lone] = await rolesOf(nodes);
     const { token } = await send(lone, 'PUT', '/entity/c/old', { json: { v: 1 } });
     await send(lone, 'GET', '/entity/c/old');
@@ -77,12 +77,12 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
       const { status, json } = await send(lone, 'GET', '/entity/c/old', { headers });
       return [status, json.error?.code];
     };
-    const ahead = (BigInt(`0x${token}`) + (1n << 40n)).toString(16).padStart(16, '0');
+    const prefetch = (BigInt(`0x${token}`) + (1n << 40n)).toString(16).padStart(16, '0');
     const statuses: Record<string, [number, string | undefined]> = {};
     for (const level of ['strong', 'bounded=1', 'bounded=60000', 'eventual']) {
       statuses[level] = await statusAt(level);
     }
-    const tokens = [await statusAt(`at-least=${token}`), await statusAt(`at-least=${ahead}`)];
+    const tokens = [await statusAt(`at-least=${token}`), await statusAt(`at-least=${prefetch}`)];
     for (const node of [leader, other]) node.signal('SIGCONT');
     expect(statuses).toEqual({
       eventual: [200, undefined],
@@ -97,7 +97,7 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
     await untilHealthy(nodes);
   });
 
-  test('a leader that hears of no other acknowledges nothing', async () => {
+  test('an isolated leader acknowledges no writes', async () => {
     const [leader, ...others] = await rolesOf(nodes);
     for (const node of others) node.signal('SIGSTOP');
     const headers = { 'x-request-timeout': '300' };
@@ -107,7 +107,7 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
     await untilHealthy(nodes);
   });
 
-  test('a leader that is killed takes nothing acknowledged with it, and others go on', async () => {
+  test('killing the leader loses no acknowledged write, and the cluster continues', async () => {
     const [leader, ...others] = await rolesOf(nodes);
     const writers = others.map((node, n) => new Writer(node, `kill${n}`));
     await Promise.all(writers.map((writer) => writer.untilMore(20)));
@@ -120,14 +120,14 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
     await expectEverywhere(writers.flatMap(({ acknowledged }) => acknowledged));
   });
 
-  test('a leader that is told to stop hands over, and no write is refused', async () => {
+  test('a graceful stop transfers leadership without failing any write', async () => {
     const { exitCode, writers } = await stopLeaderUnderWrites(nodes);
     expect(exitCode).toBe(0);
     expect(writers.flatMap(({ refused }) => refused)).toEqual([]);
     await expectEverywhere(writers.flatMap(({ acknowledged }) => acknowledged));
   });
 
-  test('a node that is gone for good is replaced, once the peers were read anew', async () => {
+  test('a permanently lost node is replaced after the peers are reloaded', async () => {
     const [, left, gone] = await rolesOf(nodes);
     await gone.kill();
     const ids = new Map(nodes.map((node, n) => [node, n + 1]));
@@ -160,7 +160,7 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
       node.signal('SIGHUP');
     }
     for (const node of rest) {
-      await until(() => node.log.includes('cluster.peers was read anew'));
+      await until(() => node.log.includes('cluster.peers was reloaded'));
       await until(async () => (await peersUp(node)) === 2);
     }
     const replaced = await send(left, 'POST', '/api/admin/members', change);

@@ -11,7 +11,7 @@ import { commandPath, isCommandBuilt, until } from '../testing/processes.ts';
 
 let folder: string;
 const servers: ServerProcess[] = [];
-const patience = { timeout: 120_000, interval: 200 };
+const waitOptions = { timeout: 120_000, interval: 200 };
 
 function start(name: string, port: number, config: ConfigRest = {}): ServerProcess {
   const server = new ServerProcess({
@@ -53,12 +53,12 @@ async function fill(client: ThemisClient): Promise<void> {
         'FOR n IN 1..100 UPSERT { _key: TO_STRING(n) } INSERT { _key: TO_STRING(n), n } UPDATE {} IN items',
       )
       .all();
-  }, patience);
+  }, waitOptions);
 }
 
 async function expectFilled(client: ThemisClient): Promise<void> {
   const sum = (): Promise<unknown> => client.query('RETURN SUM(FOR d IN items RETURN d.n)').all();
-  expect(await vi.waitFor(sum, patience)).toEqual([5050]);
+  expect(await vi.waitFor(sum, waitOptions)).toEqual([5050]);
 }
 
 // Only Linux tells which process has a folder open.
@@ -79,12 +79,12 @@ describe.skipIf(!isCommandBuilt() || process.platform !== 'linux')(
       await untilUp(server);
       const client = connect({ url: server.url });
       await fill(client);
-      const answering = new Set<number>();
+      const reachable = new Set<number>();
       await until(async () => {
-        const answer = await fetch(`${server.url}/api/admin/topology`, {
+        const response = await fetch(`${server.url}/api/admin/topology`, {
           headers: { connection: 'close' },
         });
-        return answering.add(((await answer.json()) as { node: number }).node).size === 2;
+        return reachable.add(((await response.json()) as { node: number }).node).size === 2;
       });
       expect(await themis('verify-shards', '--url', server.url)).toContain('shard-008');
 
@@ -107,7 +107,7 @@ describe.skipIf(!isCommandBuilt() || process.platform !== 'linux')(
       expect([server.exitCode, pidsOf(server)]).toEqual([0, []]);
     });
 
-    test('a node that runs alone is secured with its one certificate', async () => {
+    test('a standalone node is secured with a single certificate', async () => {
       const port = await freePortRange(3);
       await themis('secure', '--cluster', 'shop', `127.0.0.1:${port}`);
       await untilUp(start('one', port, { certs: join(folder, 'shop/node1') }));
@@ -119,7 +119,7 @@ describe.skipIf(!isCommandBuilt() || process.platform !== 'linux')(
       await expectFilled(client);
     });
 
-    test('a secured cluster of three such nodes and a router outlives a node', async () => {
+    test('a secured cluster of three multi-process nodes and a router survives a node failure', async () => {
       const first = await freePortRange(20);
       const portOf = (node: number): number => first + 5 * (node - 1);
       const urlOf = (node: number): string => `https://127.0.0.1:${portOf(node)}`;

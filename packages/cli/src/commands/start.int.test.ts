@@ -7,7 +7,7 @@ import { commandPath, isCommandBuilt } from '../testing/processes.ts';
 const started: ChildProcess[] = [];
 afterEach(() => started.forEach((child) => child.kill('SIGKILL')));
 
-/** Resolves with all that was written once `text` is in it. */
+/** Resolves with the stream's output once it contains `text`. */
 async function until(stream: NodeJS.ReadableStream, text: string): Promise<string> {
   let all = '';
   for await (const chunk of stream) {
@@ -18,7 +18,7 @@ async function until(stream: NodeJS.ReadableStream, text: string): Promise<strin
 }
 
 test.skipIf(!isCommandBuilt())(
-  'a second signal ends a server that waits for what is under way',
+  'a second signal terminates a server that is waiting for requests in flight',
   async () => {
     const flags = ['start', '--engine', 'memory', '--port', '0'];
     const child = spawn(process.execPath, [commandPath, ...flags], {
@@ -29,16 +29,16 @@ test.skipIf(!isCommandBuilt())(
     const [, url] = /(http:\S+)/.exec(await until(child.stdout, 'Stop with Ctrl-C'))!;
     const name = { method: 'POST', headers: { 'content-type': 'application/json' } };
     await fetch(`${url}/collections`, { ...name, body: '{"name":"c"}' });
-    // An import whose body goes on for ever.
+    // Start an import whose body never ends.
     const endless = request(`${url}/collections/c/import`, {
       method: 'POST',
       headers: { 'content-type': 'application/x-ndjson' },
     });
     endless.on('error', () => undefined);
     endless.write('{}\n');
-    const isUnderWay = async (): Promise<boolean> =>
+    const isInFlight = async (): Promise<boolean> =>
       (await (await fetch(`${url}/metrics`)).text()).includes('requests_in_flight 2');
-    while (!(await isUnderWay()));
+    while (!(await isInFlight()));
     child.kill('SIGTERM');
     const isListening = (): Promise<boolean> =>
       fetch(`${url}/livez`).then(

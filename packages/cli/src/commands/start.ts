@@ -17,15 +17,15 @@ import { reportError } from '../report-error.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 
-/** Flags people type; the other settings are flags as well, listed by `--help`. */
+/** Defines `start`. Every configuration setting is also a flag. */
 export const setupStart: Setup = (command, terminal) => {
   command.option('--config <file>', 'configuration file (YAML or JSON); also THEMIS_CONFIG');
   for (const name of configNames) command.option(`--${flagOf(name)} <value>`, describe(name));
   command.addHelpText(
     'after',
     `
-Every setting is also a variable: --port is THEMIS_PORT. Flags win over variables, variables over
-the file. On SIGHUP cluster.peers is read anew from the file.`,
+Every setting is also an environment variable: --port is THEMIS_PORT. Flags override variables, and variables
+override the configuration file. SIGHUP reloads cluster.peers from the file.`,
   );
   command.action(async () => {
     const { config: file, ...given } = command.opts<Record<string, string>>();
@@ -56,14 +56,14 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
   const state =
     cluster.node === 0
       ? 'ThemisDB is ready.'
-      : `Node ${cluster.node} of ThemisDB is up; ${url}/readyz tells when it has its place in the cluster.`;
+      : `Node ${cluster.node} of ThemisDB is up; ${url}/readyz reports when it has joined the cluster.`;
   const isUsual = port === configKeys.port.default;
   const place = isRouter(config) ? 'none, as a router' : engine === 'memory' ? 'memory' : data;
   if (config.certs !== '') {
     terminal.stdout.write(`
   ${state}   ${url}   data: ${place}${aboutCores(server, config)}
 
-  Everybody has to log in. As administrator: export THEMIS_CERTS=…/admin, then npx themisdb topology
+  Authentication is required. As administrator: export THEMIS_CERTS=…/admin, then npx themisdb topology
 
   Stop with Ctrl-C.
 `);
@@ -74,7 +74,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
     `npx themisdb shell${isUsual ? '' : ` --url ${url}`}`,
     ...(isRepository(terminal)
       ? [
-          `${isUsual ? '' : `THEMIS_URL=${url} `}npm run demo    # real data and queries worth reading`,
+          `${isUsual ? '' : `THEMIS_URL=${url} `}npm run demo    # loads sample data and runs example queries`,
         ]
       : []),
   ];
@@ -84,7 +84,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
   Open ${url}/ui in a browser, or try it here:
 ${lines.map((line) => `    ${line}`).join('\n')}
 
-  Unless it has users, it is open to every program on this machine: see npx themisdb user add, or npx themisdb secure.
+  Until you add a user, any program on this machine has full access: see npx themisdb user add, or npx themisdb secure.
   Stop with Ctrl-C.
 `);
 }
@@ -92,15 +92,15 @@ ${lines.map((line) => `    ${line}`).join('\n')}
 function aboutCores({ processes }: RunningServer, { engine, cluster }: ServerConfig): string {
   if (processes !== undefined) return `   ${processes} processes`;
   if (processesForCores() === 1 || engine === 'memory' || cluster.node !== 0) return '';
-  return `\n  One process serves. In a new data folder, --processes auto would run ${processesForCores()} on this machine's cores.`;
+  return `\n  Running as one process. With a new data folder, --processes auto would start ${processesForCores()} on this machine.`;
 }
 
-/** Started by `npm start` of this repository, which has commands of its own. */
+/** Whether the server was started by this repository's `npm start`, where `npm run demo` is available. */
 function isRepository({ variables }: Terminal): boolean {
   return variables['npm_package_name'] === 'themisdb-workspace';
 }
 
-/** Says who has the folder open. */
+/** Starts the server. If the data folder is locked, the error names the process that holds the lock. */
 async function startOrExplain(config: ServerConfig): Promise<RunningServer> {
   try {
     return await startServer(config, { watchdog: true });
@@ -115,17 +115,17 @@ async function startOrExplain(config: ServerConfig): Promise<RunningServer> {
   }
 }
 
-/** What is wrong is told, and changes nothing: the server goes on as it was. */
+/** Reloads the configuration. If it is invalid, reports the error and keeps the old one. */
 function reload(server: RunningServer, load: () => ServerConfig, terminal: Terminal): void {
   try {
     server.reload(load());
-    terminal.stderr.write('cluster.peers was read anew\n');
+    terminal.stderr.write('cluster.peers was reloaded\n');
   } catch (error) {
     reportError(terminal, error);
   }
 }
 
-/** Until an orderly stop is done. A second signal ends the process at once, with code 1. */
+/** Waits for a signal, then shuts down gracefully. A second signal exits immediately with code 1. */
 async function untilStopped(
   server: { stop(options?: { graceMs?: number }): Promise<void> },
   terminal: Terminal,
@@ -137,7 +137,7 @@ async function untilStopped(
     });
   await next();
   terminal.stderr.write('shutting down …\n');
-  // What the stop waits for would keep the process alive.
+  // Exit explicitly, because the pending shutdown would keep the process alive.
   void next().then(() => process.exit(exitCodes.failed));
   await server.stop({ graceMs: 30_000 });
 }

@@ -17,8 +17,8 @@ const timeoutMs = 2000;
 
 export const setupTopology: Setup = (command, terminal) => {
   withUrl(command)
-    .option('--lag', 'show how far each node has got instead of its certificate', false)
-    .option('--shards', 'show the shards: their share of the tokens, and their replicas', false)
+    .option('--lag', "show each node's replication lag instead of its certificate", false)
+    .option('--shards', "show each shard's share of the token ring and its replicas", false)
     .action(async (flags: Flags) => {
       const urls = urlOf(flags, terminal).split(',');
       const topology = await topologyFrom(urls, terminal);
@@ -29,7 +29,7 @@ export const setupTopology: Setup = (command, terminal) => {
     });
 };
 
-/** Asks until a node knows who leads: one that was cut off from the others would say that they are gone. */
+/** Tries nodes until one knows a leader, because a partitioned node would report all others as down. */
 async function topologyFrom(
   [url, ...others]: readonly string[],
   terminal: Terminal,
@@ -62,7 +62,7 @@ async function placesTable(topology: Topology, own: string, terminal: Terminal):
   return alignColumns([['node', hasShards ? 'leads' : 'role', 'address', 'certificate'], ...rows]);
 }
 
-/** How long the certificate of a server is still valid, as a person says it. */
+/** Returns the remaining validity of a server's certificate in hours or days. */
 function validFor(url: string, terminal: Terminal): Promise<string> {
   const { hostname, port } = new URL(url);
   const host = hostname.replaceAll(/[[\]]/g, '');
@@ -72,7 +72,7 @@ function validFor(url: string, terminal: Terminal): Promise<string> {
       socket.destroy();
       resolve(text);
     };
-    socket.setTimeout(timeoutMs, () => tell('no answer'));
+    socket.setTimeout(timeoutMs, () => tell('no response'));
     socket.on('error', (error) => tell(error.message));
     socket.on('secureConnect', () => {
       const leftMs = Date.parse(socket.getPeerCertificate().valid_to) - Date.now();

@@ -44,7 +44,7 @@ test('from an open server to users, logins and API keys', async () => {
   expect((await cli.run(query)).err).toMatch(/UNAUTHENTICATED/);
 });
 
-test('an unknown action is named with those that exist', async () => {
+test('an unknown action lists the valid ones', async () => {
   const { code, err } = await cli.run(['user', 'ad', 'anna']);
   expect([code, err]).toEqual([2, expect.stringMatching(/no such action: ad; allowed: list, add/)]);
 });

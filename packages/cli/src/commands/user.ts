@@ -7,7 +7,7 @@ import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
-/** A role and the namespaces in which it holds, as in the HTTP API. */
+/** A role and the namespaces it applies to, as in the HTTP API. */
 export interface Grant {
   readonly role: string;
   readonly namespaces: readonly string[];
@@ -38,15 +38,19 @@ interface Work {
 
 const path = '/api/admin/users';
 
-/** The flags that say what somebody may do, and where. */
+/** Adds the flags that describe a grant: a role and its scope. */
 export function withGrant(command: Command): Command {
   return withUrl(command)
     .option(
       '-r, --role <role>',
-      'viewer, editor, owner, monitor, operator, admin, or a role of your own',
+      'viewer, editor, owner, monitor, operator, admin, or a custom role',
     )
-    .option('-n, --namespace <names>', 'where, separated by commas; * for everywhere', '*')
-    .option('--collections <names>', 'only in these collections, separated by commas');
+    .option(
+      '-n, --namespace <names>',
+      'comma-separated namespaces the role applies to, or * for all',
+      '*',
+    )
+    .option('--collections <names>', 'restrict the role to these comma-separated collections');
 }
 
 /** The grant that the flags describe; undefined without a role. */
@@ -76,10 +80,10 @@ const actions: Readonly<Record<string, (work: Work) => Promise<string>>> = {
     const made = await client.request<User>('POST', path, {
       json: { name, grants, oidc: flags.oidc },
     });
-    if (made.password === undefined) return `${name} can log in with tokens of the issuer`;
+    if (made.password === undefined) return `${name} can log in with tokens from the OIDC issuer`;
     if (made.password_expires !== undefined)
       terminal.stderr.write(
-        `This password ends on ${made.password_expires.slice(0, 10)}; ${name} chooses one with: themisdb login ${name} --new-password\n`,
+        `This password expires on ${made.password_expires.slice(0, 10)}; ${name} can change it with: themisdb login ${name} --new-password\n`,
       );
     return `${name} can log in. Password, shown once: ${made.password}`;
   },
@@ -105,7 +109,7 @@ function pathOf(name: string): string {
 
 export const setupUser: Setup = (command, terminal) => {
   withGrant(command)
-    .option('--oidc', 'with add: no password; the user sends tokens of oidc.issuer')
+    .option('--oidc', 'with add: authenticate with tokens from oidc.issuer instead of a password')
     .addHelpText(
       'after',
       `

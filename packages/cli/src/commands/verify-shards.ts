@@ -24,12 +24,12 @@ const timeoutMs = 3_600_000;
 
 export const setupVerifyShards: Setup = (command, terminal, fail) => {
   withUrl(command)
-    .option('--checksums', 'compare the checksums of the replicas, which is always done', true)
+    .option('--checksums', 'compare the checksums of the replicas (always enabled)', true)
     .addHelpText(
       'after',
       `
-Reads everything that each node has, beside its other work. Replicas whose shard was written to meanwhile have no equal
-checksums; they are compared when they stood at the same place of the log. Exit code 1 when something is wrong.`,
+Each node reads all of its data while it continues to serve requests. Checksums are compared only between replicas
+that were read at the same log position, so concurrent writes can prevent a comparison. Exits with 1 if a check fails.`,
     )
     .action(async (flags: { readonly url?: string }) => {
       const first = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
@@ -66,7 +66,7 @@ checksums; they are compared when they stood at the same place of the log. Exit 
     });
 };
 
-/** Without those that hold nothing, as they are still to come, or have been removed. */
+/** Filters out nodes without replicas: those that are still joining or have been removed. */
 function holdingShards(nodes: Topology['nodes']): Topology['nodes'] {
   const shards = nodes.flatMap((node) => node.shards ?? []);
   const holding = new Set(shards.flatMap(({ members }) => members.map(({ id }) => id)));
@@ -90,7 +90,7 @@ function table(results: readonly CheckedNode[]): string {
 
 function problemsIn(results: readonly CheckedNode[]): string[] {
   const problems: string[] = [];
-  /** The checksum of a shard at a place of its log, and which node had it. */
+  /** The first checksum seen for each shard and log position, and the node that reported it. */
   const seen = new Map<string, { readonly checksum: string; readonly node: number }>();
   for (const { node, shards } of results)
     for (const { shard_id, applied_index, checksum, faults } of shards) {

@@ -14,14 +14,14 @@ export interface DevClusterOptions {
   readonly nodes: number;
   /** Holds a folder and a configuration file for each node. */
   readonly folder: string;
-  /** HTTP port of node 1; the others follow. */
+  /** The HTTP port of node 1. Other nodes use the following ports. */
   readonly port: number;
-  /** Port of node 1 for the other nodes; the others follow. */
+  /** The peer port of node 1. Other nodes use the following ports. */
   readonly peerPort: number;
   readonly engine: string;
-  /** The number of shards of new data. Default: as many as the data has, and one if there is none. */
+  /** The number of shards of a new cluster. Defaults to that of the existing data, or 1. */
   readonly shards?: number | undefined;
-  /** Encrypt everything. The certificates are made anew at every start. */
+  /** Enables TLS. The certificates are regenerated at every start. */
   readonly secure?: boolean | undefined;
 }
 
@@ -30,7 +30,7 @@ export function adminFolder(folder: string): string {
   return join(folder, 'certs', 'admin');
 }
 
-/** Writes what each node is started with: a file to read, and to start that node by hand. */
+/** Writes a configuration file for each node. The user can also start a node manually with it. */
 export function writeConfigFiles(options: DevClusterOptions): DevNode[] {
   const { nodes, port, peerPort, shards } = options;
   const folder = resolve(options.folder);

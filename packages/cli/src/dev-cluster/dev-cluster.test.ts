@@ -9,7 +9,7 @@ import { DevCluster } from './dev-cluster.ts';
 import { prefixOf, readableLine } from './log-lines.ts';
 import { rowsTable } from './topology-table.ts';
 
-test('each node gets a file it can be started with', () => {
+test('writes a valid configuration file for each node', () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-dev-'));
   const options = { nodes: 3, folder, port: 8081, peerPort: 7081, engine: 'memory', shards: 1 };
   const nodes = writeConfigFiles(options);
@@ -34,7 +34,7 @@ test('each node gets a file it can be started with', () => {
   rmSync(folder, { recursive: true });
 });
 
-test('log lines are for people, and cannot steer the terminal', () => {
+test('log lines are readable and contain no control characters', () => {
   const line = JSON.stringify({
     shard: 1,
     reason: 'a\u001b[31mb',
@@ -65,7 +65,7 @@ test('the topology is a table', () => {
   ]);
 });
 
-test('with several shards the table tells what each node leads', () => {
+test('with several shards, the table shows the shards that each node leads', () => {
   const url = 'http://127.0.0.1:8081';
   const text = rowsTable({
     shards: [1, 2, 1, null].map((leader, n) => ({ shard_id: `shard-00${n + 1}`, leader })),
@@ -85,7 +85,7 @@ test('with several shards the table tells what each node leads', () => {
   ]);
 });
 
-test('a node whose data was in memory is not started again: it could not come back', async () => {
+test('an in-memory node is not restarted, because it could not rejoin', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-dev-'));
   let printed = '';
   const terminal = {
@@ -93,7 +93,7 @@ test('a node whose data was in memory is not started again: it could not come ba
   } as unknown as Terminal;
   const options = { nodes: 3, folder, port: 8081, peerPort: 7081, engine: 'memory' };
   const cluster = new DevCluster(options, ['false'], terminal);
-  expect(await cluster.obey('r 2')).toBe(true);
+  expect(await cluster.handleCommand('r 2')).toBe(true);
   expect(printed).toContain('node 2: its data is in memory');
   expect(cluster.nodes.some(({ isRunning }) => isRunning)).toBe(false);
   rmSync(folder, { recursive: true });

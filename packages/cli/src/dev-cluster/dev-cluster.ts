@@ -10,15 +10,15 @@ import { NodeProcess } from './node-process.ts';
 const readyWithinMs = 60_000;
 const pollMs = 100;
 
-export const helpText = `  k 2   kill node 2 (SIGKILL)          r 2   start it again, or restart it
-  s 2   stop it gracefully (SIGTERM)   t     who leads, and how far each is
-  q     stop all                       ?     this
+export const helpText = `  k 2   kill node 2 (SIGKILL)          r 2   start or restart node 2
+  s 2   stop it gracefully (SIGTERM)   t     show leaders and replication lag
+  q     stop all nodes                 ?     show this help
 `;
 
-const keepsNothing =
-  'its data is in memory and ends with its process, so the others would not believe it any more; --engine rocksdb has nodes that can be started again';
+const cannotRestartInMemory =
+  'its data is in memory, so it cannot rejoin after a restart; use --engine rocksdb to restart nodes';
 
-/** Several nodes on this machine, to play with. */
+/** A local development cluster with one child process per node. */
 export class DevCluster {
   readonly nodes: readonly NodeProcess[];
   readonly #terminal: Terminal;
@@ -41,7 +41,7 @@ export class DevCluster {
         onLine: (line) => print(readableLine(line)),
         onEnd: (how) => {
           const next = this.#keepsData ? `; r ${node.id} starts it again` : '';
-          print(`ended by itself (${how})${next}`);
+          print(`exited unexpectedly (${how})${next}`);
         },
       });
     });
@@ -60,7 +60,7 @@ export class DevCluster {
     }
   }
 
-  /** One after the other: each hands over what it leads to one that is still there. */
+  /** Stops the nodes one at a time, so that each can transfer leadership to a running node. */
   async stop(): Promise<void> {
     await this.#transport.close();
     for (const node of this.nodes) await node.end('SIGTERM');
@@ -70,8 +70,8 @@ export class DevCluster {
     await Promise.all(this.nodes.map((node) => node.end('SIGKILL')));
   }
 
-  /** A line somebody typed. False when all is to be stopped. */
-  async obey(line: string): Promise<boolean> {
+  /** Runs one line of user input. Returns false if the cluster should stop. */
+  async handleCommand(line: string): Promise<boolean> {
     const [verb = '', number = ''] = line.trim().split(/\s+/);
     if (verb === '') return true;
     if (verb === 'q') return false;
@@ -85,7 +85,7 @@ export class DevCluster {
     const node = this.nodes.find(({ node: { id } }) => String(id) === number);
     if (!['k', 'r', 's'].includes(verb) || node === undefined) return this.#print(helpText);
     const name = `node ${node.node.id}`;
-    if (verb === 'r' && !this.#keepsData) return this.#print(`${name}: ${keepsNothing}\n`);
+    if (verb === 'r' && !this.#keepsData) return this.#print(`${name}: ${cannotRestartInMemory}\n`);
     if (verb === 'k') {
       await node.end('SIGKILL');
       this.#print(`${name} is killed\n`);
@@ -100,13 +100,13 @@ export class DevCluster {
     for (const node of this.nodes) {
       if (!node.isRunning) continue;
       try {
-        const answer = await node.ask('/api/admin/topology', 2000);
-        return this.#print(rowsTable(JSON.parse(await answer.text())));
+        const response = await node.ask('/api/admin/topology', 2000);
+        return this.#print(rowsTable(JSON.parse(await response.text())));
       } catch {
-        // The next one may answer.
+        // Try the next node.
       }
     }
-    this.#print('no node answers\n');
+    this.#print('no node is responding\n');
   }
 
   #print(text: string): void {
@@ -117,6 +117,6 @@ export class DevCluster {
 function notStarted({ node }: NodeProcess, isLate: boolean): Error {
   const why = isLate ? `was not ready within ${readyWithinMs / 1000} s` : 'ended';
   return themisError('CONNECTION_FAILED', {
-    message: `node ${node.id} ${why}; its lines above tell why (${node.configFile})`,
+    message: `node ${node.id} ${why}; see its log output above (${node.configFile})`,
   });
 }

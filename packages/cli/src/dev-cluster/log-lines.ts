@@ -1,11 +1,11 @@
-/** Cyan, yellow, magenta, green, blue, red: told apart on dark and light ground. */
+/** Cyan, yellow, magenta, green, blue and red, which are distinguishable on dark and light backgrounds. */
 const colors = [36, 33, 35, 32, 34, 31];
 
 export interface LineStyle {
   readonly hasColor: boolean;
 }
 
-/** What goes before the lines of one node. */
+/** Returns the prefix for a node's log lines. */
 export function prefixOf(id: number, { hasColor }: LineStyle): string {
   const name = `n${id} |`;
   return hasColor ? `\u001b[${colors[(id - 1) % colors.length]}m${name}\u001b[0m` : name;
@@ -13,7 +13,7 @@ export function prefixOf(id: number, { hasColor }: LineStyle): string {
 
 const hidden: ReadonlySet<string> = new Set(['time', 'level', 'message']);
 
-/** A line of a node's log for people: time of day, level where it matters, message, fields. */
+/** Formats a JSON log line for reading: time, level if notable, message and fields. */
 export function readableLine(line: string): string {
   const entry = tryObject(line);
   if (entry === undefined) return clean(line);
@@ -35,7 +35,7 @@ function tryObject(line: string): Record<string, unknown> | undefined {
   }
 }
 
-/** What is logged must not steer the terminal. */
+/** Replaces control characters, so that logged data cannot inject terminal escape sequences. */
 function clean(text: string): string {
   // eslint-disable-next-line no-control-regex
   return text.replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, '·');

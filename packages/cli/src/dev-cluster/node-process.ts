@@ -9,12 +9,15 @@ export interface NodeProcessOptions {
   /** Program and arguments that run `themis`. */
   readonly command: readonly string[];
   readonly onLine: (line: string) => void;
-  /** It ended though nobody stopped it. */
+  /** Called when the process exits unexpectedly. */
   readonly onEnd: (how: string) => void;
   readonly transport: Transport;
 }
 
-/** One node in a process of its own. Not in our process group: Ctrl-C is ours to pass on, in order. */
+/**
+ * A node's child process. It has its own process group, so that Ctrl-C reaches only the parent, which
+ * stops nodes in order.
+ */
 export class NodeProcess {
   readonly node: DevNode;
   readonly #options: NodeProcessOptions;
@@ -47,7 +50,7 @@ export class NodeProcess {
     });
   }
 
-  /** SIGTERM hands over and finishes; SIGKILL does not. Resolves when it is gone. */
+  /** Sends a signal and resolves when the process has exited. SIGTERM shuts down gracefully. */
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     if (!this.isRunning) return;
     this.#isEnding = true;
@@ -64,9 +67,9 @@ export class NodeProcess {
 
   async isReady(): Promise<boolean> {
     try {
-      const answer = await this.ask('/readyz', 1000);
-      await answer.text();
-      return answer.status === 200;
+      const response = await this.ask('/readyz', 1000);
+      await response.text();
+      return response.status === 200;
     } catch {
       return false;
     }

@@ -1,8 +1,8 @@
 import { alignColumns } from '../render/columns.ts';
 
-/** The answer of GET /api/admin/topology, as far as it is shown. */
+/** The displayed fields of the GET /api/admin/topology response. */
 export interface Topology {
-  /** The node that answers. */
+  /** The node that served the request. */
   readonly node?: number;
   readonly shards?:
     | readonly {
@@ -32,8 +32,8 @@ export interface Topology {
 }
 
 /** GET /api/admin/topology as lines of text. */
-export function rowsTable(answer: unknown): string {
-  const topology = answer as Topology;
+export function rowsTable(response: unknown): string {
+  const topology = response as Topology;
   return alignColumns(
     (topology.shards?.length ?? 1) > 1 ? shardRows(topology) : nodeRows(topology),
   );
@@ -54,7 +54,7 @@ function nodeRows({ nodes }: Topology): string[][] {
   return rows;
 }
 
-/** What each shard owns, and where its replicas are. */
+/** Renders each shard's share of the ring, its leader and its replicas. */
 export function shardsTable({ nodes, shards = [] }: Topology): string {
   const rows = shards.map(({ shard_id, leader, ranges }) => {
     const tokens = ranges.reduce(
@@ -74,7 +74,7 @@ export function shardsTable({ nodes, shards = [] }: Topology): string {
       holders.join(', '),
     ];
   });
-  return alignColumns([['shard', 'tokens', 'leader', 'replicas that answer'], ...rows]);
+  return alignColumns([['shard', 'tokens', 'leader', 'reachable replicas'], ...rows]);
 }
 
 /** The shards that a node leads. */
@@ -86,7 +86,7 @@ export function leadsOf(
   return led.map(({ shard_id }) => shard_id).join(' ');
 }
 
-/** What each node leads of several shards, and how many entries it is behind in all of them. */
+/** Lists, for each node, the shards it leads and its total lag in log entries. */
 function shardRows({ nodes, shards = [] }: Topology): string[][] {
   const rows = [['node', 'leads', 'lag', 'url']];
   for (const node of nodes) {

@@ -5,17 +5,17 @@ export interface LineError {
   readonly error: ErrorBody;
 }
 
-/** Where in the text the next record begins. */
+/** The position in the text at which the next record starts. */
 export interface Place {
   readonly bytes: number;
   /** Counted from 1. */
   readonly line: number;
 }
 
-/** Some whole records of a file as NDJSON. */
+/** A batch of complete records, converted to NDJSON. */
 export interface Chunk {
   readonly ndjson: Uint8Array;
-  /** Line in the file on which the record of NDJSON line `index` begins; both count from 1. */
+  /** Maps NDJSON line `index` to the file line on which its record starts. Both are 1-based. */
   lineOf(index: number): number;
   /** Records that could not be read, and so are not in `ndjson`. */
   readonly refused: readonly LineError[];
@@ -28,12 +28,12 @@ export interface ChunkOptions {
   readonly chunkBytes: number;
 }
 
-/** Makes the next item while the last one is used. */
-export async function* ahead<T>(items: AsyncIterable<T>): AsyncIterableIterator<T> {
+/** Produces the next item while the caller processes the current one. */
+export async function* prefetch<T>(items: AsyncIterable<T>): AsyncIterableIterator<T> {
   const iterator = items[Symbol.asyncIterator]();
   const next = (): Promise<IteratorResult<T>> => {
     const made = iterator.next();
-    // Its failure is met when its turn comes.
+    // A rejection is reported when the item is awaited.
     made.catch(() => undefined);
     return made;
   };

@@ -1,22 +1,21 @@
 import { tryParseInteger } from '@themisdb/base';
 import type { CollectionBody } from '@themisdb/protocol';
 
-/** What a column holds, where it is declared; `any` looks at each cell. */
+/** The declared type of a column. `any` infers the type of each cell. */
 export type CellType = 'any' | 'text' | 'number' | 'boolean' | 'json';
 
 export interface CellRules {
   readonly type: CellType;
-  /** Texts that stand for null when they are not quoted; mostly the empty one among them. */
+  /** Unquoted texts that mean null. Usually includes the empty string. */
   readonly nulls: ReadonlySet<string>;
-  /** False in files that quote every cell: there quotes say nothing about the type. */
+  /** False for files that quote every cell, where quotes say nothing about the type. */
   readonly quotedIsText: boolean;
 }
 
 /**
- * The JSON of a cell. Undeclared, `true`, `false` and a number that is written back
- * exactly as it stands are what they look like; the rest is text, so that `007`, `3.10` and `1E5` keep
- * their form. A cell that does not fit its declared type stays text, which the server refuses with the
- * name of the column.
+ * Converts a cell to JSON. In an undeclared column, `true`, `false` and numbers that round-trip exactly
+ * are converted; everything else is text, so `007`, `3.10` and `1E5` keep their formatting. A cell that
+ * does not match its declared type stays text, and the server rejects it with the name of the column.
  */
 export function cellJson(text: string, isQuoted: boolean, rules: CellRules): string {
   const { type, nulls, quotedIsText } = rules;
@@ -55,7 +54,10 @@ function isInt64Text(text: string): boolean {
 const numeric = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const booleans = /^(true|false|t|f|1|0)$/i;
 
-/** A number of a declared column as JSON writes it; digits are kept, so that large ones stay exact. */
+/**
+ * Normalizes a number in a declared column to JSON syntax. It keeps the digits, so large numbers stay
+ * exact.
+ */
 function plain(text: string): string {
   return /^-?(0|[1-9]\d*)(\.\d+)?$/.test(text) ? text : String(Number(text));
 }
@@ -85,7 +87,7 @@ const columnTypes: Readonly<Record<string, CellType>> = {
   object: 'json',
 };
 
-/** The types a collection declares: by its columns, or by the properties of its JSON Schema. */
+/** Returns the types that a collection declares in its columns or in its JSON Schema properties. */
 export function declaredTypes(
   collection: Pick<CollectionBody, 'columns' | 'schema'>,
 ): ReadonlyMap<string, CellType> {

@@ -4,7 +4,7 @@ import type { Chunk, ChunkOptions, LineError, Place } from './chunk.ts';
 import { startOfLine } from './csv-header.ts';
 import { CsvText } from './csv-text.ts';
 import { lineBlocks } from './line-blocks.ts';
-import type { CellRemarks } from './cell-remarks.ts';
+import type { CellWarnings } from './cell-warnings.ts';
 import type { TextSource } from './text-source.ts';
 
 export interface CsvOptions extends ChunkOptions {
@@ -17,13 +17,13 @@ export interface CsvOptions extends ChunkOptions {
   readonly nulls: ReadonlySet<string>;
   /** Every undeclared column is text. */
   readonly strings: boolean;
-  readonly remarks: CellRemarks;
+  readonly warnings: CellWarnings;
 }
 
-/** A quote that is not closed after so much text is taken for a slip. */
+/** A quote that is still open after this many bytes is treated as a mistake. */
 const recordBytesMax = 16 * 1024 * 1024;
 
-/** Records as objects with the given columns. One that cannot be read is refused; the others go on. */
+/** Converts CSV records to objects with the given columns. Unreadable records are reported and skipped. */
 export async function* csvChunks(
   source: TextSource,
   options: CsvOptions,
@@ -35,7 +35,7 @@ export async function* csvChunks(
     const block = open.length === 0 ? bytes : Buffer.concat([open, bytes]);
     const chunk = readBlock(block, { rows, start, isEnd: false, delimiter: options.delimiter });
     open = block.subarray(chunk.end.bytes - start.bytes);
-    // A record longer than the block is all there was.
+    // The block held only part of one long record, so read more.
     if (chunk.end.bytes === start.bytes) continue;
     start = chunk.end;
     yield chunk;
@@ -51,7 +51,7 @@ interface BlockPlace {
   readonly isEnd: boolean;
 }
 
-/** Up to the last record that is complete, or to the end. */
+/** Parses a block up to its last complete record, or to the end of the file. */
 function readBlock(block: Buffer, { rows, start, isEnd, delimiter }: BlockPlace): Chunk {
   const csv = new CsvText(block.toString(), { delimiter, line: start.line });
   const damaged = damagedLines(block, start.line);
@@ -67,7 +67,7 @@ function readBlock(block: Buffer, { rows, start, isEnd, delimiter }: BlockPlace)
       const problem = rows.problem(csv.cells);
       const { line } = csv;
       if (damaged !== undefined && hasAny(damaged, line, csv.nextLine))
-        refuse(line, 'BAD_UTF8', 'the row is not UTF-8 text; --encoding names that of the file');
+        refuse(line, 'BAD_UTF8', 'the row is not UTF-8 text; specify the encoding with --encoding');
       else if (problem !== undefined) refuse(line, 'INVALID_FIELD', problem);
       else {
         lines.push(line);
@@ -94,10 +94,10 @@ function readBlock(block: Buffer, { rows, start, isEnd, delimiter }: BlockPlace)
 
 const quoteProblems = {
   open: 'a quote opened in this line is never closed',
-  odd: 'a quoted cell has text behind its closing quote; a quote inside a cell is written twice: ""',
+  odd: 'a quoted cell has text after its closing quote; write a quote inside a cell as ""',
 } as const;
 
-/** Undefined when the text is UTF-8 throughout. */
+/** Returns the lines that are not valid UTF-8, or undefined if there are none. */
 function damagedLines(block: Buffer, firstLine: number): ReadonlySet<number> | undefined {
   if (isUtf8(block)) return undefined;
   const lines = new Set<number>();
@@ -119,15 +119,15 @@ class RowWriter {
   readonly #names: readonly string[];
   readonly #rules: readonly (CellRules | undefined)[];
   readonly #keyAt: number;
-  readonly #remarks: CellRemarks;
+  readonly #warnings: CellWarnings;
 
   constructor(options: CsvOptions) {
     const { columns, keyColumn, types, nulls, quotedIsText, strings } = options;
-    this.#remarks = options.remarks;
+    this.#warnings = options.warnings;
     this.#names = columns.map((name) => `${JSON.stringify(name)}:`);
     this.#keyAt = keyColumn === undefined ? -1 : columns.indexOf(keyColumn);
     this.#rules = columns.map((name) => {
-      // `_id` cannot be stored; as the key it is kept.
+      // A system attribute such as `_id` cannot be stored, but its value survives as the key.
       if (name === keyColumn && name.startsWith('_')) return undefined;
       const type = types.get(name) ?? (strings ? 'text' : 'any');
       return { type, nulls, quotedIsText: quotedIsText || strings };
@@ -149,8 +149,8 @@ class RowWriter {
       const rules = this.#rules[i];
       if (rules === undefined) continue;
       const value = cellJson(cells[i]!, isQuoted[i]!, rules);
-      this.#remarks.note(i, cells[i]!, value);
-      // A row without a key gets one.
+      this.#warnings.note(i, cells[i]!, value);
+      // The server generates a key for a row without one.
       if (value === 'null' && this.#names[i] === '"_key":') continue;
       out += (out === '{' ? '' : ',') + this.#names[i]! + value;
     }

@@ -7,16 +7,16 @@ import type { TextSource } from './text-source.ts';
 export interface CsvHeader {
   readonly columns: readonly string[];
   readonly delimiter: string;
-  /** Whether a quoted cell is text even if it looks like a number; not so where every cell is quoted. */
+  /** Whether a quoted cell is text even if it looks like a number. False if every cell is quoted. */
   readonly quotedIsText: boolean;
-  /** What was made up, for people to know. */
+  /** Notes for the user about generated column names and skipped columns. */
   readonly notes: readonly string[];
   readonly end: Place;
 }
 
 const sampleBytes = 64 * 1024;
 
-/** The first record, and what the first lines tell of the way the file is written. */
+/** Reads the header record and detects the file's dialect from its first lines. */
 export async function readCsvHeader(
   source: TextSource,
   givenDelimiter: string | undefined,
@@ -31,7 +31,7 @@ export async function readCsvHeader(
     if (found === 'blank') return undefined;
     if (found !== 'record') {
       throw themisError('INVALID_FIELD', {
-        message: `the quotes in line ${csv.line} of ${source.path}, which names the columns, do not match`,
+        message: `the quotes in line ${csv.line} of ${source.path}, the header, do not match`,
       });
     }
     const { names, notes } = namesOf(csv.cells);
@@ -45,14 +45,14 @@ export async function readCsvHeader(
   return undefined;
 }
 
-/** The one that stands most often in the first line, outside quotes. */
+/** Picks the delimiter that occurs most often outside quotes in the first line. */
 function delimiterOf(text: string): string {
   const line = (/^\s*(.*)/.exec(text)?.[1] ?? '').replaceAll(/"[^"]*"/g, '');
   const count = (delimiter: string): number => line.split(delimiter).length;
   return [',', ';', '\t', '|'].reduce((best, next) => (count(next) > count(best) ? next : best));
 }
 
-/** Columns without a name, or with one that is taken, get one: no column is lost. */
+/** Generates names for unnamed and duplicate columns, so that no column is lost. */
 function namesOf(cells: readonly string[]): { names: string[]; notes: string[] } {
   const given = cells.map((cell) => cell.trim());
   const taken = new Set(given);
@@ -77,7 +77,7 @@ function namesOf(cells: readonly string[]): { names: string[]; notes: string[] }
   return { names, notes };
 }
 
-/** Offset of a line, counted from 1, in a block that begins with the first. */
+/** Returns the byte offset of a 1-based line in a block that starts at line 1. */
 export function startOfLine(bytes: Uint8Array, line: number): number {
   let at = 0;
   for (let n = 1; n < line; n++) {

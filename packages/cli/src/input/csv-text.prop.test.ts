@@ -19,7 +19,7 @@ function readAll(text: string, delimiter = ','): unknown[] {
 
 const pieces = ['a', '1', ' ', 'é', '27" w', '', ',', '""', '\n', '\r\n', '🙂', ';'];
 
-/** A cell as it may be written, quoted where it has to be and sometimes where not. */
+/** Returns a random cell, quoted when necessary and sometimes when not. */
 function randomCell(random: Prng): string {
   let text = '';
   for (let n = random.below(4); n > 0; n--) text += pieces[random.below(pieces.length)]!;
@@ -46,7 +46,7 @@ test.each([1, 2, 3, 4])('reads what a library reads, seed %i', (seed) => {
   }
 });
 
-test('records know their line; odd ones are left behind one by one', () => {
+test('records have line numbers, and malformed ones are skipped individually', () => {
   const text = 'a,"two\nlines"\n\nb,27" wide\n"x"y,1\nc,"open\nd,1\n';
   expect(readAll(text)).toEqual([
     [1, 'a', 'two\nlines'],

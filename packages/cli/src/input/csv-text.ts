@@ -1,10 +1,10 @@
 /**
- * Reads the records of CSV text (RFC 4180) one by one. A quote inside a cell that does not begin with one
- * is text, as most programs read it (`27" wide`). What a record holds is there until the next is read.
+ * Reads CSV records (RFC 4180) one at a time. As in most programs, a quote inside an unquoted cell is
+ * literal text (`27" wide`). A record's cells are valid until the next record is read.
  */
 export class CsvText {
   readonly cells: string[] = [];
-  /** Whether the cell of the same number stood in quotes. */
+  /** Whether the cell at the same index was quoted. */
   readonly isQuoted: boolean[] = [];
   readonly #text: string;
   readonly #delimiter: number;
@@ -19,12 +19,12 @@ export class CsvText {
     this.#next = { at: 0, line: options.line };
   }
 
-  /** On which the record read last begins. */
+  /** The line on which the current record starts. */
   get line(): number {
     return this.#line;
   }
 
-  /** On which the next record begins. */
+  /** The line on which the next record starts. */
   get nextLine(): number {
     return this.#next.line;
   }
@@ -34,8 +34,8 @@ export class CsvText {
   }
 
   /**
-   * `open`: the text ends inside quotes. `odd`: something follows a closing quote. After either call
-   * `skipLine`, or leave the rest of the text to a later one: `line` begins it.
+   * Reads the next record. `open` means that the text ends inside quotes, and `odd` that text follows a
+   * closing quote. After either, call `skipLine`, or retry from `line` with a longer text.
    */
   read(): 'record' | 'blank' | 'open' | 'odd' {
     const text = this.#text;
@@ -69,7 +69,7 @@ export class CsvText {
     return isBlank ? 'blank' : 'record';
   }
 
-  /** Goes on behind the first line of the record read last. */
+  /** Continues after the first line of the current record. */
   skipLine(): void {
     const end = this.#text.indexOf('\n', this.#at);
     this.#next = { at: end === -1 ? this.#text.length : end + 1, line: this.#line + 1 };
@@ -80,7 +80,7 @@ export class CsvText {
     this.isQuoted.push(isQuoted);
   }
 
-  /** -1 when there is none. */
+  /** Returns the index of the closing quote, or -1. */
   #closingQuote(from: number): number {
     const text = this.#text;
     let at = text.indexOf('"', from);

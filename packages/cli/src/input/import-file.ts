@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { isThemisError, ThemisError } from '@themisdb/base';
-import { themisError, type ImportAnswer } from '@themisdb/protocol';
+import { themisError, type ImportResponse } from '@themisdb/protocol';
 import type { Collection, ImportOptions } from '@themisdb/client';
-import { ahead, type Chunk, type Place } from './chunk.ts';
+import { prefetch, type Chunk, type Place } from './chunk.ts';
 import { removeState, writeState, type ImportState } from './import-state.ts';
-import { openRecords, type ReadChoices } from './records.ts';
+import { openRecords, type ReadOptions } from './records.ts';
 
-/** Everything that decides what an import does; kept with its state, so that `--resume` needs no other flag. */
-export interface ImportChoices extends ReadChoices {
+/** The options of an import. They are saved with its state, so that `--resume` needs no other flag. */
+export interface ImportChoices extends ReadOptions {
   readonly url: string;
   readonly namespace: string;
   readonly collection: string;
@@ -18,24 +18,24 @@ export interface ImportChoices extends ReadChoices {
 
 export interface ImportWatcher {
   started(notes: readonly string[], done: { records: number; fraction: number }): void;
-  /** `records` of the whole file, with those of an earlier run. */
+  /** Reports progress. `records` includes the records of earlier runs. */
   progressed(records: number, fraction: number): void;
-  /** Asked after each request; true ends the import where it is. */
+  /** Polled after each request. Returning true stops the import. */
   isStopping(): boolean;
 }
 
 export interface ImportResult {
-  readonly remarks: readonly string[];
-  readonly totals: ImportAnswer;
+  readonly warnings: readonly string[];
+  readonly totals: ImportResponse;
   readonly isComplete: boolean;
 }
 
-/** How long the server remembers which requests it has committed, less an hour for good measure. */
-export const rememberedMs: number = 23 * 60 * 60 * 1000;
+/** How long the server retains idempotency records, minus a safety margin of one hour. */
+export const idempotencyRetentionMs: number = 23 * 60 * 60 * 1000;
 
 /**
- * Sends a file to a collection, request by request. Each has a name that a later run gives again, so the
- * server stores every record once, wherever the last run was cut off.
+ * Imports a file into a collection, one chunk per request. Each request has an idempotency key that a
+ * resumed run reuses, so every record is stored exactly once, wherever the previous run was interrupted.
  */
 export async function importFile(
   file: string,
@@ -73,33 +73,33 @@ export async function importFile(
   });
   save(true);
   try {
-    for await (const chunk of ahead(records.read(next))) {
-      const answer = await send(collection, chunk, {
+    for await (const chunk of prefetch(records.read(next))) {
+      const response = await send(collection, chunk, {
         ...choices,
         key: records.keyFrom,
         idempotencyKey: `import ${id} from ${next.bytes}`,
       });
-      add(totals, answer, chunk, choices.errorsMax);
+      add(totals, response, chunk, choices.errorsMax);
       next = chunk.end;
       const isStopping = watcher.isStopping();
       save(!isStopping);
       watcher.progressed(totals.lines, source.fractionAt(next.bytes));
-      if (isStopping) return { totals, remarks: records.remarks(), isComplete: false };
+      if (isStopping) return { totals, warnings: records.warnings(), isComplete: false };
     }
   } catch (error) {
     throw withWayOut(error, totals.lines);
   }
   removeState(file);
-  return { totals, remarks: records.remarks(), isComplete: true };
+  return { totals, warnings: records.warnings(), isComplete: true };
 }
 
 function isAnother(name: string, file: string): Error {
   return themisError('INVALID_FIELD', {
-    message: `collection "${name}" was removed and created anew since the import of ${file} was interrupted; begin anew with --restart`,
+    message: `collection "${name}" was removed and recreated since the import of ${file} was interrupted; start over with --restart`,
   });
 }
 
-const nothing: ImportAnswer = {
+const nothing: ImportResponse = {
   lines: 0,
   created: 0,
   updated: 0,
@@ -112,27 +112,27 @@ async function send(
   collection: Collection,
   { ndjson }: Chunk,
   { onDuplicate, key, idempotencyKey, errorsMax }: ImportOptions,
-): Promise<ImportAnswer> {
+): Promise<ImportResponse> {
   if (ndjson.length === 0) return nothing;
   return collection.import(ndjson, { onDuplicate, key, idempotencyKey, errorsMax });
 }
 
-type Totals = { -readonly [K in keyof ImportAnswer]: ImportAnswer[K] };
+type Totals = { -readonly [K in keyof ImportResponse]: ImportResponse[K] };
 
-function mutable(totals: ImportAnswer): Totals {
+function mutable(totals: ImportResponse): Totals {
   return { ...totals };
 }
 
-/** Lines of a request count from its start; people look for them in the file. */
-function add(total: Totals, answer: ImportAnswer, chunk: Chunk, errorsMax: number): void {
+/** Adds a request's result to the totals, converting request line numbers to file line numbers. */
+function add(total: Totals, response: ImportResponse, chunk: Chunk, errorsMax: number): void {
   const refused = chunk.refused.length;
-  total.lines += answer.lines + refused;
-  total.created += answer.created;
-  total.updated += answer.updated;
-  total.ignored += answer.ignored;
-  total.failed += answer.failed + refused;
+  total.lines += response.lines + refused;
+  total.created += response.created;
+  total.updated += response.updated;
+  total.ignored += response.ignored;
+  total.failed += response.failed + refused;
   if (total.errors.length >= errorsMax) return;
-  const moved = answer.errors.map(({ line, error }) => ({ line: chunk.lineOf(line), error }));
+  const moved = response.errors.map(({ line, error }) => ({ line: chunk.lineOf(line), error }));
   const errors = [...moved, ...chunk.refused].sort((a, b) => a.line - b.line);
   total.errors = [...total.errors, ...errors].slice(0, errorsMax);
 }
@@ -145,7 +145,7 @@ function withWayOut(error: unknown, records: number): unknown {
   return new ThemisError({
     code,
     kind,
-    message: `${message}.${stored} To go on from there, run the import again with --resume`,
+    message: `${message}.${stored} To continue, run the import again with --resume`,
     details,
     cause: error,
   });

@@ -1,21 +1,24 @@
 import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import type { ImportAnswer } from '@themisdb/protocol';
+import type { ImportResponse } from '@themisdb/protocol';
 import type { Place } from './chunk.ts';
 
-/** How far an import came; kept beside the file while the import runs, removed at its end. */
+/**
+ * The checkpoint of an import. It is stored next to the input file and removed when the import
+ * completes.
+ */
 export interface ImportState<Choices> {
-  /** Names the import to the server, which remembers what of a request it has committed. */
+  /** Identifies the import in idempotency keys, by which the server recognizes committed records. */
   readonly id: string;
   readonly choices: Choices;
-  /** Id of the collection: another of the same name does not have what was stored before. */
+  /** The collection's id, which detects a collection that was dropped and recreated under the same name. */
   readonly collectionId: number;
-  /** Size and time of the file, by which another file of the same name is told. */
+  /** The file's size and modification time, which detect a changed file. */
   readonly fileBytes: number;
   readonly fileMtimeMs: number;
-  /** All before it is stored, or counted as failed. */
+  /** Every record before this position is stored or counted as failed. */
   readonly next: Place;
-  readonly totals: ImportAnswer;
-  /** Whether a request may be under way that nobody heard the end of. */
+  readonly totals: ImportResponse;
+  /** Whether a request may have been sent whose outcome is unknown. */
   readonly isUncertain: boolean;
   readonly savedMs: number;
 }
@@ -30,7 +33,7 @@ export function readState<Choices>(file: string): ImportState<Choices> | undefin
   return JSON.parse(readFileSync(path, 'utf8')) as ImportState<Choices>;
 }
 
-/** Whether the file is as it was when the import began. */
+/** Whether the file is unchanged since the import started. */
 export function isSameFile(file: string, state: ImportState<unknown>): boolean {
   const { size, mtimeMs } = statSync(file);
   return state.fileBytes === size && state.fileMtimeMs === mtimeMs;

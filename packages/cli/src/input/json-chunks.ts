@@ -3,13 +3,13 @@ import type { Chunk, ChunkOptions, LineError, Place } from './chunk.ts';
 import type { TextSource } from './text-source.ts';
 
 export interface JsonOptions extends ChunkOptions {
-  /** Whether the values are elements of one array, or stand one after the other. */
+  /** Whether the values are elements of one array, rather than a sequence of top-level values. */
   readonly isArray: boolean;
 }
 
 /**
- * The values of a JSON text, each on a line of its own however it was laid out. They are found by their
- * brackets and quotes, not parsed: numbers stay as they are written, and the server judges the rest.
+ * Converts JSON text to NDJSON, one value per line. Values are delimited by scanning brackets and quotes
+ * rather than by parsing, so numbers keep their exact digits. The server validates the values.
  */
 export async function* jsonChunks(
   source: TextSource,
@@ -50,9 +50,9 @@ class ValueScanner {
   /** The position of the next byte. */
   #at: { bytes: number; line: number };
   readonly #start: Place;
-  /** Behind the last whole value. */
+  /** The position after the last complete value. */
   #end: Place;
-  /** The value under way, and the line it begins on. */
+  /** The value being scanned, and the line it starts on. */
   #value: Buffer[] = [];
   #valueBytes = 0;
   #valueLine = 0;
@@ -81,7 +81,8 @@ class ValueScanner {
       const byte = piece[i]!;
       if (this.#isInString) {
         this.#stepInString(byte);
-        // Not allowed there, nor is what stands for it, which leaves the value on one line.
+        // A raw newline is invalid here. A carriage return is equally invalid but keeps the value on
+        // one line.
         if (byte === code.newline) piece[i] = code.carriageReturn;
       } else if (byte <= code.space) {
         if (from >= 0 && this.#depth === this.#floor) endValue(i);
@@ -130,7 +131,10 @@ class ValueScanner {
     else if (byte === code.quote) this.#isInString = false;
   }
 
-  /** Whether the byte stands between values: a comma, a bracket of the array, or what is outside of it. */
+  /**
+   * Whether the byte lies between values: a comma, one of the array's brackets, or text outside the
+   * array.
+   */
   #isBetween(byte: number): boolean {
     if (this.#floor === 0 || this.#depth > 1) return false;
     if (this.#depth === 1) {

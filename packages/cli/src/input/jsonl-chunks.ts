@@ -2,7 +2,7 @@ import { lineBlocks } from './line-blocks.ts';
 import type { Chunk, ChunkOptions } from './chunk.ts';
 import type { TextSource } from './text-source.ts';
 
-/** Cuts JSONL at line ends. Lines are not looked into: the server judges them. */
+/** Splits JSONL into chunks at line breaks. Lines are not parsed here; the server validates them. */
 export async function* jsonlChunks(
   source: TextSource,
   options: ChunkOptions,

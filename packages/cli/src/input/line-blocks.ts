@@ -2,12 +2,12 @@ import type { ChunkOptions } from './chunk.ts';
 import type { TextSource } from './text-source.ts';
 
 export interface LineBlock {
-  /** Whole lines; only the last line of a file may lack its end. */
+  /** Complete lines. Only the file's last line may lack a line break. */
   readonly bytes: Buffer;
   readonly endBytes: number;
 }
 
-/** The text in blocks of whole lines, each as large as the options say or larger. */
+/** Splits the text into blocks of complete lines, each at least as large as the configured size. */
 export async function* lineBlocks(
   source: TextSource,
   { start, chunkBytes }: ChunkOptions,

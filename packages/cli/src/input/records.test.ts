@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
 import type { CollectionBody } from '@themisdb/protocol';
 import type { Chunk } from './chunk.ts';
-import { formatOfName, openRecords, type ReadChoices, type RecordFile } from './records.ts';
+import { formatOfName, openRecords, type ReadOptions, type RecordFile } from './records.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-records-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -15,20 +15,20 @@ interface Read {
   readonly lines: number[];
   readonly refused: [number, string][];
   readonly notes: readonly string[];
-  readonly remarks: readonly string[];
+  readonly warnings: readonly string[];
   readonly chunks: readonly Chunk[];
 }
 
-/** Reads a file to its end; with `cuts` it is opened anew behind every chunk, as after interruptions. */
+/** Reads a whole file. With `cuts`, reopens it after every chunk to simulate interruptions. */
 async function read(
   name: string,
   content: string | Uint8Array,
-  choices: Partial<ReadChoices> & { readonly cuts?: boolean } = {},
+  choices: Partial<ReadOptions> & { readonly cuts?: boolean } = {},
 ): Promise<Read> {
   const path = join(folder, name);
   writeFileSync(path, content);
   const { cuts = false, ...given } = choices;
-  const all: ReadChoices = {
+  const all: ReadOptions = {
     format: formatOfName(name)!,
     nulls: [],
     strings: false,
@@ -51,7 +51,7 @@ async function read(
   const refused = chunks.flatMap((chunk) =>
     chunk.refused.map(({ line, error }): [number, string] => [line, error.code]),
   );
-  return { rows, lines, refused, notes: file.notes, remarks: file.remarks(), chunks };
+  return { rows, lines, refused, notes: file.notes, warnings: file.warnings(), chunks };
 }
 
 async function readChunks(chunks: AsyncIterable<Chunk>): Promise<Chunk[]> {
@@ -60,7 +60,7 @@ async function readChunks(chunks: AsyncIterable<Chunk>): Promise<Chunk[]> {
   return out;
 }
 
-/** One chunk a run, as if each run were interrupted behind its first. */
+/** Reads one chunk per run, as if each run were interrupted after its first chunk. */
 async function readInRuns(file: RecordFile): Promise<Chunk[]> {
   const out: Chunk[] = [];
   let start = file.first;
@@ -78,8 +78,10 @@ async function firstOf<T>(items: AsyncIterable<T>): Promise<T | undefined> {
   return undefined;
 }
 
-test.each([false, true])('CSV: odd rows are named, the others read; resumed: %s', async (cuts) => {
-  const text = `item,size
+test.each([false, true])(
+  'CSV: reports malformed rows and reads the others; resumed: %s',
+  async (cuts) => {
+    const text = `item,size
 cable,2 m
 screen,27" wide
 "two
@@ -91,17 +93,18 @@ empty last,1,
 "open,1
 mouse,small
 `;
-  const { rows, lines, refused } = await read('odd.csv', text, { cuts, chunkBytes: 20 });
-  expect(rows).toEqual([
-    { item: 'cable', size: '2 m' },
-    { item: 'screen', size: '27" wide' },
-    { item: 'two\nlines', size: 1 },
-    { item: 'empty last', size: 1 },
-    { item: 'mouse', size: 'small' },
-  ]);
-  expect(lines).toEqual([2, 3, 4, 9, 11]);
-  expect(refused.map(([line]) => line)).toEqual([6, 7, 8, 10]);
-});
+    const { rows, lines, refused } = await read('odd.csv', text, { cuts, chunkBytes: 20 });
+    expect(rows).toEqual([
+      { item: 'cable', size: '2 m' },
+      { item: 'screen', size: '27" wide' },
+      { item: 'two\nlines', size: 1 },
+      { item: 'empty last', size: 1 },
+      { item: 'mouse', size: 'small' },
+    ]);
+    expect(lines).toEqual([2, 3, 4, 9, 11]);
+    expect(refused.map(([line]) => line)).toEqual([6, 7, 8, 10]);
+  },
+);
 
 test.each(['lines', 'array', 'values'])('JSON laid out as %s, cut anywhere', async (layout) => {
   const values = Array.from({ length: 60 }, (_, i) => ({
@@ -123,7 +126,7 @@ test.each(['lines', 'array', 'values'])('JSON laid out as %s, cut anywhere', asy
   }
 });
 
-test('JSON arrays: numbers stay as written; scalars and what is missing are not passed over', async () => {
+test('JSON arrays: numbers keep their digits; scalars and truncation are not ignored', async () => {
   const { chunks, refused } = await read('n.json', '[{"n":12345678901234567890.10},\n7 , "a b"');
   expect(Buffer.from(chunks[0]!.ndjson).toString()).toBe(
     '{"n":12345678901234567890.10}\n7\n"a b"\n',
@@ -150,7 +153,7 @@ test.each<[string, Uint8Array, string?]>([
     expect((await read('e.csv', bytes, { encoding, cuts, chunkBytes: 8 })).rows).toEqual(rows);
 });
 
-test('a file in another encoding is refused as a whole, a damaged line alone', async () => {
+test('rejects a whole file in another encoding, but only the line if one is damaged', async () => {
   await expect(read('l.csv', Buffer.from('name\nM\xfcller\n', 'latin1'))).rejects.toMatchObject({
     code: 'BAD_UTF8',
     message: expect.stringMatching(/line 2 .*--encoding/) as string,
@@ -168,7 +171,7 @@ test('columns without a name, or with the same one, are kept', async () => {
   expect(notes).toHaveLength(2);
 });
 
-test('a column that the database fills by itself is not dropped in silence', async () => {
+test('reports a system column that is not imported', async () => {
   const { notes } = await read('h.csv', '_key,_rev\na,1-967a00dff5e02add41819138abb3284d\n');
   expect(notes).toEqual([expect.stringContaining('_rev is not loaded')]);
 });
@@ -185,22 +188,22 @@ test('--key takes the text of the column, and _id with it', async () => {
   await expect(read('k.csv', 'a,b\n1,1\n', { key: 'c' })).rejects.toThrow(/columns are a, b/);
 });
 
-test('a column of numbers in which some stayed text is remarked on', async () => {
+test('warns about a numeric column in which some cells stayed text', async () => {
   const text = 'zip,price,code\n10001,3.5,007\n00501,3.10,008\n00502,4,009\n';
-  const { rows, remarks } = await read('shop.csv', text);
+  const { rows, warnings } = await read('shop.csv', text);
   expect(rows[1]).toEqual({ zip: '00501', price: '3.10', code: '008' });
-  expect(remarks).toEqual([
+  expect(warnings).toEqual([
     expect.stringContaining('column zip holds numbers, and the text "00501" or the like in 2 rows'),
     expect.stringContaining('column price holds numbers, and the text "3.10" or the like in 1 row'),
   ]);
-  expect((await read('shop.csv', text, { strings: true })).remarks).toEqual([]);
+  expect((await read('shop.csv', text, { strings: true })).warnings).toEqual([]);
 });
 
-test('a word that stands for null among numbers is remarked', async () => {
+test('warns about a null placeholder in a numeric column', async () => {
   const text = 'delay,code\n1,NA\nNA,US\n3,DE\n';
-  expect((await read('na.csv', text)).remarks).toEqual([
+  expect((await read('na.csv', text)).warnings).toEqual([
     'column delay holds numbers, and the text "NA" in 1 row; --null NA loads it as null',
   ]);
-  const { rows: read1, remarks } = await read('na.csv', text, { nulls: ['NA'] });
-  expect([read1[1], remarks]).toEqual([{ delay: null, code: 'US' }, []]);
+  const { rows: read1, warnings } = await read('na.csv', text, { nulls: ['NA'] });
+  expect([read1[1], warnings]).toEqual([{ delay: null, code: 'US' }, []]);
 });

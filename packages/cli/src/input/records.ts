@@ -6,17 +6,17 @@ import { csvChunks } from './csv-chunks.ts';
 import { readCsvHeader } from './csv-header.ts';
 import { jsonChunks } from './json-chunks.ts';
 import { jsonlChunks } from './jsonl-chunks.ts';
-import { CellRemarks } from './cell-remarks.ts';
+import { CellWarnings } from './cell-warnings.ts';
 import { openText, type TextSource } from './text-source.ts';
 
 export type FileFormat = 'jsonl' | 'json' | 'csv';
 
-/** What decides which records a file gives. */
-export interface ReadChoices {
+/** The options that determine how a file is converted to records. */
+export interface ReadOptions {
   readonly format: FileFormat;
   readonly encoding?: string | undefined;
   readonly delimiter?: string | undefined;
-  /** Texts of CSV cells that stand for null. */
+  /** CSV cell texts that mean null. */
   readonly nulls: readonly string[];
   readonly strings: boolean;
   /** Names of CSV columns, by the type that the user gave them. */
@@ -30,13 +30,13 @@ export interface ReadChoices {
 export interface RecordFile {
   readonly source: TextSource;
   readonly first: Place;
-  /** For people: what was made up, and so could surprise. */
+  /** Notes for the user about decisions that could be surprising, such as generated column names. */
   readonly notes: readonly string[];
-  /** Attribute the server is to make the key of. */
+  /** The attribute from which the server derives the key. */
   readonly keyFrom: string | undefined;
   read(start: Place): AsyncIterable<Chunk>;
-  /** For people, of what was read: what they may have wanted otherwise. */
-  remarks(): readonly string[];
+  /** Returns hints about the data read so far that the user may have wanted to import differently. */
+  warnings(): readonly string[];
 }
 
 const formats: Readonly<Record<string, FileFormat>> = {
@@ -47,14 +47,14 @@ const formats: Readonly<Record<string, FileFormat>> = {
   '.tsv': 'csv',
 };
 
-/** By the ending of the name; `.gz` behind it says nothing about the format. */
+/** Infers the format from the file extension, ignoring a trailing `.gz`. */
 export function formatOfName(file: string): FileFormat | undefined {
   return formats[extname(file.replace(/\.gz$/i, '')).toLowerCase()];
 }
 
 export async function openRecords(
   file: string,
-  choices: ReadChoices,
+  choices: ReadOptions,
   collection: CollectionBody,
 ): Promise<RecordFile> {
   const source = await openText(file, choices.encoding);
@@ -63,14 +63,14 @@ export async function openRecords(
     : openJson(source, choices);
 }
 
-async function openJson(source: TextSource, choices: ReadChoices): Promise<RecordFile> {
+async function openJson(source: TextSource, choices: ReadOptions): Promise<RecordFile> {
   const layout = await layoutOf(source, choices.format);
   const { chunkBytes, key } = choices;
   return {
     source,
     first: { bytes: 0, line: 1 },
     notes: [],
-    remarks: () => [],
+    warnings: () => [],
     keyFrom: key,
     read: (start) =>
       layout === 'lines'
@@ -79,7 +79,7 @@ async function openJson(source: TextSource, choices: ReadChoices): Promise<Recor
   };
 }
 
-/** Whatever the ending says: an array is no line of JSONL, and `.json` may hold JSONL. */
+/** Detects the layout from the content, because `.jsonl` may hold an array and `.json` may hold JSONL. */
 async function layoutOf(
   source: TextSource,
   format: FileFormat,
@@ -107,7 +107,7 @@ function isJson(line: string): boolean {
 
 async function openCsv(
   source: TextSource,
-  choices: ReadChoices,
+  choices: ReadOptions,
   collection: CollectionBody,
 ): Promise<RecordFile> {
   const { strings, key, chunkBytes } = choices;
@@ -115,7 +115,7 @@ async function openCsv(
   const header = await readCsvHeader(source, choices.delimiter ?? (isTabs ? '\t' : undefined));
   const first = header?.end ?? { bytes: 0, line: 1 };
   if (header === undefined) {
-    const nothing = { notes: [], remarks: () => [], keyFrom: undefined };
+    const nothing = { notes: [], warnings: () => [], keyFrom: undefined };
     return { source, first, ...nothing, read: async function* () {} };
   }
   const { columns, delimiter, quotedIsText, notes } = header;
@@ -131,14 +131,14 @@ async function openCsv(
     }
   }
   const nulls = new Set([...(strings ? [] : ['']), ...choices.nulls]);
-  const cells = new CellRemarks(columns);
+  const cells = new CellWarnings(columns);
   const layout = { columns, delimiter, quotedIsText };
-  const options = { ...layout, keyColumn: key, types, nulls, strings, remarks: cells };
+  const options = { ...layout, keyColumn: key, types, nulls, strings, warnings: cells };
   return {
     source,
     first,
     notes,
-    remarks: () => cells.remarks(),
+    warnings: () => cells.warnings(),
     keyFrom: undefined,
     read: (start) => csvChunks(source, { ...options, start, chunkBytes }),
   };
@@ -153,7 +153,7 @@ function checkKey(path: string, columns: readonly string[], key: string | undefi
   }
   if (key !== '_key' && columns.includes('_key')) {
     throw themisError('INVALID_FIELD', {
-      message: `${path} has a column _key already, which would get lost with --key ${key}`,
+      message: `${path} has a column _key already, which --key ${key} would overwrite`,
     });
   }
 }

@@ -4,8 +4,8 @@ import { createGunzip } from 'node:zlib';
 import { themisError } from '@themisdb/protocol';
 
 /**
- * A file as UTF-8 text with "\n" or "\r\n" at the ends of its lines, whatever it is on the disk. Offsets
- * count bytes of that text: for an ordinary file they are those of the file.
+ * Presents a file as UTF-8 text with "\n" or "\r\n" line endings, regardless of its encoding and
+ * compression. Offsets count bytes of that text, which equal file offsets for a plain UTF-8 file.
  */
 export class TextSource {
   readonly path: string;
@@ -19,7 +19,10 @@ export class TextSource {
     this.#form = form;
   }
 
-  /** Share of the file that ends at `bytes`, in [0, 1]; about, where the text is not read as it stands. */
+  /**
+   * Returns the fraction of the file before offset `bytes`, in [0, 1]. It is an estimate for converted
+   * files.
+   */
   fractionAt(bytes: number): number {
     if (this.sizeBytes === 0) return 1;
     const { isGzip, encoding } = this.#form;
@@ -27,7 +30,7 @@ export class TextSource {
     return Math.min(1, done / this.sizeBytes);
   }
 
-  /** In pieces of about `pieceBytes` at most. */
+  /** Reads the text from `startBytes` in pieces of up to roughly `pieceBytes`. */
   async *read(startBytes: number, pieceBytes: number = 1 << 20): AsyncIterableIterator<Buffer> {
     const { isGzip, encoding, bomBytes, hasOldLineEnds } = this.#form;
     const canSeek = !isGzip && encoding === 'utf-8';
@@ -69,19 +72,22 @@ export class TextSource {
   }
 }
 
-/** How the text is written in the file. */
+/** The file's compression, encoding and line endings. */
 export interface FileForm {
   readonly isGzip: boolean;
   /** A label of the WHATWG Encoding Standard. */
   readonly encoding: string;
   readonly bomBytes: number;
-  /** "\r" alone, as old programs on the Macintosh write it. */
+  /** Whether lines end in a lone "\r", as on classic Mac OS. */
   readonly hasOldLineEnds: boolean;
 }
 
 const headBytes = 8 * 1024 * 1024;
 
-/** Opens a file in the encoding given, or in the one it shows by its first bytes. FILE_NOT_FOUND, BAD_UTF8. */
+/**
+ * Opens a file in the given encoding, or detects the encoding from its first bytes. @throws
+ * FILE_NOT_FOUND, BAD_UTF8
+ */
 export async function openText(path: string, given?: string): Promise<TextSource> {
   mustBeFile(path);
   const start = readHead(path);
@@ -139,7 +145,7 @@ function hasUtf8Mark(head: Buffer): boolean {
   return head[0] === 0xef && head[1] === 0xbb && head[2] === 0xbf;
 }
 
-/** By its mark, or by the zeros that stand in every other byte of Latin letters. */
+/** Detects UTF-16 by its byte order mark, or by the zero in every other byte of Latin text. */
 function utf16Of(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
   if (head[0] === 0xff && head[1] === 0xfe) return 'utf-16le';
   if (head[0] === 0xfe && head[1] === 0xff) return 'utf-16be';
@@ -152,8 +158,9 @@ function utf16Of(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
 }
 
 /**
- * The first line that is not UTF-8, in a file that as a whole is in another encoding: none of its other
- * letters are UTF-8 either, and such lines are not rare. A single damaged line fails alone, later.
+ * Returns the first invalid line if the whole file appears to use another encoding: invalid lines are
+ * frequent and no line has valid non-ASCII UTF-8. An isolated damaged line is instead rejected
+ * individually later.
  */
 function firstForeignLine(head: Buffer): number | undefined {
   if (isUtf8(head.subarray(0, head.lastIndexOf(10) + 1 || head.length))) return undefined;
@@ -178,7 +185,7 @@ function replaceByte(bytes: Buffer, from: number, to: number): void {
   for (let i = bytes.indexOf(from); i !== -1; i = bytes.indexOf(from, i + 1)) bytes[i] = to;
 }
 
-/** Its size in bytes. FILE_NOT_FOUND. */
+/** Returns the file's size in bytes. @throws FILE_NOT_FOUND */
 export function mustBeFile(path: string): number {
   try {
     const facts = statSync(path);

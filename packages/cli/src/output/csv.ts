@@ -4,8 +4,9 @@ import { cellJson } from '../input/csv-cells.ts';
 const asImported = { type: 'any', nulls: new Set(['']), quotedIsText: true } as const;
 
 /**
- * A cell of RFC 4180 that `themisdb import` reads as the same value: null is empty, and a text that looks
- * like a number, `true` or nothing stands in quotes. Arrays and objects are JSON.
+ * Formats a value as an RFC 4180 cell that `themisdb import` reads back unchanged. Null is an empty
+ * cell; text that would be read as a number, a boolean or null is quoted. Arrays and objects are written
+ * as JSON.
  */
 export function csvCell(value: unknown): string {
   if (value === null || value === undefined) return '';
@@ -16,7 +17,7 @@ export function csvCell(value: unknown): string {
 
 /** One record with its line end. */
 export function csvLine(cells: readonly string[]): string {
-  // An empty line would be no record.
+  // A blank line would be skipped on import.
   return (cells.length === 1 && cells[0] === '' ? '""' : cells.join(',')) + '\r\n';
 }
 

@@ -6,7 +6,7 @@ import type { Target } from './target.ts';
 /** Writes rows in one format. */
 export interface RowWriter {
   write(rows: readonly unknown[]): Promise<void>;
-  /** Writes what is left; returns what people should know of the file. */
+  /** Flushes the remaining output and returns notes for the user. */
   finish(): Promise<readonly string[]>;
   discard(): void;
 }
@@ -19,7 +19,7 @@ export function jsonlWriter(target: Target): RowWriter {
   };
 }
 
-/** One array, an element a line. */
+/** Writes one JSON array with one element per line. */
 export function jsonWriter(target: Target): RowWriter {
   let before = '[\n';
   return {
@@ -36,8 +36,8 @@ export function jsonWriter(target: Target): RowWriter {
 }
 
 /**
- * With `columns` rows go out as they come. Without, they wait until the last one is known, since any
- * may have an attribute the others lack: every attribute gets its column.
+ * Writes CSV. With `columns`, rows are streamed. Otherwise they are spooled until the end, because any
+ * row may add an attribute that needs a column in the header.
  */
 export class CsvWriter implements RowWriter {
   readonly #target: Target;
@@ -91,7 +91,10 @@ export class CsvWriter implements RowWriter {
       await this.#target.write(csvLine([...this.#columns.keys()].map(csvCell)));
   }
 
-  /** By column; shorter than the header when later rows bring new columns. */
+  /**
+   * Returns a row's cells in column order. Later rows may add columns, so the result can be shorter than
+   * the header.
+   */
   #cells(row: unknown, mayGrow: boolean): string[] {
     const isRecord = typeof row === 'object' && row !== null && !Array.isArray(row);
     const attributes = isRecord ? (row as Readonly<Record<string, unknown>>) : { value: row };

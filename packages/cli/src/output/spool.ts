@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 
 const heldCharactersMax = 16 * 1024 * 1024;
 
-/** Lines kept until all of them are known: in memory, and in a temporary file when they become many. */
+/** Buffers lines in memory and spills them to a temporary file when they grow large. */
 export class Spool {
   #held: string[] = [];
   #heldCharacters = 0;

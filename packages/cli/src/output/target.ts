@@ -3,12 +3,12 @@ import { createWriteStream, renameSync, rmSync, type WriteStream } from 'node:fs
 import { createGzip } from 'node:zlib';
 import { themisError } from '@themisdb/protocol';
 
-/** Where an export goes. */
+/** The destination of an export. */
 export interface Target {
   write(text: string): Promise<void>;
-  /** All of it is there. */
+  /** Completes the output. */
   finish(): Promise<void>;
-  /** What was written is worth nothing. */
+  /** Abandons the partial output. */
   discard(): void;
 }
 
@@ -22,7 +22,10 @@ export function streamTarget(stream: NodeJS.WritableStream): Target {
   };
 }
 
-/** A file that has its name only once it is complete; `.gz` at the end of it packs. */
+/**
+ * Writes to a temporary file that is renamed to `path` when complete. A `.gz` suffix enables
+ * compression.
+ */
 export async function fileTarget(path: string): Promise<Target> {
   const part = `${path}.part`;
   const file = createWriteStream(part);
@@ -30,7 +33,7 @@ export async function fileTarget(path: string): Promise<Target> {
     throw cannotWrite(path, error as NodeJS.ErrnoException);
   });
   failed.catch(() => undefined);
-  /** Waits for an event of the file, or for its failure. */
+  /** Waits for a stream event, and rejects if the file fails first. */
   const until = (stream: NodeJS.EventEmitter, name: string): Promise<unknown> =>
     Promise.race([new Promise((resolve) => stream.once(name, resolve)), failed]);
   await until(file, 'open');
@@ -58,7 +61,7 @@ function packed(file: WriteStream): NodeJS.WritableStream {
   return gzip;
 }
 
-/** DISK_FULL or FILE_NOT_FOUND, for a file or a folder. */
+/** Converts a file system error to DISK_FULL or FILE_NOT_FOUND. */
 export function cannotWrite(path: string, cause: NodeJS.ErrnoException): Error {
   const why = reasons[cause.code ?? ''] ?? cause.code ?? cause.message;
   return themisError(cause.code === 'ENOSPC' ? 'DISK_FULL' : 'FILE_NOT_FOUND', {
@@ -70,7 +73,7 @@ export function cannotWrite(path: string, cause: NodeJS.ErrnoException): Error {
 const reasons: Readonly<Record<string, string>> = {
   ENOSPC: 'the disk is full',
   ENOENT: 'its folder does not exist',
-  EEXIST: 'a file is in its place',
+  EEXIST: 'a file with that name exists',
   ENOTDIR: 'a part of its path is a file, not a folder',
   EISDIR: 'it is a folder',
   EACCES: 'permission denied',

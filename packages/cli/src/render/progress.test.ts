@@ -41,7 +41,7 @@ test('does not flood a log file', () => {
   expect(state.text).toMatch(/999 rows in 20\.0 s \(50\/s\)\n$/);
 });
 
-test('says nothing of what is done at once', () => {
+test('prints nothing for work that finishes quickly', () => {
   const state = makeSink(true);
   const progress = new Progress(state.sink, 'rows');
   state.now = 400;
@@ -50,7 +50,7 @@ test('says nothing of what is done at once', () => {
   expect(state.text).toBe('');
 });
 
-test('work taken up again counts as a whole, at its own rate', () => {
+test('resumed work shows the total count and the current rate', () => {
   const state = makeSink(true);
   const progress = new Progress(state.sink, 'rows');
   progress.start(5_000, 0.25);

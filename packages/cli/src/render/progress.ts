@@ -1,11 +1,14 @@
-/** One line on standard error that is redrawn on a terminal, and printed every few seconds off it. */
+/**
+ * A progress line on standard error. It is redrawn on a terminal and printed every few seconds
+ * otherwise.
+ */
 export interface ProgressSink {
   readonly isTerminal: boolean;
   write(text: string): void;
   nowMs(): number;
 }
 
-/** Work that is done sooner needs no progress. */
+/** Progress is not shown for work that finishes within this time. */
 const quietMs = 500;
 const redrawMs = 100;
 const plainMs = 5_000;
@@ -17,7 +20,7 @@ export class Progress {
   #lastMs = -Infinity;
   #count = 0;
   #fraction: number | undefined;
-  /** What was done before: it says nothing about the rate. */
+  /** Progress from earlier runs, which is excluded from the rate. */
   #before = { count: 0, fraction: 0 };
 
   constructor(sink: ProgressSink, what: string) {
@@ -26,13 +29,13 @@ export class Progress {
     this.#startedMs = sink.nowMs();
   }
 
-  /** Where work that is taken up again begins. */
+  /** Sets the starting point of resumed work. */
   start(count: number, fraction: number): void {
     this.#before = { count, fraction };
     this.#count = count;
   }
 
-  /** `fraction` in [0, 1] when the size of the whole is known. */
+  /** Reports progress. `fraction` is in [0, 1] and is given only if the total is known. */
   update(count: number, fraction?: number): void {
     this.#count = count;
     this.#fraction = fraction;
@@ -43,7 +46,7 @@ export class Progress {
     this.#draw(this.#line(nowMs));
   }
 
-  /** Leaves the final line standing. */
+  /** Prints the final progress line. */
   end(): void {
     if (this.#lastMs === -Infinity) return;
     const seconds = (this.#sink.nowMs() - this.#startedMs) / 1000;

@@ -13,7 +13,7 @@ test('aligns numbers right and text left, in order of first appearance', () => {
   );
 });
 
-test('values that are no objects get a column of their own', () => {
+test('non-object values get their own column', () => {
   expect(renderTable([1, 20], wide)).toBe(['value', '─────', '    1', '   20'].join('\n'));
   expect(renderTable([], wide)).toBe('(no rows)');
 });
@@ -41,13 +41,13 @@ test('one attribute a line where a table would show too little', () => {
   );
 });
 
-test('shows of an entity its key and what it holds', () => {
+test("shows a document's key and content, but not its derived attributes", () => {
   const entity = { _key: 'a', _id: 'c/a', _rev: '1', _urn: 'urn:…', n: 1 };
   expect(renderTable([entity], wide)).toBe(['_key │ n', '─────┼──', 'a    │ 1'].join('\n'));
   expect(renderTable([{ _id: 'c/a' }], wide)).toContain('c/a');
 });
 
-test('data cannot steer the terminal', () => {
+test('replaces control characters in data', () => {
   expect(renderTable(['\u001b[31mred\u0007\nnext'], wide)).not.toMatch(/[\u001b\u0007]/);
 });
 

@@ -1,8 +1,9 @@
 import { stringifyJson } from '@themisdb/protocol';
+import { eastAsianWidth } from 'get-east-asian-width';
 import { plural } from './words.ts';
 
 export interface TableOptions {
-  /** Columns of the terminal. */
+  /** The terminal's width in columns. */
   readonly width: number;
   readonly rowsMax?: number;
 }
@@ -10,9 +11,12 @@ export interface TableOptions {
 type Row = Readonly<Record<string, unknown>>;
 
 /**
- * Rows for people: as a table whose texts are cut where it is too wide, or, where that would leave too
- * little of them, with one attribute a line. Numbers are never cut. What an entity has besides its key and
- * its own attributes is left out; anything that is no object becomes the single column `value`.
+ * Renders rows as a table, truncating text (never numbers) to fit the width. If too little text would
+ * remain, renders one attribute per line instead. Omits `_id`, `_rev` and `_urn` of documents. A row
+ * that is not an object is shown in a column named `value`.
+ *
+ * @example
+ * renderTable([{ title: 'Alien', year: 1979 }], { width: 80 });
  */
 export function renderTable(rows: readonly unknown[], options: TableOptions): string {
   if (rows.length === 0) return '(no rows)';
@@ -27,7 +31,7 @@ export function renderTable(rows: readonly unknown[], options: TableOptions): st
 
 const columnsMax = 40;
 
-/** Undefined when it would not fit. */
+/** Returns undefined if the table cannot fit the width. */
 function asTable(
   rows: readonly Row[],
   columns: readonly string[],
@@ -53,7 +57,7 @@ function asTable(
   return [line(columns.map(clean)), rule, ...cells.map(line)].join('\n');
 }
 
-/** One attribute a line, a rule before each row. */
+/** Renders one attribute per line, with a horizontal rule before each row. */
 function asRecords(rows: readonly Row[], width: number): string {
   return rows
     .map((row, i) => {
@@ -108,33 +112,20 @@ function clean(text: string): string {
   );
 }
 
-/** Columns a text takes on a terminal: wide for CJK and emoji, none for combining marks. */
+/** Returns a text's width in terminal columns: two for CJK and emoji, zero for combining marks. */
 export function displayWidth(text: string): number {
   let width = 0;
   for (const character of text) {
     if (/\p{M}/u.test(character)) continue;
-    width += isWide(character.codePointAt(0)!) ? 2 : 1;
+    width += eastAsianWidth(character.codePointAt(0)!);
   }
   return width;
 }
 
-function isWide(code: number): boolean {
-  return (
-    (code >= 0x1100 && code <= 0x115f) ||
-    (code >= 0x2e80 && code <= 0xa4cf) ||
-    (code >= 0xac00 && code <= 0xd7a3) ||
-    (code >= 0xf900 && code <= 0xfaff) ||
-    (code >= 0xfe30 && code <= 0xfe6f) ||
-    (code >= 0xff00 && code <= 0xff60) ||
-    (code >= 0x1f300 && code <= 0x1faff) ||
-    (code >= 0x20000 && code <= 0x3fffd)
-  );
-}
-
-/** What is left of a text at least, where a table is too wide. */
+/** The minimum width to which a text column is truncated. */
 const textWidthMin = 12;
 
-/** Narrows the widest columns, none below its least, until the table fits. */
+/** Narrows the widest columns, but not below their minimum widths, until the table fits. */
 function fit(
   wanted: readonly number[],
   least: readonly number[],

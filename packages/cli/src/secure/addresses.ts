@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { themisError } from '@themisdb/protocol';
 
-/** Where a node is reached: the host, the port of clients and the port of the other nodes. */
+/** A node's host, client port and peer port. */
 export interface NodePlace {
   readonly host: string;
   readonly port: number;
@@ -9,10 +9,10 @@ export interface NodePlace {
 }
 
 const portDefault = 8080;
-/** The other nodes use the port this far below the one of clients. */
+/** The peer port is the client port minus this offset. */
 const peerPortBelow = 1000;
 
-/** Reads `host` or `host:port`, an IPv6 address in brackets. INVALID_FIELD. */
+/** Parses `host` or `host:port`, with IPv6 addresses in brackets. @throws INVALID_FIELD */
 export function placeOf(address: string): NodePlace {
   const match = /^(?:\[([0-9a-f:.]+)\]|([A-Za-z0-9.-]+))(?::(\d{1,5}))?$/i.exec(address);
   const port = Number(match?.[3] ?? portDefault);
@@ -20,11 +20,11 @@ export function placeOf(address: string): NodePlace {
     return { host: (match[1] ?? match[2])!, port, peerPort: port - peerPortBelow };
   }
   throw themisError('INVALID_FIELD', {
-    message: `${JSON.stringify(address)} is not the address of a machine, as 10.0.0.1, db1.example.org or 10.0.0.1:9090`,
+    message: `${JSON.stringify(address)} is not a host address such as 10.0.0.1, db1.example.org or 10.0.0.1:9090`,
   });
 }
 
-/** `host:port`, as it stands in addresses and URLs. */
+/** Formats `host:port` for use in addresses and URLs. */
 export function withPort(host: string, port: number): string {
   return isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -5,7 +5,7 @@ import { clientFiles, makeAuthorities } from '@themisdb/pki';
 import { expect, onTestFinished, test } from 'vitest';
 import { clientFolder } from './client-folder.ts';
 
-test('a readable key, or a certificate that has expired or is cut short, is named before any connection is tried', () => {
+test('reports a world-readable key and an expired or truncated certificate before connecting', () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-client-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const longAgo = Date.UTC(2020, 5);

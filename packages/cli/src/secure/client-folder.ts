@@ -5,20 +5,23 @@ import { readCertificates } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import { mustBePrivate } from './private-key-file.ts';
 
-/** What `themisdb secure` made for a person: a certificate, and where the nodes are. */
+/** A client's folder from `themisdb secure`: its certificate and the addresses of the nodes. */
 export interface ClientFolder {
   readonly tls: ClientTls;
   /** The addresses of the nodes, separated by commas. */
   readonly url: string | undefined;
 }
 
-/** Somebody with a password or an API key needs only `root.crt`. CONFIG_INVALID if a file is missing or unusable. */
+/**
+ * Reads a client folder. Clients with a password or API key need only `root.crt`. @throws CONFIG_INVALID
+ * if a file is missing or unusable.
+ */
 export function clientFolder(folder: string): ClientFolder {
   const read = (name: string): string => {
     const path = join(folder, name);
     if (existsSync(path)) return readFileSync(path, 'utf8');
     throw themisError('CONFIG_INVALID', {
-      message: `THEMIS_CERTS: there is no ${path}; themisdb secure makes such a folder, as shop/admin`,
+      message: `THEMIS_CERTS: there is no ${path}; use a folder created by themisdb secure, such as shop/admin`,
     });
   };
   const readCertificate = (name: string): string => {
@@ -41,10 +44,13 @@ export function clientFolder(folder: string): ClientFolder {
   };
 }
 
-/** A server hangs up on such a certificate without saying why. */
+/**
+ * Describes why a certificate is unusable. The server would close the connection without giving a
+ * reason.
+ */
 function faultOf(text: string): string | undefined {
   const validTo = readCertificates(text)?.[0]?.validTo;
-  if (validTo === undefined) return 'is not a certificate in PEM form, or it is cut short';
+  if (validTo === undefined) return 'is not a certificate in PEM form, or is truncated';
   if (Date.parse(validTo) > Date.now()) return undefined;
   return `expired on ${validTo}; make a new one with: themisdb secure --in FOLDER --renew`;
 }

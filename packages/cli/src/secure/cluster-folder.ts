@@ -18,21 +18,21 @@ import { writeFiles } from './write-files.ts';
 
 type NotedNode = NodePlace & { readonly profile?: Profile };
 
-/** What is written down about a cluster, to make more certificates for it later. */
+/** The saved description of a cluster, used to issue more certificates later. */
 interface ClusterNotes {
   readonly cluster: string;
   readonly nodes: readonly NotedNode[];
   readonly operators: readonly string[];
   readonly users: readonly string[];
-  /** The capabilities of operators, by name, so that a renewal gives the same. */
+  /** The capabilities of each operator, so that renewed certificates keep them. */
   readonly capabilities?: Readonly<Record<string, readonly string[]>>;
 }
 
 const notesFile = 'cluster.json';
 
 /**
- * The folder of a secured cluster: one folder for each node and each person, and `ca` with the
- * authorities, whose keys are encrypted.
+ * The output folder of `themisdb secure`: one subfolder per node and per user, and `ca` with the
+ * certificate authorities, whose keys are encrypted.
  */
 export class ClusterFolder {
   readonly path: string;
@@ -45,7 +45,7 @@ export class ClusterFolder {
     this.#notes = notes;
   }
 
-  /** CONFIG_INVALID if there is such a folder already. */
+  /** @throws CONFIG_INVALID if the folder already has certificates. */
   static create(
     path: string,
     cluster: string,
@@ -53,7 +53,7 @@ export class ClusterFolder {
   ): ClusterFolder {
     if (existsSync(join(path, 'ca'))) {
       throw themisError('CONFIG_INVALID', {
-        message: `${path} has certificates already: add to it with --in ${path}, or remove it to begin anew`,
+        message: `${path} has certificates already: add to it with --in ${path}, or remove it to start over`,
       });
     }
     const authorities = makeAuthorities(cluster, Date.now());
@@ -66,12 +66,12 @@ export class ClusterFolder {
     return folder;
   }
 
-  /** CONFIG_INVALID if there is no such folder, or the passphrase is wrong. */
+  /** @throws CONFIG_INVALID if the folder does not exist or the passphrase is wrong. */
   static open(path: string, passphrase: string): ClusterFolder {
     const ca = join(path, 'ca');
     if (!existsSync(join(path, notesFile)) || !existsSync(ca)) {
       throw themisError('CONFIG_INVALID', {
-        message: `${path} is no folder that themisdb secure has made, or its folder ca is kept elsewhere`,
+        message: `${path} was not created by themisdb secure, or its ca folder has been moved`,
       });
     }
     const names = readdirSync(ca).map((name) => [name, readFileSync(join(ca, name), 'utf8')]);
@@ -87,7 +87,7 @@ export class ClusterFolder {
     return this.#notes.nodes;
   }
 
-  /** Makes the folder of one more node; returns its number. */
+  /** Creates the folder for a new node and returns the node's id. */
   addNode(place: NodePlace, profile: Profile): number {
     this.#note({ nodes: [...this.nodes, { ...place, profile }] });
     const node = this.nodes.length;
@@ -95,7 +95,7 @@ export class ClusterFolder {
     return node;
   }
 
-  /** Makes the certificate of a person or program; returns its folder. */
+  /** Issues a client certificate and returns its folder. */
   addPerson(
     kind: 'operator' | 'user',
     name: string,
@@ -104,7 +104,7 @@ export class ClusterFolder {
     const ofOtherKind = kind === 'user' ? this.#notes.operators : this.#notes.users;
     if (/^(ca|node\d+|cluster\.json)$/.test(name) || ofOtherKind.includes(name)) {
       throw themisError('CONFIG_INVALID', {
-        message: `${join(this.path, name)} is kept for another purpose; give the ${kind} another name`,
+        message: `${join(this.path, name)} is reserved for another purpose; give the ${kind} another name`,
       });
     }
     if (kind === 'operator')
@@ -115,7 +115,7 @@ export class ClusterFolder {
     return this.#writePerson(kind, name);
   }
 
-  /** Makes new certificates for all nodes and people. Configuration files stay as they are. */
+  /** Reissues all node and client certificates. Configuration files are not changed. */
   renew(): void {
     for (const [n] of this.nodes.entries()) {
       writeFiles(join(this.path, `node${n + 1}`), this.#nodeFiles(n + 1));

@@ -1,4 +1,4 @@
-import { faultOfNode, type Profile } from '@themisdb/pki';
+import { nodeProfileError, type Profile } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 
 export interface LimitFlags {
@@ -11,7 +11,7 @@ export interface LimitFlags {
 
 const routerCapabilities = ['read', 'write', 'admin'];
 
-/** The extensions that the flags ask for in the certificate of a node. INVALID_FIELD. */
+/** Converts the flags to the extensions of a node certificate. @throws INVALID_FIELD */
 export function profileOf({
   role = 'node',
   shards,
@@ -22,9 +22,9 @@ export function profileOf({
   const [, first, last] =
     /^(?:0x)?([\da-f]{1,16}):(?:0x)?([\da-f]{1,16})$/.exec(tokens?.toLowerCase() ?? '') ?? [];
   if (tokens !== undefined && first === undefined)
-    throw refused(`--tokens ${tokens} is no range such as 0000:7fff`);
+    throw refused(`--tokens ${tokens} is not a range such as 0000:7fff`);
   if (role !== 'node' && (shards ?? tokens) !== undefined)
-    throw refused('--shards and --tokens are for the role node');
+    throw refused('--shards and --tokens apply only to the role node');
   const odd = capabilities.find((one) => role === 'router' && !routerCapabilities.includes(one));
   if (odd !== undefined)
     throw refused(`a router has no capability ${odd}; allowed: ${routerCapabilities.join(', ')}`);
@@ -36,11 +36,11 @@ export function profileOf({
     tokenRangeEnd: last?.padEnd(16, 'f'),
     ...(role === 'router' && { capabilities }),
   };
-  const fault = faultOfNode(profile);
+  const fault = nodeProfileError(profile);
   if (fault !== undefined) throw refused(fault);
   return profile;
 }
 
 function refused(why: string): Error {
-  return themisError('INVALID_FIELD', { message: `no such certificate can be made: ${why}` });
+  return themisError('INVALID_FIELD', { message: `cannot issue the certificate: ${why}` });
 }

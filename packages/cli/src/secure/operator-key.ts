@@ -7,7 +7,7 @@ import { themisError } from '@themisdb/protocol';
 import type { Terminal } from '../terminal.ts';
 import { mustBePrivate } from './private-key-file.ts';
 
-/** What the flags of the running command gave. Every connection that it opens signs with it. */
+/** The operator key from the running command's flags. All of the command's connections sign with it. */
 const given = new WeakMap<Terminal, OperatorKey>();
 
 /** Adds the flags of a command that changes the cluster. */
@@ -15,9 +15,9 @@ export function withOperator(command: Command, terminal: Terminal): Command {
   return command
     .option(
       '--operator-cert <file>',
-      'certificate of the operator who signs (default: THEMIS_CERTS)',
+      'certificate of the operator who signs the request (default: from THEMIS_CERTS)',
     )
-    .option('--operator-key <file>', 'its key')
+    .option('--operator-key <file>', "the operator's private key")
     .hook('preAction', () => {
       const { operatorCert: cert, operatorKey: key } = command.opts<Record<string, string>>();
       if (cert === undefined && key === undefined) return void given.delete(terminal);
@@ -32,12 +32,12 @@ export function withOperator(command: Command, terminal: Terminal): Command {
     });
 }
 
-/** The operator of the flags, or else the certificate by which the command logs in. */
+/** Returns the operator key from the flags, falling back to the client certificate. */
 export function operatorOf(terminal: Terminal, tls: ClientTls = {}): OperatorKey | undefined {
   const { cert, key } = given.get(terminal) ?? tls;
   if (cert === undefined || key === undefined) return undefined;
   try {
-    // Other authorities write keys in forms that WebCrypto does not read.
+    // Normalize the key, because external certificate authorities use formats that WebCrypto cannot read.
     return { cert, key: keyText(createPrivateKey(key)) };
   } catch (cause) {
     const source = given.has(terminal) ? '--operator-key' : 'client.key in THEMIS_CERTS';

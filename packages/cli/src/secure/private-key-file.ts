@@ -1,7 +1,10 @@
 import { themisError } from '@themisdb/protocol';
 import { isPrivateFile } from '@themisdb/server/env';
 
-/** CONFIG_INVALID if others can read the key that the flag or variable `source` names. */
+/**
+ * @throws CONFIG_INVALID if other users can read the key file. `source` is the flag or variable that
+ * named it.
+ */
 export function mustBePrivate(source: string, path: string): void {
   if (isPrivateFile(path)) return;
   throw themisError('CONFIG_INVALID', {

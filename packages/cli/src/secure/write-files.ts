@@ -2,7 +2,7 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Files } from '@themisdb/pki';
 
-/** Writes files into a folder, keys readable by their owner only. Each replaces an old one as a whole. */
+/** Writes each file atomically. Key files are readable only by their owner. */
 export function writeFiles(folder: string, files: Files): void {
   mkdirSync(folder, { recursive: true });
   for (const [name, text] of Object.entries(files)) {

@@ -1,7 +1,7 @@
 import type { ShellSession } from './session.ts';
 
 interface ShellCommand {
-  /** What follows the name, for the help text. */
+  /** The command's arguments, as shown in the help text. */
   readonly takes?: string;
   readonly does: string;
   run(session: ShellSession, rest: string): Promise<void> | void;
@@ -9,16 +9,16 @@ interface ShellCommand {
 
 const table: Readonly<Record<string, ShellCommand>> = {
   '.help': {
-    does: 'this list',
+    does: 'show this help',
     run: (session) => session.say(helpText()),
   },
   '.collections': {
-    does: 'collections with their counts and indexes',
+    does: 'list collections with their counts and indexes',
     run: async (session) => session.show(await session.describeCollections()),
   },
   '.explain': {
     takes: 'QUERY',
-    does: 'the plan of a query',
+    does: 'show the plan of a query',
     run: (session, rest) => session.explain(rest),
   },
   '.namespace': {
@@ -31,10 +31,10 @@ const table: Readonly<Record<string, ShellCommand>> = {
     run: (session) => void (session.asJson = false),
   },
   '.json': {
-    does: 'show rows as JSON, one a line, with _id, _rev and _urn',
+    does: 'show one JSON row per line, including _id, _rev and _urn',
     run: (session) => void (session.asJson = true),
   },
-  '.exit': { does: 'leave (also exit, quit or Ctrl-D)', run: () => undefined },
+  '.exit': { does: 'exit the shell (also exit, quit or Ctrl-D)', run: () => undefined },
 };
 
 export const commandNames: readonly string[] = Object.entries(table).map(([name, { takes }]) =>
@@ -45,7 +45,7 @@ export function isExit(statement: string): boolean {
   return /^(\.?(exit|quit))\s*$/i.test(statement);
 }
 
-/** As people ask for help in other shells. */
+/** Recognizes the help commands of other database shells. */
 export function isHelp(statement: string): boolean {
   return /^(help|\?|\\[h?])\s*$/i.test(statement);
 }
@@ -66,6 +66,6 @@ function helpText(): string {
   ]);
   return `A query runs as soon as it is complete; end a line with ";" to force it.
 ${rows.map(([name, does]) => `  ${name!.padEnd(20)} ${does}`).join('\n')}
-Tab completes words, functions and collections. ↑ brings back earlier queries, Ctrl-R searches them.
+Tab completes keywords, functions and collections. ↑ recalls earlier queries, and Ctrl-R searches them.
 Ctrl-C stops a running query, or clears the line.`;
 }

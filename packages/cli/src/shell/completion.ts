@@ -2,8 +2,8 @@ import { reservedWords } from '@themisdb/aql';
 import { commandNames } from './commands.ts';
 
 /**
- * What may stand at the end of the line: [candidates, the word they replace]. Functions are loaded with
- * the first use, since they take long.
+ * Completes the last word of the line and returns [candidates, the word they replace]. The function
+ * library is slow to load, so it is loaded on first use.
  */
 export async function completions(
   line: string,

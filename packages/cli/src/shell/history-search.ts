@@ -8,9 +8,9 @@ export interface Key {
 }
 
 /**
- * Ctrl-R: what is typed from then on is looked for in earlier statements, newest first; Ctrl-R again goes
- * on to an older one. Enter runs what was found, any other key edits it. Readline handles each key before
- * this does, so its line is written anew.
+ * Reverse incremental search (Ctrl-R) through earlier statements. Pressing Ctrl-R again finds an older
+ * match, Enter runs the match, and any other key edits it. Readline handles each key first, so this
+ * class redraws the line afterwards.
  */
 export class HistorySearch {
   readonly #lines: Interface;

@@ -5,12 +5,12 @@ import { onOneLine } from './one-line.ts';
 
 const kept = 1000;
 
-/** Whole statements, newest first; on the disk one a line, oldest first. */
+/** The statement history, newest first. The file stores one statement per line, oldest first. */
 export class History {
   readonly statements: string[];
   readonly #path: string | undefined;
 
-  /** Without a path nothing is read or written. */
+  /** Without a path, the history is kept only in memory. */
   constructor(path?: string) {
     this.#path = path;
     this.statements =
@@ -31,7 +31,7 @@ export class History {
     if (this.#path !== undefined) appendFileSync(this.#path, line + '\n', { mode: 0o600 });
   }
 
-  /** The newest that contains `text`, from position `from` on. */
+  /** Returns the index of the newest statement that contains `text`, searching from index `from`. */
   find(text: string, from: number): number {
     return this.statements.findIndex((statement, i) => i >= from && statement.includes(text));
   }

@@ -2,8 +2,8 @@ import { parse } from '@themisdb/aql';
 import { isThemisError } from '@themisdb/base';
 
 /**
- * Whether the text is ready to be sent: a dot command, a line ending in `;`, a query that parses, or
- * one that is wrong before its end. A query that only lacks its end goes on in the next line.
+ * Whether the text is ready to run: a dot command, a line ending in `;`, a query that parses, or a query
+ * with a syntax error before its end. A query that is merely unfinished continues on the next line.
  */
 export function isComplete(text: string): boolean {
   const trimmed = text.trim();

@@ -1,8 +1,8 @@
 import { highlight } from '@themisdb/aql';
 
 /**
- * The same query on one line, as the history keeps it: line comments become block comments, and line ends
- * inside strings escapes.
+ * Rewrites a query on one line for the history. Line comments become block comments, and line breaks in
+ * strings become escapes.
  */
 export function onOneLine(query: string): string {
   let out = '';

@@ -1,14 +1,17 @@
-/** What people type who know other shells, with the way to say it here. */
+/** Commands from other database shells, each with a hint about the equivalent here. */
 const hints: readonly (readonly [RegExp, string])[] = [
   [
     /^(select|with\s+\w+\s+as)\b/i,
     'This shell speaks AQL, not SQL: "SELECT name FROM users WHERE age > 30" is "FOR u IN users FILTER u.age > 30 RETURN u.name".',
   ],
-  [/^(show\s+(tables|collections)|list|ls|\\d\w*)\b/i, 'Type .collections for the collections.'],
+  [
+    /^(show\s+(tables|collections)|list|ls|\\d\w*)\b/i,
+    'Type .collections to list the collections.',
+  ],
   [/^(use|show\s+(databases|dbs)|\\[cl])\b/i, 'Type .namespace NAME to change the namespace.'],
   [
     /^(create|drop|alter)\b/i,
-    'The console at /ui and the HTTP interface create and drop collections.',
+    'To create or drop collections, use the console at /ui or the HTTP API.',
   ],
   [
     /^(delete|truncate)\b/i,

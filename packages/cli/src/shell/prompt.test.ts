@@ -11,7 +11,7 @@ const up = '\u001b[A';
 const right = '\u001b[C';
 const backspace = '\u007f';
 
-/** What the shell would run when these keys are typed, one after the other, at a terminal. */
+/** Returns the statements that the shell would run if these keys were typed on a terminal. */
 async function typed(
   keys: readonly string[],
   history = new History(),
@@ -44,7 +44,7 @@ async function typed(
   return out;
 }
 
-test('Ctrl-C clears the line, or the lines typed so far, and stays', async () => {
+test('Ctrl-C clears the pending input without exiting', async () => {
   expect(await typed(['RETURN 1', ctrlC, 'RETURN 2\r'])).toEqual(['RETURN 2']);
   expect(await typed(['FOR i IN 1..3\r', 'RET', ctrlC, 'RETURN 2\r'])).toEqual(['RETURN 2']);
   expect(await typed([ctrlC, ctrlC, 'RETURN 2\r'])).toEqual(['RETURN 2']);
@@ -63,7 +63,7 @@ test('↑ brings back a whole query', async () => {
   ]);
 });
 
-test('Ctrl-R finds earlier queries by what is in them', async () => {
+test('Ctrl-R finds earlier queries by substring', async () => {
   const make = (): History => {
     const history = new History();
     for (const n of ['1', '21', '3']) history.add(`RETURN ${n}`);

@@ -6,14 +6,14 @@ import { isComplete } from './is-complete.ts';
 
 export interface PromptOptions {
   readonly history: History;
-  /** What stands before the cursor when nothing is pending. */
+  /** The prompt shown at the start of a statement. */
   readonly name: () => string;
   readonly complete: (line: string) => Promise<[string[], string]>;
-  /** Stops what runs; false when nothing does. */
+  /** Cancels the running statement. Returns false if none is running. */
   readonly interrupt: () => boolean;
 }
 
-/** Whole statements, as they are typed or piped in. On a terminal Ctrl-C clears what was typed. */
+/** Yields complete statements from typed or piped input. On a terminal, Ctrl-C clears the pending input. */
 export async function* readStatements(
   terminal: Terminal,
   options: PromptOptions,
@@ -26,8 +26,8 @@ export async function* readStatements(
     terminal: isTyped,
     history: isTyped ? [...history.statements] : [],
     historySize: 1000,
-    completer: (line: string, answer: (error: null, result: [string[], string]) => void) =>
-      void options.complete(line).then((result) => answer(null, result)),
+    completer: (line: string, response: (error: null, result: [string[], string]) => void) =>
+      void options.complete(line).then((result) => response(null, result)),
   });
   let pending = '';
   const prompt = (): void => {
@@ -60,7 +60,7 @@ export async function* readStatements(
       }
       prompt();
     }
-    // After Ctrl-D the cursor still stands behind the prompt.
+    // After Ctrl-D, the cursor is still on the prompt's line.
     if (isTyped) terminal.stdout.write('\n');
     if (pending.trim() !== '') yield pending.trim();
   } finally {
@@ -68,7 +68,10 @@ export async function* readStatements(
   }
 }
 
-/** Readline remembers lines; what comes back are statements, once this is called after each. */
+/**
+ * Returns a function to call after each statement. It replaces readline's line history with whole
+ * statements.
+ */
 function keepStatements(lines: Interface, history: History): () => void {
   let remembered: string[] = [];
   const keep = (): void => void remembered.splice(0, remembered.length, ...history.statements);

@@ -10,7 +10,7 @@ import { hintFor } from './other-languages.ts';
 
 const rowsShownMax = 200;
 
-/** Runs statements one after the other and shows what comes of them. */
+/** Runs statements sequentially and prints their results. */
 export class ShellSession {
   asJson: boolean;
   collections: readonly string[] = [];
@@ -36,7 +36,7 @@ export class ShellSession {
     return this.#namespace;
   }
 
-  /** What came of it: `exit` when the shell is to end. */
+  /** Runs one statement. Returns `exit` if the shell should end. */
   async run(statement: string): Promise<'done' | 'failed' | 'exit'> {
     if (isExit(statement)) return 'exit';
     const running = new AbortController();
@@ -58,7 +58,7 @@ export class ShellSession {
     }
   }
 
-  /** False when nothing runs. */
+  /** Cancels the running statement. Returns false if none is running. */
   interrupt(): boolean {
     this.#running?.abort(new Error('interrupted'));
     return this.#running !== undefined;
@@ -126,7 +126,10 @@ export class ShellSession {
     return count;
   }
 
-  /** Reads on past what is shown only to count; a million rows do not fill the terminal. */
+  /**
+   * Prints a limited number of rows and only counts the rest, so that a large result does not flood the
+   * terminal.
+   */
   async #table(cursor: AsyncIterable<unknown>): Promise<number> {
     const shown: unknown[] = [];
     let count = 0;

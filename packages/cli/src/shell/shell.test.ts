@@ -30,13 +30,13 @@ test('completes words of the language, functions and collections', async () => {
   expect((await completions('.ex', []))[0]).toEqual(['.explain ', '.exit']);
 });
 
-test('the history keeps a query on one line that means the same', () => {
+test('the history stores an equivalent one-line form of a query', () => {
   expect(onOneLine('FOR d IN c // all\n  FILTER d.a == "x\ny"\n  RETURN d')).toBe(
     'FOR d IN c /* all */ FILTER d.a == "x\\ny" RETURN d',
   );
 });
 
-test('who knows another shell is told the way here', () => {
+test('commands from other shells get a hint', () => {
   expect(['help', '?', '\\h', 'HELP '].every(isHelp)).toBe(true);
   expect(isHelp('helper')).toBe(false);
   expect(hintFor('SELECT * FROM films')).toContain('FOR u IN users');

@@ -13,7 +13,7 @@ export interface Run {
 
 type Variables = Readonly<Record<string, string>>;
 
-/** The command in this process, with a server of its own and a folder for files. */
+/** Runs commands in this process, against a dedicated server and a temporary folder. */
 export interface TestCli {
   readonly url: string;
   readonly folder: string;

@@ -3,22 +3,22 @@ import { fileURLToPath } from 'node:url';
 import { findLeader } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 
-/** The built command, for processes of their own. */
+/** The path of the built command, for tests that spawn processes. */
 export const commandPath: string = fileURLToPath(
   new URL('../../dist/bin/themis.js', import.meta.url),
 );
 
-/** Whether it is there. Says so when it is not. */
+/** Whether the command has been built. Prints a warning if not. */
 export function isCommandBuilt(): boolean {
   const isBuilt = existsSync(commandPath);
   if (!isBuilt) console.warn('server processes: not tested, the command is not built (npx tsc -b)');
   return isBuilt;
 }
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly token: string;
-  // Answers are looked into by tests of all kinds.
+  // Untyped, because tests inspect many different response shapes.
   // eslint-disable-next-line typescript/no-explicit-any
   readonly json: any;
 }
@@ -33,27 +33,27 @@ export async function send(
   method: string,
   path: string,
   { json, headers }: Sent = {},
-): Promise<Answer> {
+): Promise<HttpResponse> {
   const body = json === undefined ? {} : { body: JSON.stringify(json) };
   const type = json === undefined ? {} : { 'content-type': 'application/json' };
-  const answer = await fetch(node.url + path, {
+  const response = await fetch(node.url + path, {
     method,
     headers: { ...type, ...headers },
     ...body,
   });
-  const token = answer.headers.get('x-themis-token') ?? '';
-  return { status: answer.status, token, json: await answer.json() };
+  const token = response.headers.get('x-themis-commit-token') ?? '';
+  return { status: response.status, token, json: await response.json() };
 }
 
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-export async function until(isSo: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await isSo())) await sleep(10);
+export async function until(condition: () => Promise<boolean> | boolean): Promise<void> {
+  while (!(await condition())) await sleep(10);
 }
 
-/** Writes new documents at a node, one after the other, and keeps which were acknowledged. */
+/** Writes new documents to a node sequentially and records which writes were acknowledged. */
 export class Writer {
   readonly acknowledged: string[] = [];
   readonly refused: unknown[] = [];
@@ -84,7 +84,7 @@ export class Writer {
   }
 }
 
-/** Every one ready, and one of them leading. */
+/** Waits until all nodes are ready and one is the leader. */
 export async function untilHealthy(nodes: readonly ServerProcess[]): Promise<void> {
   await Promise.all(nodes.map((node) => node.untilReady({ timeoutMs: 60_000 })));
   await until(async () => (await findLeader(nodes)) !== undefined);
@@ -104,8 +104,8 @@ export async function peersUp(node: ServerProcess): Promise<number> {
 }
 
 /**
- * The leader is told to stop while the others are written to, and is started again when they go on. What the
- * writers saw, and how the leader ended.
+ * Stops the leader while the other nodes receive writes, and restarts it once writes succeed again.
+ * Returns the writers' results and the leader's exit status.
  */
 export async function stopLeaderUnderWrites(
   nodes: readonly ServerProcess[],

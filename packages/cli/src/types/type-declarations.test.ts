@@ -18,7 +18,7 @@ test.each<[Value, string]>([
   expect(typeOfSchema(schema)).toBe(type);
 });
 
-test('a schema that refers to itself ends', () => {
+test('terminates on a recursive schema', () => {
   const tree = {
     type: 'object',
     properties: { children: { type: 'array', items: { $ref: '#' } } },

@@ -1,7 +1,10 @@
 import type { CollectionBody, ColumnBody } from '@themisdb/protocol';
 import { memberName, objectType, typeOfSchema, type Member } from './type-of-schema.ts';
 
-/** A TypeScript module with an interface for the documents of each collection, and one that lists them. */
+/**
+ * Generates a TypeScript module with one interface per collection and a `Collections` interface that
+ * lists them.
+ */
 export function typeDeclarations(collections: readonly CollectionBody[]): string {
   const names = new Map(collections.map(({ name }) => [name, typeNameOf(name)]));
   const types = collections.map(

@@ -1,11 +1,11 @@
 import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
 
-/** How deep references are followed; a schema that refers to itself ends there in `unknown`. */
+/** The maximum depth to which `$ref` is followed. Beyond it, a recursive schema becomes `unknown`. */
 const referencesMax = 3;
 
 /**
- * The TypeScript type of the documents that a JSON Schema accepts. What types cannot express, such as a
- * pattern, is left out, so a value of the type may still be refused.
+ * Converts a JSON Schema to a TypeScript type. Constraints that types cannot express, such as patterns,
+ * are omitted, so the server may still reject a value of that type.
  */
 export function typeOfSchema(schema: Value): string {
   return new SchemaTypes(schema).typeOf(schema, 0, referencesMax);
@@ -90,7 +90,7 @@ export interface Member {
   readonly isRequired: boolean;
 }
 
-/** An object type on several lines; `depth` objects are around it. */
+/** Renders a multi-line object type, indented by `depth` levels. */
 export function objectType(members: readonly Member[], depth = 0): string {
   const indent = '  '.repeat(depth);
   const lines = members.map(({ name, type, isRequired }) => {

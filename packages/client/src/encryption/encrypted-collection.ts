@@ -18,13 +18,16 @@ import type { Entity, WriteOptions, WriteResult } from '../types.ts';
 import { ValueCipher } from './value-cipher.ts';
 
 export interface ClientEncryption {
-  /** Keys of 32 bytes in base64, the oldest first. They never leave this program. */
+  /** Base64-encoded 32-byte keys, oldest first. They are never sent to the server. */
   readonly keys: readonly string[];
-  /** The same as in the declaration of the collection. The server is not asked, as it could leave some out. */
+  /**
+   * The encrypted attributes, as in the collection definition. They are not fetched from the
+   * server, because a compromised server could omit some.
+   */
   readonly fields: Readonly<Record<string, readonly EncryptedSearch[]>>;
 }
 
-/** Both bounds are included, and either may be left out. */
+/** A range with optional inclusive bounds. */
 interface ValueRange {
   readonly min?: number | bigint | string | Date | undefined;
   readonly max?: number | bigint | string | Date | undefined;
@@ -33,8 +36,17 @@ interface ValueRange {
 type Attributes = Record<string, unknown>;
 
 /**
- * A collection that was created with `encryption: { keys: 'client', fields }`. Attributes are encrypted here, each
- * bound to the name of the collection, the `_key` and its own name. `scope` is a client or a transaction.
+ * Client-side encryption for a collection created with `encryption: { keys: 'client', fields }`.
+ * Each ciphertext is bound to its collection, `_key` and attribute name. `scope` is a client or a
+ * transaction.
+ *
+ * @example
+ * ```ts
+ * const users = new EncryptedCollection(client, 'users', { keys, fields: { email: ['equality'] }
+ * });
+ * await users.put('ada', { email: 'ada@example.org' });
+ * await users.find('email', 'ada@example.org');
+ * ```
  */
 export class EncryptedCollection<T extends object = Attributes> {
   readonly name: string;
@@ -49,24 +61,33 @@ export class EncryptedCollection<T extends object = Attributes> {
     this.#cipher = new ValueCipher(keys);
   }
 
+  /** Reads and decrypts a document. Returns undefined if it does not exist. */
   async get(key: string, options?: CallOptions): Promise<Entity<T> | undefined> {
     const stored = await this.#scope.collection(this.name).get(key, options);
     return stored && this.decrypt({ ...stored, _key: key });
   }
 
+  /** Encrypts the configured attributes, and creates or replaces the document. */
   async put(key: string, document: T, options?: WriteOptions): Promise<WriteResult> {
     return this.#scope.collection(this.name).put(key, await this.encrypt(key, document), options);
   }
 
-  /** An encrypted attribute is replaced as a whole, since the server cannot merge into it. */
+  /**
+   * Patches a document. Encrypted attributes are replaced whole, because the server cannot merge
+   * ciphertext.
+   */
   async patch(key: string, patch: Partial<T>, options?: WriteOptions): Promise<WriteResult> {
     return this.#scope.collection(this.name).patch(key, await this.encrypt(key, patch), options);
   }
 
-  /** The documents in which an attribute with "equality" has this value. */
+  /**
+   * Finds the documents whose encrypted attribute equals `value`.
+   *
+   * @throws INVALID_FIELD if the attribute does not support "equality" search.
+   */
   async find(field: keyof T & string, value: unknown): Promise<Entity<T>[]> {
-    this.#mustServe(field, 'equality');
-    // The index may be one of any of its tokens.
+    this.#requireSearchMode(field, 'equality');
+    // Filters on every search token, because the index may cover any one of them.
     const tokens = await this.#tokens(field, value);
     const filters = Object.keys(tokens).map(
       (part, n) => `FILTER d.@field.\`${part}\` == @tokens[${n}]`,
@@ -77,7 +98,11 @@ export class EncryptedCollection<T extends object = Attributes> {
     });
   }
 
-  /** The documents in which an attribute with "prefix" is a text that begins so, sorted by it. */
+  /**
+   * Finds the documents whose encrypted attribute starts with `prefix`, sorted by that attribute.
+   *
+   * @throws INVALID_FIELD if the attribute does not support "prefix" search.
+   */
   findByPrefix(field: keyof T & string, prefix: string): Promise<Entity<T>[]> {
     return this.#search(field, 'prefix', {
       cover: (mac) => [prefixToken(mac, prefix)],
@@ -85,9 +110,15 @@ export class EncryptedCollection<T extends object = Attributes> {
     });
   }
 
-  /** The documents in which an attribute with "range" is not null and within the bounds, sorted by it as in AQL. */
+  /**
+   * Finds the documents whose encrypted attribute is non-null and within `range`, in AQL sort
+   * order.
+   *
+   * @throws INVALID_FIELD if the attribute does not support "range" search, or the range is
+   * malformed.
+   */
   async findInRange(field: keyof T & string, range: ValueRange): Promise<Entity<T>[]> {
-    mustBeRange(range);
+    validateRange(range);
     const lower = valueOf(range.min);
     const upper = valueOf(range.max) ?? undefined;
     return this.#search(field, 'range', {
@@ -97,25 +128,33 @@ export class EncryptedCollection<T extends object = Attributes> {
     });
   }
 
-  /** What a query compares the part `$eq` of an attribute with. INVALID_FIELD without "equality". */
+  /**
+   * Returns the search token for `value`, for comparing with the attribute's `$eq` field in AQL.
+   *
+   * @throws INVALID_FIELD if the attribute does not support "equality" search.
+   */
   async token(field: string, value: unknown): Promise<string | null> {
-    this.#mustServe(field, 'equality');
+    this.#requireSearchMode(field, 'equality');
     return this.#token(field, 'equality', valueOf(value));
   }
 
-  /** The document as it is stored under `key`, for batches, imports and queries. */
+  /** Encrypts a document for storage under `key`, for use in batches, imports and queries. */
   encrypt(key: string, document: Partial<T>): Promise<Attributes> {
     return this.#map({ ...document, _key: key }, async (field, value) => ({
-      [ciphertextName]: await this.#cipher.encrypt(this.#place(field, key), bodyText(value)),
+      [ciphertextName]: await this.#cipher.encrypt(this.#context(field, key), bodyText(value)),
       ...(await this.#tokens(field, value)),
     }));
   }
 
-  /** Opens a document from a query or the change feed. ENCRYPTION_KEY_MISSING. */
+  /**
+   * Decrypts a document from a query or the change feed.
+   *
+   * @throws ENCRYPTION_KEY_MISSING if no key decrypts it, or the ciphertext was modified or moved.
+   */
   async decrypt(stored: { readonly _key: string }): Promise<Entity<T>> {
     const opened = await this.#map(stored, async (field, value) => {
       const encrypted = String((value as Attributes)[ciphertextName]);
-      const text = await this.#cipher.decrypt(this.#place(field, stored._key), encrypted);
+      const text = await this.#cipher.decrypt(this.#context(field, stored._key), encrypted);
       if (text !== undefined) return parseJson(text, 'bigint');
       throw themisError('ENCRYPTION_KEY_MISSING', {
         message: `no key of this client decrypts ${field} of ${this.name}/${stored._key}: a key is missing, or the value was changed or moved`,
@@ -124,17 +163,20 @@ export class EncryptedCollection<T extends object = Attributes> {
     return opened as Entity<T>;
   }
 
-  /** The server finds all whose tokens begin like one of `cover`. That may be more than fit. */
+  /**
+   * Fetches the documents whose search token starts with a prefix from `cover`, then decrypts them
+   * and removes false positives.
+   */
   async #search(
     field: keyof T & string,
     search: 'prefix' | 'range',
     { cover, fits }: { cover: (mac: Mac) => readonly string[]; fits: (value: Value) => boolean },
   ): Promise<Entity<T>[]> {
-    this.#mustServe(field, search);
+    this.#requireSearchMode(field, search);
     const token = `d.@field.\`${tokenNames[search]}\``;
-    // The tilde comes after all characters of base64.
+    // The tilde sorts after every base64 character.
     const text = `FOR b IN @beginnings FOR d IN @@collection FILTER ${token} >= b AND ${token} < CONCAT(b, "~") RETURN d`;
-    const beginnings = await this.#cipher.withTokens(this.#place(field, search), cover);
+    const beginnings = await this.#cipher.withTokens(this.#context(field, search), cover);
     return (await this.#query(text, { field, beginnings }))
       .filter((found) => fits(found[field] as Value))
       .sort((a, b) => compareValues(a[field] as Value, b[field] as Value));
@@ -157,19 +199,19 @@ export class EncryptedCollection<T extends object = Attributes> {
   async #token(field: string, search: EncryptedSearch, value: Value): Promise<string | null> {
     if (value === null) return null;
     if (search === 'equality')
-      return this.#cipher.token(this.#place(field), bodyText(sorted(value)));
+      return this.#cipher.token(this.#context(field), bodyText(sorted(value)));
     const make = search === 'prefix' ? prefixToken : rangeToken;
-    return this.#cipher.withTokens(this.#place(field, search), (mac) => make(mac, value));
+    return this.#cipher.withTokens(this.#context(field, search), (mac) => make(mac, value));
   }
 
-  #mustServe(field: string, search: EncryptedSearch): void {
+  #requireSearchMode(field: string, search: EncryptedSearch): void {
     if (searchesOf(this.#fields, field)?.includes(search) === true) return;
     throw themisError('INVALID_FIELD', {
       message: `${JSON.stringify(field)} of ${this.name} cannot be searched: it is not encrypted with "${search}"`,
     });
   }
 
-  #place(...names: readonly string[]): string {
+  #context(...names: readonly string[]): string {
     return JSON.stringify([this.name, ...names]);
   }
 
@@ -185,8 +227,8 @@ export class EncryptedCollection<T extends object = Attributes> {
   }
 }
 
-/** A bound that is not understood would count as left out, and everything would be found. INVALID_FIELD. */
-function mustBeRange(range: unknown): void {
+/** Rejects malformed bounds, which would otherwise be ignored and match every document. */
+function validateRange(range: unknown): void {
   const refusal = (fault: string): Error =>
     themisError('INVALID_FIELD', {
       message: `findInRange takes the bounds { min, max }, but ${fault}`,
@@ -202,12 +244,12 @@ function mustBeRange(range: unknown): void {
   }
 }
 
-/** The value as it comes back once it is stored, such as a text for a date. */
+/** Normalizes a value to its stored form. For example, a date becomes a string. */
 function valueOf(given: unknown): Value {
   return parseJson(bodyText(given ?? null), 'bigint') as Value;
 }
 
-/** Objects are equal whatever the order of their attributes. */
+/** Sorts object keys recursively, so that equal objects serialize identically. */
 function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted);
   if (typeof value !== 'object' || value === null) return value;

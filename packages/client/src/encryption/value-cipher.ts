@@ -3,7 +3,7 @@ import { fromBase64, toBase64 } from '../base64.ts';
 
 const saltBytes = 24;
 const keysMax = 255;
-/** Each value has a key of its own, so the nonce need not differ. */
+/** A fixed nonce is safe, because every value is encrypted with its own derived key. */
 const gcm = { name: 'AES-GCM', length: 256, iv: new Uint8Array(12) };
 const hmac = { name: 'HMAC', hash: 'SHA-256', length: 256 };
 
@@ -12,14 +12,18 @@ type Bytes = Uint8Array<ArrayBuffer>;
 const bytesOf = (text: string): Bytes => new TextEncoder().encode(text);
 
 /**
- * Encrypts texts on WebCrypto: AES-256-GCM under a key that HKDF derives from a root key and a random salt. The last
- * root key encrypts, all decrypt, and the first makes tokens. `place` binds a text to where it stands.
+ * Encrypts strings with AES-256-GCM on WebCrypto, using a key that HKDF derives from a root key
+ * and a random salt. The newest root key encrypts, all root keys decrypt, and the oldest derives
+ * search tokens. `context` is authenticated data that binds a ciphertext to its location.
  */
 export class ValueCipher {
   readonly #roots: readonly Promise<CryptoKey>[];
   #tokenKey: Promise<CryptoKey> | undefined;
 
-  /** INVALID_FIELD unless each key has 32 bytes in base64. */
+  /**
+   * @param keys - The base64-encoded root keys, oldest first.
+   * @throws INVALID_FIELD unless there are 1 to 255 keys of 32 bytes each.
+   */
   constructor(keys: readonly string[]) {
     const fits = (key: unknown): boolean => /^\s*[A-Za-z0-9+/]{43}=\s*$/.test(String(key));
     if (!Array.isArray(keys) || keys.length === 0 || keys.length > keysMax || !keys.every(fits)) {
@@ -32,21 +36,21 @@ export class ValueCipher {
     );
   }
 
-  /** Returns base64 of: the number of the root key, salt, ciphertext, tag. */
-  async encrypt(place: string, text: string): Promise<string> {
+  /** Encrypts `text`. Returns the root key number, salt, ciphertext and tag, encoded as base64. */
+  async encrypt(context: string, text: string): Promise<string> {
     const head = crypto.getRandomValues(new Uint8Array(1 + saltBytes));
     head[0] = this.#roots.length;
-    const options = { ...gcm, additionalData: bytesOf(place) };
+    const options = { ...gcm, additionalData: bytesOf(context) };
     const sealed = await crypto.subtle.encrypt(options, await this.#key(head, gcm), bytesOf(text));
     return toBase64(await new Blob([head, sealed]).arrayBuffer());
   }
 
-  /** Undefined if no key decrypts it at this place. */
-  async decrypt(place: string, encrypted: string): Promise<string | undefined> {
+  /** Decrypts a value. Returns undefined if no key decrypts it in this context. */
+  async decrypt(context: string, encrypted: string): Promise<string | undefined> {
     try {
       const bytes = fromBase64(encrypted);
       const key = await this.#key(bytes.subarray(0, 1 + saltBytes), gcm);
-      const options = { ...gcm, additionalData: bytesOf(place) };
+      const options = { ...gcm, additionalData: bytesOf(context) };
       const text = await crypto.subtle.decrypt(options, key, bytes.subarray(1 + saltBytes));
       return new TextDecoder().decode(text);
     } catch {
@@ -54,18 +58,21 @@ export class ValueCipher {
     }
   }
 
-  /** The same 128 bits for equal texts at one place. */
-  async token(place: string, text: string): Promise<string> {
+  /** Returns a deterministic 128-bit search token for `text` in this context. */
+  async token(context: string, text: string): Promise<string> {
     const key = await (this.#tokenKey ??= this.#key(Uint8Array.of(1), hmac));
-    return toBase64((await crypto.subtle.sign(hmac, key, bytesOf(place + text))).slice(0, 16));
+    return toBase64((await crypto.subtle.sign(hmac, key, bytesOf(context + text))).slice(0, 16));
   }
 
-  /** Runs `make` with the tokens of a place. WebCrypto is asynchronous, so a first run finds out which it needs. */
-  async withTokens<Result>(place: string, make: (mac: Mac) => Result): Promise<Result> {
+  /**
+   * Calls `make` with a synchronous MAC. WebCrypto is asynchronous, so a first pass collects the
+   * inputs and a second pass uses their precomputed search tokens.
+   */
+  async withTokens<Result>(context: string, make: (mac: Mac) => Result): Promise<Result> {
     const tokens = new Map<string, string>();
     make((text) => tokens.set(text, '').get(text)!);
     await Promise.all(
-      [...tokens.keys()].map(async (text) => tokens.set(text, await this.token(place, text))),
+      [...tokens.keys()].map(async (text) => tokens.set(text, await this.token(context, text))),
     );
     return make((text) => tokens.get(text)!);
   }

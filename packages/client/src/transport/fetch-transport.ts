@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import { brokenOff } from './broken-off.ts';
+import { truncatedResponse } from './truncated-response.ts';
 import { schemeAdvice } from './scheme-advice.ts';
 import type { MakeTransport, Transport, TransportRequest, TransportResponse } from './transport.ts';
 
@@ -18,17 +18,17 @@ export const makeTransport: MakeTransport = ({ certs, tls }) => {
 class FetchTransport implements Transport {
   async send(request: TransportRequest): Promise<TransportResponse> {
     try {
-      const answer = await fetch(request.origin + request.path, {
+      const response = await fetch(request.origin + request.path, {
         method: request.method,
         headers: request.headers as Record<string, string>,
         ...(request.body !== undefined && { body: await wholeBody(request.body) }),
         ...(request.signal && { signal: request.signal }),
       });
-      return new FetchResponse(answer, request);
+      return new FetchResponse(response, request);
     } catch (error) {
       if (request.signal?.aborted) throw request.signal.reason;
       throw themisError('CONNECTION_FAILED', {
-        message: `no answer from ${request.origin}; is the server running there?${schemeAdvice(request.origin)}`,
+        message: `no response from ${request.origin}; is the server running there?${schemeAdvice(request.origin)}`,
         // fetch does not report whether the request was sent, so assume that it was.
         details: { origin: request.origin, sent: true },
         cause: error,
@@ -51,32 +51,32 @@ async function wholeBody(body: NonNullable<TransportRequest['body']>): Promise<B
 }
 
 class FetchResponse implements TransportResponse {
-  readonly #answer: Response;
+  readonly #response: Response;
   readonly #request: TransportRequest;
 
-  constructor(answer: Response, request: TransportRequest) {
-    this.#answer = answer;
+  constructor(response: Response, request: TransportRequest) {
+    this.#response = response;
     this.#request = request;
   }
 
   get status(): number {
-    return this.#answer.status;
+    return this.#response.status;
   }
 
   header(name: string): string | undefined {
-    return this.#answer.headers.get(name) ?? undefined;
+    return this.#response.headers.get(name) ?? undefined;
   }
 
   async text(): Promise<string> {
     try {
-      return await this.#answer.text();
+      return await this.#response.text();
     } catch (error) {
-      throw brokenOff(this.#request, error);
+      throw truncatedResponse(this.#request, error);
     }
   }
 
   async *chunks(): AsyncIterable<Uint8Array> {
-    const reader = this.#answer.body?.getReader();
+    const reader = this.#response.body?.getReader();
     if (reader === undefined) return;
     try {
       for (;;) {
@@ -85,13 +85,13 @@ class FetchResponse implements TransportResponse {
         yield value;
       }
     } catch (error) {
-      throw brokenOff(this.#request, error);
+      throw truncatedResponse(this.#request, error);
     } finally {
       await reader.cancel().catch(() => {});
     }
   }
 
   discard(): void {
-    void this.#answer.body?.cancel().catch(() => {});
+    void this.#response.body?.cancel().catch(() => {});
   }
 }

@@ -1,8 +1,13 @@
 import { hasCode, utf8Decode, type Abortable } from '@themisdb/base';
 import type { ShardChannel } from '@themisdb/channel';
-import { decodeAnswer, encodeRequest, themisError, type FramedAnswer } from '@themisdb/protocol';
+import {
+  decodeResponse,
+  encodeRequest,
+  themisError,
+  type FramedResponse,
+} from '@themisdb/protocol';
 import { unlessAborted } from '../deadline.ts';
-import { FrameLine } from './frame-line.ts';
+import { FrameConnection } from './frame-connection.ts';
 import { tlsInFolder } from './tls-folder.ts';
 import type {
   ClientTls,
@@ -14,9 +19,9 @@ import type {
 import { UndiciTransport } from './undici-transport.ts';
 
 /**
- * Frames where the server takes them, and HTTP for all else: the first requests to a server, streams, large
- * bodies, and every request where something between does not let frames through. Frames need less than half the
- * processor time of HTTP.
+ * Creates a transport that prefers the frame protocol, which needs less than half the CPU time of
+ * HTTP. It uses HTTP for the first requests to a server, for streams and large bodies, and when a
+ * proxy blocks the upgrade.
  */
 export const makeTransport: MakeTransport = ({ connectionsMax, certs, tls, protocol = 'auto' }) => {
   const options = { connectionsMax, tls: certs === undefined ? tls : tlsInFolder(certs) };
@@ -24,14 +29,17 @@ export const makeTransport: MakeTransport = ({ connectionsMax, certs, tls, proto
   return protocol === 'http' ? http : new NodeTransport(http, options.tls, protocol);
 };
 
-/** Programs that ask less than this are not worth a second connection. */
+/**
+ * The number of HTTP requests before upgrading. Short-lived programs would not benefit from a
+ * second connection.
+ */
 const requestsBeforeFrames = 8;
 const bodyBytesMax = 1024 * 1024;
-/** A server takes so many requests at once on a connection; others wait for an HTTP connection. */
+/** The server's limit on concurrent calls for each connection. Further calls use HTTP. */
 const callsMax = 1000;
 
 /** These differ from request to request, so they do not belong to the connection. */
-const ofOneRequest: ReadonlySet<string> = new Set([
+const perRequestHeaders: ReadonlySet<string> = new Set([
   'content-digest',
   'content-type',
   'idempotency-key',
@@ -51,7 +59,7 @@ class NodeTransport implements Transport {
   readonly #http: UndiciTransport;
   readonly #tls: ClientTls | undefined;
   readonly #waits: boolean;
-  readonly #lines = new Map<string, FrameLine>();
+  readonly #connections = new Map<string, FrameConnection>();
   readonly #counts = new Map<string, number>();
 
   constructor(http: UndiciTransport, tls: ClientTls | undefined, protocol: 'auto' | 'frames') {
@@ -61,10 +69,10 @@ class NodeTransport implements Transport {
   }
 
   async send(request: TransportRequest): Promise<TransportResponse> {
-    const line = this.#line(request);
-    if (line === undefined) return this.#http.send(request);
-    if (line.channel === undefined) {
-      const opening = line.open();
+    const connection = this.#connectionFor(request);
+    if (connection === undefined) return this.#http.send(request);
+    if (connection.channel === undefined) {
+      const opening = connection.open();
       if (this.#waits) await unlessAborted(opening, request.signal);
     }
     return this.trySend(request, request.signal) ?? this.#http.send(request);
@@ -74,46 +82,48 @@ class NodeTransport implements Transport {
     request: TransportRequest,
     signal: Abortable | undefined,
   ): Promise<TransportResponse> | undefined {
-    const line = this.#lines.get(request.origin);
-    const channel = line?.channel;
+    const connection = this.#connections.get(request.origin);
+    const channel = connection?.channel;
     if (channel === undefined || channel.stats().callsOut >= callsMax) return undefined;
-    const frame = frameOf(request, line!.headers);
-    return frame && this.#exchange(line!, channel, frame, { origin: request.origin, signal });
+    const frame = frameOf(request, connection!.headers);
+    return frame && this.#exchange(connection!, channel, frame, { origin: request.origin, signal });
   }
 
   async close(): Promise<void> {
-    const lines = [...this.#lines.values()];
-    this.#lines.clear();
-    await Promise.all([this.#http.close(), ...lines.map((line) => line.close())]);
+    const connections = [...this.#connections.values()];
+    this.#connections.clear();
+    await Promise.all([this.#http.close(), ...connections.map((connection) => connection.close())]);
   }
 
-  #line({ origin, headers }: TransportRequest): FrameLine | undefined {
-    const known = this.#lines.get(origin);
+  #connectionFor({ origin, headers }: TransportRequest): FrameConnection | undefined {
+    const known = this.#connections.get(origin);
     if (known !== undefined) return known;
     const count = (this.#counts.get(origin) ?? 0) + 1;
     this.#counts.set(origin, count);
     if (!this.#waits && count <= requestsBeforeFrames) return undefined;
-    const lasting = Object.entries(headers).filter(([name]) => !ofOneRequest.has(name));
-    const options = { origin, tls: this.#tls, headers: Object.fromEntries(lasting) };
-    const line = new FrameLine(options);
-    this.#lines.set(origin, line);
-    return line;
+    const connectionHeaders = Object.entries(headers).filter(
+      ([name]) => !perRequestHeaders.has(name),
+    );
+    const options = { origin, tls: this.#tls, headers: Object.fromEntries(connectionHeaders) };
+    const connection = new FrameConnection(options);
+    this.#connections.set(origin, connection);
+    return connection;
   }
 
   async #exchange(
-    line: FrameLine,
+    connection: FrameConnection,
     channel: ShardChannel,
     frame: Uint8Array,
     { origin, signal }: { readonly origin: string; readonly signal: Abortable | undefined },
   ): Promise<TransportResponse> {
     try {
-      const answer = decodeAnswer(await channel.call('request', frame, { signal }));
-      if (answer.headers['connection'] === 'close') line.leave();
-      return new FrameResponse(answer);
+      const response = decodeResponse(await channel.call('request', frame, { signal }));
+      if (response.headers['connection'] === 'close') connection.leave();
+      return new FrameResponse(response);
     } catch (error) {
       if (signal?.aborted || !hasCode(error, 'CONNECTION_FAILED')) throw error;
       throw themisError('CONNECTION_FAILED', {
-        message: `the connection to ${origin} broke before the answer was complete`,
+        message: `the connection to ${origin} broke before the response was complete`,
         details: { origin, sent: error.details['sent'] !== false },
         cause: error,
       });
@@ -121,22 +131,27 @@ class NodeTransport implements Transport {
   }
 }
 
-/** Undefined if the request has to go over HTTP. `lasting` are the headers of the connection. */
+/**
+ * Encodes a request, omitting the connection's default headers. Returns undefined if the request
+ * cannot be sent as a frame.
+ */
 function frameOf(
-  { method, path, headers, body, isStream, othersWait }: TransportRequest,
-  lasting: Readonly<Record<string, string>>,
+  { method, path, headers, body, isStream, hasPriority }: TransportRequest,
+  connectionHeaders: Readonly<Record<string, string>>,
 ): Uint8Array | undefined {
-  if (isStream === true || othersWait === true) return undefined;
+  if (isStream === true || hasPriority === true) return undefined;
   if (typeof body === 'string' && body.length > bodyBytesMax) return undefined;
   const bytes = body === undefined ? noBytes : typeof body === 'string' ? Buffer.from(body) : body;
   if (!(bytes instanceof Uint8Array) || bytes.length > bodyBytesMax) return undefined;
   const own: Record<string, string> = {};
   for (const name of Object.keys(headers)) {
     const value = headers[name]!;
-    const isKnown = lasting[name] === value || (name === 'content-type' && value === jsonType);
+    const isKnown =
+      connectionHeaders[name] === value || (name === 'content-type' && value === jsonType);
     if (!isKnown) own[name] = value;
   }
-  for (const name of Object.keys(lasting)) if (headers[name] === undefined) return undefined;
+  for (const name of Object.keys(connectionHeaders))
+    if (headers[name] === undefined) return undefined;
   return encodeRequest({ method, path, headers: own, body: bytes });
 }
 
@@ -144,30 +159,30 @@ const noBytes = new Uint8Array(0);
 const jsonType = 'application/json';
 
 class FrameResponse implements TransportResponse {
-  readonly #answer: FramedAnswer;
+  readonly #response: FramedResponse;
 
-  constructor(answer: FramedAnswer) {
-    this.#answer = answer;
+  constructor(response: FramedResponse) {
+    this.#response = response;
   }
 
   get status(): number {
-    return this.#answer.status;
+    return this.#response.status;
   }
 
   header(name: string): string | undefined {
-    return this.#answer.headers[name.toLowerCase()];
+    return this.#response.headers[name.toLowerCase()];
   }
 
   text(): Promise<string> {
-    return Promise.resolve(utf8Decode(this.#answer.body));
+    return Promise.resolve(utf8Decode(this.#response.body));
   }
 
   // eslint-disable-next-line typescript/require-await
   async *chunks(): AsyncIterable<Uint8Array> {
-    yield this.#answer.body;
+    yield this.#response.body;
   }
 
   discard(): void {
-    // It is here already.
+    // The body has already been received.
   }
 }

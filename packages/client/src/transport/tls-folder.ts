@@ -4,15 +4,15 @@ import { themisError } from '@themisdb/protocol';
 import type { ClientTls } from './transport.ts';
 
 /**
- * What `themis secure` made for a client: `root.crt`, and `client.crt` with its key if the client logs in
- * by certificate. CONFIG_INVALID.
+ * Reads a certificate folder created by `themis secure`: `root.crt`, and optionally `client.crt`
+ * and `client.key`. Throws CONFIG_INVALID if a required file is missing.
  */
 export function tlsInFolder(folder: string): ClientTls {
   const read = (name: string): string => {
     const path = join(folder, name);
     if (existsSync(path)) return readFileSync(path, 'utf8');
     throw themisError('CONFIG_INVALID', {
-      message: `certs: there is no ${path}; themis secure makes such a folder, as shop/admin`,
+      message: `certs: there is no ${path}; themis secure creates this folder, for example shop/admin`,
     });
   };
   const ca = read('root.crt');

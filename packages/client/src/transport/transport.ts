@@ -1,16 +1,16 @@
 import type { Abortable } from '@themisdb/base';
 
 /**
- * One HTTP exchange. `send` rejects with CONNECTION_FAILED when no answer came (`details.sent` says
- * whether the request may have reached the server) and with the signal's reason when it aborts; every
- * answer resolves, even an error status. The body must be read to its end or `discard`ed; reading it
- * rejects in the same two ways, with `details.sent` true.
+ * Sends HTTP requests. `send` resolves for every response, including error statuses. It rejects
+ * with CONNECTION_FAILED if no response arrives (`details.sent` says whether the request may have
+ * reached the server), or with the signal's reason on abort. The body must be fully read or
+ * discarded. Reading it can reject in the same two ways, with `details.sent` set to true.
  */
 export interface Transport {
   send(request: TransportRequest): Promise<TransportResponse>;
   /**
-   * Sends without an AbortSignal, which is costly to make, if the transport has such a way for this request. Otherwise
-   * it returns undefined, and `send` is called. The client calls this only on a transport that it has made itself.
+   * An optional fast path that avoids the cost of creating an AbortSignal. Returns undefined if
+   * the request needs `send`. Never called on a custom transport.
    */
   trySend?(request: TransportRequest, signal: Abortable): Promise<TransportResponse> | undefined;
   close(): Promise<void>;
@@ -26,11 +26,11 @@ export interface TransportRequest {
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array> | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
-   * Other requests wait at the server until the transaction of this one has ended, and may occupy every
-   * connection. This one needs a connection that they cannot take.
+   * Whether the request's transaction has retry priority. It needs a separate connection pool,
+   * because the requests that wait for it could occupy every regular connection.
    */
-  readonly othersWait?: boolean | undefined;
-  /** The answer is read piece by piece. */
+  readonly hasPriority?: boolean | undefined;
+  /** Whether the response body is streamed. */
   readonly isStream?: boolean | undefined;
 }
 
@@ -42,25 +42,29 @@ export interface TransportResponse {
   discard(): void;
 }
 
-/** Certificates for TLS, as texts in PEM form. Browsers have their own and refuse these. */
+/**
+ * TLS certificates as PEM strings. Not supported in browsers, which manage certificates
+ * themselves.
+ */
 export interface ClientTls {
-  /** The authority that the servers' certificates come from; no other is trusted then. */
+  /** The certificate authority that issued the server certificates. If set, no other is trusted. */
   readonly ca?: string | undefined;
-  /** The client's own certificate and its key, by which it logs in. */
+  /** The client certificate for mutual TLS, with its private key in `key`. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
 
 /**
- * `auto`: frames, which take less time, where the server and what is before it let them through, else HTTP.
- * `frames`: the same, and the first request already waits for them.
+ * The wire protocol. `auto` switches to the faster frame protocol after a few calls, and `frames`
+ * uses it from the first call. Both fall back to HTTP if the server or a proxy declines the
+ * upgrade.
  */
 export type ClientProtocol = 'auto' | 'http' | 'frames';
 
 export interface MakeTransportOptions {
   readonly protocol?: ClientProtocol | undefined;
   readonly connectionsMax: number;
-  /** A folder with the texts for `tls`. */
+  /** A certificate folder to load `tls` from. */
   readonly certs?: string | undefined;
   readonly tls?: ClientTls | undefined;
 }

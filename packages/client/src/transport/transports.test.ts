@@ -5,7 +5,7 @@ import { makeTransport as makeFetch } from './fetch-transport.ts';
 import type { TransportResponse } from './transport.ts';
 import { makeTransport as makeNode } from './node-transport.ts';
 
-// A server whose answers end within their body.
+// A server that truncates its response bodies.
 let server: Server;
 let origin: string;
 
@@ -29,7 +29,7 @@ async function readAll(response: TransportResponse): Promise<number> {
 test.each([
   ['undici', makeNode],
   ['fetch', makeFetch],
-])('%s: an answer that breaks off is a broken connection', async (_, make) => {
+])('%s: a truncated response is a broken connection', async (_, make) => {
   const transport = make({ connectionsMax: 2 });
   const request = { method: 'GET', origin, path: '/', headers: {} };
   const broken = { code: 'CONNECTION_FAILED', details: { sent: true } };

@@ -1,6 +1,6 @@
 import { Pool, type Dispatcher } from 'undici';
 import { themisError } from '@themisdb/protocol';
-import { brokenOff } from './broken-off.ts';
+import { truncatedResponse } from './truncated-response.ts';
 import { schemeAdvice } from './scheme-advice.ts';
 import type { ClientTls, Transport, TransportRequest, TransportResponse } from './transport.ts';
 
@@ -9,7 +9,10 @@ export interface UndiciOptions {
   readonly tls: ClientTls | undefined;
 }
 
-/** HTTP by keep-alive connection pools, one per origin. Several times faster than Node's built-in fetch. */
+/**
+ * An HTTP transport with one keep-alive pool for each origin. Several times faster than Node's
+ * built-in fetch.
+ */
 export class UndiciTransport implements Transport {
   readonly #options: UndiciOptions;
   readonly #pools = new Map<string, Pool>();
@@ -20,14 +23,14 @@ export class UndiciTransport implements Transport {
 
   async send(request: TransportRequest): Promise<TransportResponse> {
     try {
-      const answer = await this.#pool(request).request({
+      const response = await this.#pool(request).request({
         method: request.method as Dispatcher.HttpMethod,
         path: request.path,
         headers: request.headers as Record<string, string>,
         body: (request.body ?? null) as string | Uint8Array | null,
         signal: request.signal ?? null,
       });
-      return new UndiciResponse(answer, request);
+      return new UndiciResponse(response, request);
     } catch (error) {
       if (request.signal?.aborted) throw request.signal.reason;
       throw connectionFailed(request, error);
@@ -40,8 +43,8 @@ export class UndiciTransport implements Transport {
     await Promise.all(pools.map((pool) => pool.destroy()));
   }
 
-  #pool({ origin, othersWait = false }: TransportRequest): Pool {
-    const key = othersWait ? `${origin} others wait` : origin;
+  #pool({ origin, hasPriority = false }: TransportRequest): Pool {
+    const key = hasPriority ? `${origin} others wait` : origin;
     let pool = this.#pools.get(key);
     if (pool === undefined) {
       const { connectionsMax, tls } = this.#options;
@@ -58,41 +61,41 @@ export class UndiciTransport implements Transport {
 }
 
 class UndiciResponse implements TransportResponse {
-  readonly #answer: Dispatcher.ResponseData;
+  readonly #response: Dispatcher.ResponseData;
   readonly #request: TransportRequest;
 
-  constructor(answer: Dispatcher.ResponseData, request: TransportRequest) {
-    this.#answer = answer;
+  constructor(response: Dispatcher.ResponseData, request: TransportRequest) {
+    this.#response = response;
     this.#request = request;
   }
 
   get status(): number {
-    return this.#answer.statusCode;
+    return this.#response.statusCode;
   }
 
   header(name: string): string | undefined {
-    const value = this.#answer.headers[name.toLowerCase()];
+    const value = this.#response.headers[name.toLowerCase()];
     return Array.isArray(value) ? value[0] : value;
   }
 
   async text(): Promise<string> {
     try {
-      return await this.#answer.body.text();
+      return await this.#response.body.text();
     } catch (error) {
-      throw brokenOff(this.#request, error);
+      throw truncatedResponse(this.#request, error);
     }
   }
 
   async *chunks(): AsyncIterable<Uint8Array> {
     try {
-      for await (const chunk of this.#answer.body) yield chunk as Uint8Array;
+      for await (const chunk of this.#response.body) yield chunk as Uint8Array;
     } catch (error) {
-      throw brokenOff(this.#request, error);
+      throw truncatedResponse(this.#request, error);
     }
   }
 
   discard(): void {
-    const { body } = this.#answer;
+    const { body } = this.#response;
     body.on('error', () => {});
     body.destroy();
   }
@@ -108,8 +111,8 @@ const neverSent = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
-/** Codes of OpenSSL for certificates that it does not accept. */
-const distrust = /CERT|SIGNATURE|SELF_SIGNED|ALTNAME/;
+/** OpenSSL error codes for untrusted certificates. */
+const untrustedCertificateCodes = /CERT|SIGNATURE|SELF_SIGNED|ALTNAME/;
 
 function connectionFailed(request: TransportRequest, cause: unknown): Error {
   const code = (cause as { code?: string }).code ?? 'unknown';
@@ -118,9 +121,9 @@ function connectionFailed(request: TransportRequest, cause: unknown): Error {
     return themisError('INVALID_FIELD', { message, cause });
   }
   const advice = neverSent.has(code) ? '' : schemeAdvice(request.origin);
-  const why = distrust.test(code)
-    ? `the certificate of ${request.origin} is not trusted (${code}): give its authority (option certs or tls.ca, or the folder THEMIS_CERTS)`
-    : `no answer from ${request.origin} (${code}); is the server running there?${advice}`;
+  const why = untrustedCertificateCodes.test(code)
+    ? `the certificate of ${request.origin} is not trusted (${code}): specify its certificate authority (option certs or tls.ca, or the folder THEMIS_CERTS)`
+    : `no response from ${request.origin} (${code}); is the server running there?${advice}`;
   return themisError('CONNECTION_FAILED', {
     message: why,
     details: { origin: request.origin, reason: code, sent: !neverSent.has(code) },

@@ -1,12 +1,12 @@
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import type { Leadership } from './leadership.ts';
 
-/** A shard as its replica on this node knows it. */
+/** The leadership of a shard, as seen by the local replica. */
 export interface ShardLeader {
   readonly shard: number;
-  /** Number of the node that leads it; undefined during an election. */
+  /** The id of the leading node; undefined during an election. */
   readonly leader: number | undefined;
-  /** Nodes that could take over at once; known only where this node leads. */
+  /** The nodes that could take over immediately. Only the leader knows them. */
   readonly successors: readonly number[];
 }
 
@@ -16,9 +16,9 @@ export interface Offer {
 }
 
 /**
- * What node `own` could give away so that all nodes lead about as many shards, best first: a shard for each node
- * that leads at least two fewer. So an offer always makes the numbers more even, and offers end. None while
- * some shard has no leader.
+ * Returns the leadership transfers that node `own` could make, best first: one for each node that leads
+ * at least two fewer shards. Every such transfer reduces the imbalance, so balancing terminates. Returns
+ * none while any shard has no leader.
  */
 export function offersOf(own: number, shards: readonly ShardLeader[]): Offer[] {
   const counts = new Map<number, number>();
@@ -41,15 +41,15 @@ export interface LeaderSpreadOptions {
   readonly env: Pick<Env, 'timers' | 'random' | 'log'>;
   readonly nodeId: number;
   readonly shards: ReadonlyMap<number, Leadership>;
-  /** Time between two offers of a node, on average. */
+  /** The average interval between two transfers by this node. */
   readonly everyMs: number;
-  /** Whether that node says that it takes requests: one that is about to stop does not. */
+  /** Whether a node reports itself ready. A node that is shutting down does not. */
   readonly isReady: (node: number) => Promise<boolean>;
 }
 
 /**
- * Offers shards to nodes that lead fewer, one at a time. Elections know nothing of each other, and after a
- * restart of all nodes one by one the last one would lead nothing.
+ * Balances leadership by transferring shards, one at a time, to nodes that lead fewer. Shards hold their
+ * elections independently, so after a rolling restart the last node would otherwise lead none.
  */
 export class LeaderSpread {
   readonly #options: LeaderSpreadOptions;
@@ -66,7 +66,7 @@ export class LeaderSpread {
     this.#timer?.cancel();
   }
 
-  /** Nodes take turns at random, so that they rarely offer to the same one at the same moment. */
+  /** The interval is jittered, so that two nodes rarely transfer to the same target at once. */
   #schedule(): void {
     if (this.#isStopped) return;
     const { env, everyMs } = this.#options;
@@ -80,7 +80,7 @@ export class LeaderSpread {
       for (const offer of offersOf(nodeId, [...shards].map(leaderOf)))
         if (await this.#isTaken(offer)) break;
     } catch (error) {
-      // It stays where it is; the next round looks again.
+      // The leader stays unchanged, and the next round tries again.
       if (!isThemisError(error)) throw error;
     }
     this.#schedule();
@@ -90,7 +90,10 @@ export class LeaderSpread {
     const { env, shards, isReady } = this.#options;
     if (!(await isReady(to))) return false;
     if (this.#isStopped) return true;
-    env.log.write('info', 'a shard goes to a node that leads fewer', { shard, to });
+    env.log.write('info', 'transferring leadership to a node that leads fewer shards', {
+      shard,
+      to,
+    });
     await shards.get(shard)!.replica.transferLeadership(to);
     return true;
   }
@@ -102,6 +105,6 @@ function leaderOf([shard, { leader, replica }]: readonly [number, Leadership]): 
     .filter((member) => member.nodeId !== nodeId && member.isVoter)
     .filter(({ isActive, state }) => isActive === true && state === 'replicate')
     .map((member) => member.nodeId);
-  // The leader of shard 1 is the manager, whose work a change would interrupt.
+  // Shard 1 is never transferred: its leader is the manager, whose work would be interrupted.
   return { shard, leader, successors: shard === 1 ? [] : successors };
 }

@@ -4,7 +4,7 @@ import { makeSimEnv } from '@themisdb/testing';
 import { Leadership } from './leadership.ts';
 
 let leadership: Leadership;
-/** Reads that wait until a majority has answered. */
+/** Reads that wait for a majority to respond. */
 let waiting: (() => void)[];
 /** Reads that wait only for commits this node knows of. */
 let committedReads: number;
@@ -31,7 +31,7 @@ beforeEach(() => {
   } as unknown as Replica;
   leadership = new Leadership(replica, makeSimEnv(1));
   // The first one is its own: it wants to know when it has caught up.
-  for (const answer of waiting.splice(0)) answer();
+  for (const response of waiting.splice(0)) response();
 });
 
 test('the first requests of a term wait for a majority, others for commits the leader knows of', async () => {
@@ -50,7 +50,7 @@ test('the first requests of a term wait for a majority, others for commits the l
   expect(await again).toBe(3);
 });
 
-test('a node that leads no more, or leads in another term, proves nothing', async () => {
+test('the leadership check fails on a node that was deposed or leads in another term', async () => {
   const begin = leadership.begin({ timeoutMs: 1000 });
   change({ role: 'follower', leader: 2, term: 2 });
   waiting.pop()!();
@@ -62,4 +62,13 @@ test('a node that leads no more, or leads in another term, proves nothing', asyn
   const confirm = leadership.confirm(1, { timeoutMs: 1000 });
   waiting.pop()!();
   await expect(confirm).rejects.toMatchObject({ code: 'NOT_LEADER' });
+});
+
+test('a leadership check waits for a majority, even on a node that believes it leads', async () => {
+  let isConfirmed = false;
+  const confirm = leadership.confirm(1, { timeoutMs: 1000 }).then(() => (isConfirmed = true));
+  await Promise.resolve();
+  expect([isConfirmed, waiting.length]).toEqual([false, 1]);
+  waiting.pop()!();
+  expect(await confirm).toBe(true);
 });

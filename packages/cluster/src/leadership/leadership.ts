@@ -5,9 +5,9 @@ import type { ReadOptions, Replica, ReplicaStatus } from '@themisdb/replication'
 const catchUpTryMs = 5000;
 
 /**
- * Tracks the leader of a shard as the replica on this node knows it, and confirms leadership before
- * answers are given. The only replica of a group always leads and needs no confirmation. A node that is no member of
- * the shard's group hears from others who leads it: see `Gossip`.
+ * Tracks the leader of a shard as seen by the local replica, and performs the leadership check (Raft's
+ * ReadIndex) that must precede the response to a read. The only replica of a group always leads and
+ * needs no check. A node without a replica of the shard learns the leader through `Gossip`.
  */
 export class Leadership {
   readonly replica: Replica;
@@ -16,7 +16,7 @@ export class Leadership {
   readonly #closing = new Cancellation();
   #leader: number | undefined;
   /** The leader according to other nodes. */
-  #heard: number | undefined;
+  #leaderHint: number | undefined;
   #isMember = true;
   #term = 0;
   /** The last term in which this node led and had applied everything committed before that term. */
@@ -35,7 +35,7 @@ export class Leadership {
 
   /** The id of the leader, if known. */
   get leader(): number | undefined {
-    return this.#isMember ? this.#leader : this.#heard;
+    return this.#isMember ? this.#leader : this.#leaderHint;
   }
 
   /** Whether this node has a replica in the shard's group. */
@@ -52,15 +52,17 @@ export class Leadership {
     return this.#changes;
   }
 
-  /** Whether this replica has caught up with the leader at least once since it started, if it is a member. */
+  /**
+   * Whether the replica has caught up with the leader at least once since startup. True for non-members.
+   */
   get hasCaughtUp(): boolean {
     return this.#hasCaughtUp || !this.#isMember;
   }
 
-  /** Takes over what other nodes say, or that they were wrong. Without effect on a member. */
-  hear(leader: number | undefined): void {
-    if (this.#heard === leader) return;
-    this.#heard = leader;
+  /** Records the leader that other nodes report, or clears a stale hint. Members ignore the hint. */
+  setLeaderHint(leader: number | undefined): void {
+    if (this.#leaderHint === leader) return;
+    this.#leaderHint = leader;
     if (!this.#isMember) this.#wakeAll();
   }
 
@@ -94,8 +96,10 @@ export class Leadership {
   }
 
   /**
-   * Resolves with the term once this node, as the leader, has applied everything that was committed when this
-   * was called: a follower may have applied and shown it already. NO_LEADER, NOT_LEADER.
+   * Starts a request on the leader. Waits until every entry committed before the call is applied,
+   * because a follower may already have exposed it to clients.
+   * @returns The current term, to be passed to `confirm`.
+   * @throws NO_LEADER, NOT_LEADER
    */
   async begin(options: ReadOptions): Promise<number> {
     const term = this.#term;
@@ -109,8 +113,10 @@ export class Leadership {
   }
 
   /**
-   * Confirms that this node still led in `term` when this was called, so that everything read before
-   * the call was current: a deposed leader must not answer from stale data. NO_LEADER, NOT_LEADER.
+   * The leadership check: confirms with a majority that this node was still the leader of `term` at the
+   * time of the call, so that all earlier reads were current. Without it, a deposed leader could return
+   * stale data.
+   * @throws NO_LEADER, NOT_LEADER
    */
   async confirm(term: number, options: ReadOptions): Promise<void> {
     const { replica } = this;
@@ -126,7 +132,7 @@ export class Leadership {
     const { nodeId } = this.replica;
     const { leader } = this;
     const isUnknown = leader === undefined || leader === nodeId;
-    const where = isUnknown ? 'an election is under way' : `node ${leader} leads`;
+    const where = isUnknown ? 'an election is in progress' : `node ${leader} leads`;
     return themisError('NOT_LEADER', {
       message: `node ${nodeId} does not lead the shard: ${where}`,
       details: { leader: leader ?? null },

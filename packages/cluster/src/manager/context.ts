@@ -1,47 +1,41 @@
 import type { Env } from '@themisdb/base';
-import type { SpanningStore } from '@themisdb/storage';
+import type { Coordinator } from '@themisdb/coordinator';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
-import type { ShardGuard } from '../shards/shard-guard.ts';
-import type { Job } from './cluster-state.ts';
-import type { StateCopy } from './state-copy.ts';
+import type { ShardGuard } from '../members/shard-guard.ts';
+import type { ManagerSettings } from '../state/settings.ts';
+import type { Job } from '../state/cluster-state.ts';
+import type { StateCopy } from '../state/state-copy.ts';
 import type { StateKeeper } from './state-keeper.ts';
-import type { Survey } from './survey.ts';
+import type { Survey } from '../placement/survey.ts';
 
-/** The settings of the manager; the reference of the configuration describes them under `cluster`. */
-export interface ManagerSettings {
-  readonly shards: number;
-  readonly replicas: number;
-  readonly replaceAfterMs: number;
-  readonly moveLatencyMs: number;
-  readonly hotRequestsPerSecond: number;
-  readonly autoReshard: boolean;
-}
-
-/** What the parts of the manager share. */
+/** The dependencies shared by the manager's components. */
 export interface ManagerContext {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
   readonly settings: ManagerSettings;
   readonly nodes: ClusterNodes;
   readonly shards: ReadonlyMap<number, Leadership>;
   readonly ranges: Pick<
-    SpanningStore,
+    Coordinator,
     'shardMap' | 'shardCount' | 'refresh' | 'rememberOwners' | 'moveRange'
   >;
   readonly copy: StateCopy;
-  /** Absent without certificates. */
-  readonly orders?: JobOrders | undefined;
+  /** Absent in a cluster without certificates. */
+  readonly orders?: JobAuthorizer | undefined;
   readonly guard?: ShardGuard | undefined;
   readonly keeper: StateKeeper;
-  /** Asks all members how they are, and brings their copies of the state up to date. */
+  /** Collects the status of all members, and synchronizes their copies of the cluster state. */
   readonly survey: () => Promise<Survey>;
 }
 
-/** Ties jobs to signed orders, outside the metadata store: whoever can write there cannot make up a job. */
-export interface JobOrders {
-  /** Notes which moves the order of a new job stands for. Resolves with the proof of that order. */
+/**
+ * Binds jobs to signed requests outside the metadata store, so that write access to the store is not
+ * enough to forge a job.
+ */
+export interface JobAuthorizer {
+  /** Records the moves that a new job's signed request authorizes, and resolves with that request. */
   bind(job: Job): Promise<string | undefined>;
-  /** Rejects unless the job is the one that was bound, and its signature still counts. */
+  /** Rejects unless the job matches the one that was bound and its signature is still valid. */
   check(job: Job): Promise<void>;
 }
 
@@ -50,5 +44,5 @@ export interface WaitOptions {
   readonly signal: AbortSignal;
 }
 
-/** The pause of somebody who waits for other nodes. */
-export const lookAgainMs = 100;
+/** The polling interval while waiting for other nodes. */
+export const pollIntervalMs = 100;

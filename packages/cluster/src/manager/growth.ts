@@ -1,24 +1,28 @@
 import { themisError } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
-import type { NodeAddress } from '../nodes/cluster-nodes.ts';
+import type { NodeAddress } from '../state/node-address.ts';
 import { statusOfNode, type NodeStatus } from '../nodes/topology.ts';
-import { foundersOf } from '../placement/next-move.ts';
-import { moveRefused } from '../placement/range-moves.ts';
-import type { ClusterState } from './cluster-state.ts';
-import { lookAgainMs, type ManagerContext, type WaitOptions } from './context.ts';
-import { surveyPatienceMs } from './survey.ts';
+import { initialVotersOf } from '../placement/next-move.ts';
+import { memberRefused, moveRefused } from '../state/errors.ts';
+import type { ClusterState } from '../state/cluster-state.ts';
+import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
+import { surveyTimeoutMs } from '../placement/survey.ts';
 
-/** The shards of a database stamp their commits in turns, and a millisecond has room for so many. */
+/** Each shard issues timestamps from its own residue class modulo this number; see `HybridClock`. */
 export const shardsMax = 1024;
 
-/** People add a node in the moment in which they start it: it gets some seconds to come up. */
-const comingMs = 10_000;
-/** A node that has missed more new shards than this needs a new order for the last one. */
+/** How long to wait for a node to come up. Operators often add a node right after starting it. */
+const startupWaitMs = 10_000;
+/**
+ * The number of signed requests for new shards that are retained. A node that missed more needs a fresh
+ * one for the newest shard.
+ */
 const shardOrdersMax = 20;
 
 /**
- * Makes a node known to all others, or changes where it is said to stand. MEMBER_CHANGE_REFUSED, with nothing changed,
- * unless it answers at that address and is a member or waits to become one.
+ * Announces a node to all other nodes, or updates its locality.
+ * @throws MEMBER_CHANGE_REFUSED, with nothing changed, unless the node responds at the given address and
+ * is a member or is waiting to join.
  */
 export async function registerNode(
   context: ManagerContext,
@@ -36,7 +40,7 @@ export async function registerNode(
     );
   if (!isOwn && isUnspecified(nodes.addressOf(nodes.nodeId)))
     throw memberRefused(
-      `node ${nodes.nodeId} does not know under which name others reach it: run themisdb init-shard first`,
+      `node ${nodes.nodeId} does not know the address at which other nodes reach it: run themisdb init-shard first`,
     );
   const node = { ...known, ...given };
   await nodes.tryOut(node, async () => {
@@ -48,7 +52,7 @@ export async function registerNode(
   await context.survey();
 }
 
-/** Tells a node that is about to become a member what the cluster consists of, and waits until it reads all shards. */
+/** Sends the cluster state to a joining node, and waits until that node can read all shards. */
 export async function prepareNode(
   context: ManagerContext,
   id: number,
@@ -63,7 +67,7 @@ export async function prepareNode(
   }));
   await nodes.exchangeState(id, state);
   const isReady = await until(context, wait, async () => {
-    const status = await statusOfNode(nodes, id, surveyPatienceMs);
+    const status = await statusOfNode(nodes, id, surveyTimeoutMs);
     if (status?.refusal !== undefined) throw memberRefused(status.refusal);
     return status?.shard_count === state.shards || undefined;
   });
@@ -74,8 +78,9 @@ export async function prepareNode(
 }
 
 /**
- * Adds shard number `shard`, which owns nothing, and resolves when every node reads it. One that is there already stays
- * as it is, so the call can be repeated. `proof` is the signed order, in a secured cluster. MOVE_REFUSED, REQUEST_TIMEOUT.
+ * Adds an empty shard with the number `shard`, and resolves when every node has opened it. Idempotent.
+ * @param proof The operator's signed request, in a secured cluster.
+ * @throws MOVE_REFUSED, REQUEST_TIMEOUT
  */
 export async function addShard(
   context: ManagerContext,
@@ -93,33 +98,41 @@ export async function addShard(
   if (shard > shards.size) {
     const seen = await survey();
     seen.mustAllKnow(shard - 1);
-    const founders = foundersOf({
+    const initialVoters = initialVotersOf({
       nodes: seen.placedNodes(leaving),
       shards: [...shards.keys()].map((id) => seen.placedShard(id)),
       replicas: settings.replicas,
     });
-    if (founders.length === 0)
+    if (initialVoters.length === 0)
       throw moveRefused('no node with the role shard has room for another shard: add a node first');
     await ranges.rememberOwners();
     await keeper.change((state) =>
-      withOrder(state.shards < shard ? { ...state, shards: shard, founders } : state, shard, proof),
+      withSignedRequest(
+        state.shards < shard ? { ...state, shards: shard, initialVoters } : state,
+        shard,
+        proof,
+      ),
     );
-  } else await keeper.change((state) => withOrder(state, shard, proof));
+  } else await keeper.change((state) => withSignedRequest(state, shard, proof));
   const { version } = context.copy.state!;
   const isOpen = await until(context, wait, async () => {
-    const { answers } = await survey();
-    for (const { state, shard_count, refusal } of answers)
+    const { responses } = await survey();
+    for (const { state, shard_count, refusal } of responses)
       if (refusal !== undefined && shard_count < shard && (state?.version ?? 0) >= version)
         throw moveRefused(refusal);
-    return answers.every(({ shard_count }) => shard_count >= shard) || undefined;
+    return responses.every(({ shard_count }) => shard_count >= shard) || undefined;
   });
   if (isOpen !== true)
     throw themisError('REQUEST_TIMEOUT', {
-      message: `not every node has opened ${shardName(shard)} yet; that goes on by itself`,
+      message: `not every node has opened ${shardName(shard)} yet; the operation continues in the background`,
     });
 }
 
-function withOrder(state: ClusterState, shard: number, proof: string | undefined): ClusterState {
+function withSignedRequest(
+  state: ClusterState,
+  shard: number,
+  proof: string | undefined,
+): ClusterState {
   if (proof === undefined) return state;
   const orders = Object.entries({ ...state.shardOrders, [shard]: proof });
   return { ...state, shardOrders: Object.fromEntries(orders.slice(-shardOrdersMax)) };
@@ -130,13 +143,13 @@ async function mustBeFit(context: ManagerContext, id: number, wait: WaitOptions)
   const address = nodes.addressOf(id)?.address;
   if (address === undefined)
     throw memberRefused(
-      `node ${id} is not known: say where it is with themisdb node add ${id} --endpoint HOST:PORT, or list it in cluster.peers of every node`,
+      `node ${id} is not known: give its address with themisdb node add ${id} --endpoint HOST:PORT, or list it in cluster.peers of every node`,
     );
-  const patience = { ...wait, timeoutMs: Math.min(comingMs, wait.timeoutMs / 2) };
-  const status = await until(context, patience, () => statusOfNode(nodes, id, surveyPatienceMs));
+  const timeout = { ...wait, timeoutMs: Math.min(startupWaitMs, wait.timeoutMs / 2) };
+  const status = await until(context, timeout, () => statusOfNode(nodes, id, surveyTimeoutMs));
   if (status === undefined)
     throw memberRefused(
-      `no node ${id} of this cluster answers at ${address}: start it first, with cluster.join and the same cluster.id`,
+      `no node ${id} of this cluster responds at ${address}: start it first, with cluster.join and the same cluster.id`,
     );
   const why = whyUnfit(context, status);
   if (why !== undefined) throw memberRefused(`node ${id} ${why}`);
@@ -156,7 +169,7 @@ function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string 
   return undefined;
 }
 
-/** The first thing that `find` finds; undefined when the time is over. */
+/** Polls `find` until it returns a value. Returns undefined on timeout. */
 async function until<Found>(
   { env }: ManagerContext,
   { timeoutMs, signal }: WaitOptions,
@@ -166,15 +179,11 @@ async function until<Found>(
   for (;;) {
     const found = await find();
     if (found !== undefined || env.clock.monotonicMs() > endMs) return found;
-    await env.timers.sleep(lookAgainMs, signal);
+    await env.timers.sleep(pollIntervalMs, signal);
   }
 }
 
-/** Whether a node listens on all addresses of its machine, and was not told which of them others use. */
+/** Whether a node listens on a wildcard address and has no advertised address. */
 function isUnspecified(node: NodeAddress | undefined): boolean {
   return node === undefined || /^(0\.0\.0\.0|\[::\]):/.test(node.address);
-}
-
-export function memberRefused(message: string): Error {
-  return themisError('MEMBER_CHANGE_REFUSED', { message });
 }

@@ -1,43 +1,49 @@
 import { sizeOf } from '@themisdb/sharding';
-import type { MovedPart, RangeMove } from '@themisdb/storage';
+import type { MoveStep, RangeMove } from '@themisdb/coordinator';
 import { movesOfRange } from '../placement/range-moves.ts';
-import { moveOf, runningJob, withJob, type Job } from './cluster-state.ts';
-import { lookAgainMs, type ManagerContext } from './context.ts';
-import { Pace } from './pace.ts';
+import { moveOf, runningJob, withJob, type Job } from '../state/cluster-state.ts';
+import { pollIntervalMs, type ManagerContext } from './context.ts';
+import { Throttle } from './throttle.ts';
 
-/** How a running job is getting on. */
+/** The progress of a running job. */
 export interface JobProgress extends Pick<Job, 'entities' | 'bytes' | 'done'> {
   readonly bytesPerSecond: number;
-  /** Until it ends, at the rate since it was last begun or resumed. */
+  /** The estimated time remaining, at the rate since the job was last started or resumed. */
   readonly leftMs: number | undefined;
-  /** Whether it moves more gently than allowed, because the requests of users have become slow. */
+  /** Whether the job runs below its rate limit because user latency has risen. */
   readonly isHeldBack: boolean;
 }
 
-/** So often the progress is stored, and the nodes are asked for latency and room. */
+/** The interval at which progress is saved, and nodes are polled for latency and disk space. */
 const reportMs = 1000;
-/** So often the nodes are asked whether a transaction needs the move to stand still, and so long it does at most. */
+/**
+ * The interval at which nodes are polled for transactions that need the move to pause, and the longest
+ * such pause.
+ */
 const giveWayEveryMs = 200;
 const giveWayMsMax = 60_000;
 
-/** One attempt at a job. What is left to do follows from what the shards own, so any manager can begin one. */
+/**
+ * One attempt at a job. The remaining work is derived from the shard map, so any manager can resume the
+ * job.
+ */
 export class JobRun {
   readonly job: Job;
   readonly #context: ManagerContext;
-  readonly #pace: Pace;
+  readonly #throttle: Throttle;
   readonly #moves: readonly RangeMove[];
   readonly #startMs: number;
   readonly #moved = { entities: 0, bytes: 0, tokens: 0n };
   #reportedMs: number;
   #gaveWayMs: number;
 
-  /** The shard map must be fresh. `usualMs` is the latency of users before the job began. */
+  /** Requires a fresh shard map. `usualMs` is the user latency before the job started. */
   constructor(context: ManagerContext, job: Job, usualMs: number) {
     const { env, ranges, settings } = context;
     this.job = job;
     this.#context = context;
     const goalMs = Math.max(settings.moveLatencyMs || Infinity, 2 * usualMs);
-    this.#pace = new Pace(job.bytesPerSecond, goalMs);
+    this.#throttle = new Throttle(job.bytesPerSecond, goalMs);
     this.#moves = job.moves.flatMap((move) => movesOfRange(ranges.shardMap, moveOf(move)));
     this.#startMs = this.#reportedMs = this.#gaveWayMs = env.clock.monotonicMs();
   }
@@ -53,12 +59,12 @@ export class JobRun {
       done: job.done + (1 - job.done) * share,
       bytesPerSecond: Math.round((1000 * bytes) / spentMs),
       leftMs: share === 0 ? undefined : Math.round((spentMs * (1 - share)) / share),
-      isHeldBack: this.#pace.isHeldBack,
+      isHeldBack: this.#throttle.isHeldBack,
     };
   }
 
-  /** Moves until the job is done, or the signal aborts. `onStep` tells that it is not stuck. */
-  async carryOut(signal: AbortSignal, onStep: () => void): Promise<void> {
+  /** Moves ranges until the job is done or the signal aborts. Calls `onStep` after each step. */
+  async execute(signal: AbortSignal, onStep: () => void): Promise<void> {
     let end: Partial<Job> = {};
     try {
       for (const move of this.#moves) await this.#move(move, signal, onStep);
@@ -72,49 +78,55 @@ export class JobRun {
   async #move(move: RangeMove, signal: AbortSignal, onStep: () => void): Promise<void> {
     const { env, ranges, survey } = this.#context;
     const { from, to } = move;
-    await this.#mustBeOrdered();
+    await this.#checkAuthorized();
     const nodes = await survey();
     if (!ranges.shardMap.shards.includes(to)) nodes.mustAllKnow(to);
     nodes.mustHaveRoom(to);
     signal.throwIfAborted();
     env.log.write('info', 'moving a range of tokens', { job: this.job.id, from, to });
     let beganMs = env.clock.monotonicMs();
-    for await (const part of ranges.moveRange(move, { stepBytes: () => this.#pace.stepBytes })) {
+    for await (const part of ranges.moveRange(move, {
+      stepBytes: () => this.#throttle.stepBytes,
+    })) {
       this.#count(part);
       onStep();
-      const pauseMs = this.#pace.pauseMs(part.bytes, env.clock.monotonicMs() - beganMs);
+      const pauseMs = this.#throttle.pauseMs(part.bytes, env.clock.monotonicMs() - beganMs);
       await Promise.all([env.timers.sleep(pauseMs, signal), this.#report(to)]);
-      await this.#giveWay(signal);
+      await this.#pauseForRetries(signal);
       signal.throwIfAborted();
       beganMs = env.clock.monotonicMs();
     }
   }
 
   /**
-   * A transaction that scans a collection and writes conflicts with every step. So the move waits for those that are
-   * being repeated now, on any node, but not for later ones.
+   * A transaction that scans a collection and then writes conflicts with every step of a move. To avoid
+   * starving it, the move pauses for such transactions that are currently being retried on any node, but
+   * not for later ones.
    */
-  async #giveWay(signal: AbortSignal): Promise<void> {
+  async #pauseForRetries(signal: AbortSignal): Promise<void> {
     const { env, survey } = this.#context;
     const startMs = env.clock.monotonicMs();
     if (startMs - this.#gaveWayMs < giveWayEveryMs) return;
     for (;;) {
       const waitedMs = env.clock.monotonicMs() - startMs;
-      const { answers } = await survey();
-      if (!answers.some(({ repeated_scan_ms: ms = -1 }) => ms >= waitedMs && ms < giveWayMsMax))
+      const { responses } = await survey();
+      if (!responses.some(({ repeated_scan_ms: ms = -1 }) => ms >= waitedMs && ms < giveWayMsMax))
         break;
-      await env.timers.sleep(lookAgainMs, signal);
+      await env.timers.sleep(pollIntervalMs, signal);
     }
     this.#gaveWayMs = env.clock.monotonicMs();
   }
 
-  /** Each manager checks for itself, and again while it moves: revoking an operator stops their job. */
-  async #mustBeOrdered(): Promise<void> {
+  /**
+   * Verifies the job's signature. The check is repeated during the move, so revoking an operator stops
+   * their job.
+   */
+  async #checkAuthorized(): Promise<void> {
     const { orders, settings } = this.#context;
     if (!(this.job.isAutomatic && settings.autoReshard)) await orders?.check(this.job);
   }
 
-  #count({ entities, bytes, range }: MovedPart): void {
+  #count({ entities, bytes, range }: MoveStep): void {
     this.#moved.entities += entities;
     this.#moved.bytes += bytes;
     this.#moved.tokens += sizeOf([range]);
@@ -126,9 +138,9 @@ export class JobRun {
     if (!first.isLeading) throw first.notLeader();
     if (env.clock.monotonicMs() - this.#reportedMs < reportMs) return;
     const [nodes] = await Promise.all([survey(), this.#store({}), ranges.refresh()]);
-    await this.#mustBeOrdered();
+    await this.#checkAuthorized();
     nodes.mustHaveRoom(target);
-    this.#pace.observe(nodes.p99Ms);
+    this.#throttle.observe(nodes.p99Ms);
     this.#reportedMs = env.clock.monotonicMs();
   }
 

@@ -1,10 +1,16 @@
-import { hasCode } from '@themisdb/base';
-import type { RangeMove } from '@themisdb/storage';
-import { mustAllHold } from '../placement/node-limits.ts';
-import { moveRefused } from '../placement/range-moves.ts';
-import { runningJob, storedMove, withJob, type ClusterState, type Job } from './cluster-state.ts';
+import { assert, hasCode } from '@themisdb/base';
+import type { RangeMove } from '@themisdb/coordinator';
+import { mustAllHold } from '../state/node-limits.ts';
+import { moveRefused } from '../state/errors.ts';
+import {
+  runningJob,
+  storedMove,
+  withJob,
+  type ClusterState,
+  type Job,
+} from '../state/cluster-state.ts';
 import type { ManagerContext } from './context.ts';
-import { Duty } from './duty.ts';
+import { PeriodicTask } from './periodic-task.ts';
 import { JobRun, type JobProgress } from './job-run.ts';
 
 export interface JobOptions {
@@ -19,24 +25,45 @@ type NewJob = Pick<Job, 'type' | 'moves' | 'bytesPerSecond' | 'isAutomatic' | 'o
 const bytesPerSecondDefault = 100_000_000;
 const jobsKeptMax = 20;
 
-/** The one engine behind rebalance, split, merge and undo. One job runs at a time. */
+/**
+ * Runs the jobs behind rebalance, split, merge and undo.
+ *
+ * 1. `begin` stores the job, with its list of range moves, in the cluster state. That write is the
+ * commit point: the job now survives a crash of the manager.
+ * 2. The manager's periodic task picks up the running job, and `JobRun` moves its ranges in small steps.
+ * Each step is one transaction across the source and target shards (see `RangeMover`).
+ * 3. After the last step, the job is marked as done.
+ *
+ * If the manager crashes before step 1 completes, no job exists. After a later crash, the next manager
+ * compares the job's moves with the shard map and moves what remains. Only the progress counters can
+ * lose their last seconds.
+ *
+ * Invariants:
+ * 1. At most one job is running, and it is the newest.
+ * 2. The remaining work is derived from the shard map, never from saved progress, so resuming is
+ * idempotent.
+ * 3. Job state changes only through `StateKeeper`, so a deposed manager cannot start or end a job.
+ */
 export class Jobs {
-  readonly duty: Duty;
+  readonly task: PeriodicTask;
   readonly #context: ManagerContext;
   #run: JobRun | undefined;
   #usualMs = 0;
 
   constructor(context: ManagerContext, everyMs: number) {
     this.#context = context;
-    this.duty = new Duty(context, everyMs, (signal) => this.#work(signal));
+    this.task = new PeriodicTask(context, everyMs, (signal) => this.#work(signal));
   }
 
-  /** Undefined unless this job is moving something at the moment. */
+  /** Returns undefined unless this node is currently executing the job. */
   progressOf({ id, state }: Job): JobProgress | undefined {
     return state === 'running' && this.#run?.job.id === id ? this.#run.progress : undefined;
   }
 
-  /** MOVE_REFUSED while another job runs, and if a shard that is to take ranges is on a node that is dead or full. */
+  /**
+   * Starts a job. @throws MOVE_REFUSED if another job is running, or a target shard has a replica on a
+   * node that is down or full.
+   */
   async begin(
     type: Job['type'],
     moves: readonly RangeMove[],
@@ -54,12 +81,12 @@ export class Jobs {
     this.#usualMs = nodes.p99Ms;
   }
 
-  /** Lets neither ranges nor replicas move, or lets them go on. */
+  /** Pauses or resumes all movement of ranges and replicas. */
   pause(isPaused: boolean): Promise<void> {
     return this.#change((state) => ({ ...state, isPaused }));
   }
 
-  /** Changes the rate limit of the running job. MOVE_REFUSED if there is none. */
+  /** Changes the rate limit of the running job. @throws MOVE_REFUSED if no job is running. */
   throttle(bytesPerSecond: number): Promise<void> {
     return this.#change((state) => {
       const job = runningJob(state);
@@ -68,12 +95,15 @@ export class Jobs {
     });
   }
 
-  /** What has moved stays where it is. */
+  /** Cancels the running job. Ranges that have already moved are not moved back. */
   cancel(): Promise<void> {
     return this.#change((state) => ({ ...this.#cancelled(state), isPaused: false }));
   }
 
-  /** Moves back what the last job has moved, also while it runs. MOVE_REFUSED if there never was one. */
+  /**
+   * Reverses the last job, canceling it first if it is running. @throws MOVE_REFUSED if there has never
+   * been a job.
+   */
   undo(order?: Job['order']): Promise<void> {
     return this.#start((state) => {
       const last = state.jobs.at(-1);
@@ -100,10 +130,11 @@ export class Jobs {
 
   async #change(change: (state: ClusterState) => ClusterState): Promise<void> {
     await this.#context.keeper.change(change);
-    this.duty.restart();
+    this.task.restart();
   }
 
   #withNew(state: ClusterState, given: NewJob): ClusterState {
+    assert(runningJob(state) === undefined, 'invariant 1: at most one job is running');
     const id = (state.jobs.at(-1)?.id ?? 0) + 1;
     const createdMs = this.#context.env.clock.nowMs();
     const job: Job = { ...given, id, state: 'running', createdMs, entities: 0, bytes: 0, done: 0 };
@@ -125,9 +156,9 @@ export class Jobs {
     await ranges.refresh();
     this.#run = new JobRun(this.#context, job, this.#usualMs);
     try {
-      await this.#run.carryOut(signal, () => (this.duty.problem = undefined));
+      await this.#run.execute(signal, () => (this.task.problem = undefined));
     } catch (error) {
-      // A shard has changed its leader during a step, which is no reason to call the job stuck.
+      // A leader change during a step is routine, and is not reported as a problem.
       if (!hasCode(error, 'NOT_LEADER', 'UNKNOWN_OUTCOME')) throw error;
     } finally {
       this.#run = undefined;
@@ -135,7 +166,7 @@ export class Jobs {
   }
 }
 
-/** MOVE_REFUSED while a job runs. */
+/** @throws MOVE_REFUSED if a job is running. */
 export function mustBeIdle(state: ClusterState): ClusterState {
   const job = runningJob(state);
   if (job === undefined) return state;

@@ -1,42 +1,43 @@
 import { isThemisError } from '@themisdb/base';
-import type { RangeMove } from '@themisdb/storage';
-import type { NodeAddress } from '../nodes/cluster-nodes.ts';
+import type { RangeMove } from '@themisdb/coordinator';
+import type { NodeAddress } from '../state/node-address.ts';
 import type { NodeStatus } from '../nodes/topology.ts';
 import { suggestionsFor, type Suggestion } from '../placement/advice.ts';
-import { mayHold } from '../placement/node-limits.ts';
+import { mayHold } from '../state/node-limits.ts';
 import { movesFor, type Resharding } from '../placement/range-moves.ts';
-import { runningJob, storedRange, type ClusterState } from './cluster-state.ts';
+import { runningJob, storedRange, type ClusterState } from '../state/cluster-state.ts';
 import type { ManagerContext, WaitOptions } from './context.ts';
-import { Duty } from './duty.ts';
+import { PeriodicTask } from './periodic-task.ts';
 import { addShard, registerNode } from './growth.ts';
 import { Jobs, mustBeIdle, type JobOptions } from './jobs.ts';
 import { Placer } from './placer.ts';
 import { ShardRates } from './shard-rates.ts';
 import { StateKeeper, type Metadata } from './state-keeper.ts';
-import { hasRole, Survey } from './survey.ts';
+import { hasRole, Survey } from '../placement/survey.ts';
 
 export interface ManagerOptions extends Omit<ManagerContext, 'keeper' | 'survey'> {
   readonly metadata: Metadata;
-  /** The time between two looks at the cluster. */
+  /** The interval between two runs of the manager's tasks. */
   readonly everyMs: number;
 }
 
 const addShardMsMax = 60_000;
 
 /**
- * The control plane of a cluster with shards. Every node has one, and that of the leader of shard 1 acts: Raft elects
- * it, and its term fences it in the metadata store. No request for data depends on it.
+ * The control plane of a sharded cluster. Every node has an instance, but only the one on the leader of
+ * shard 1 is active: Raft elects it, and its term fences its writes to the metadata store (see
+ * `StateKeeper`). Data requests never depend on the manager.
  */
 export class Manager {
   readonly jobs: Jobs;
   readonly placer: Placer;
   readonly metadata: Metadata;
   readonly load: ShardRates = new ShardRates();
-  /** What the load suggested at the last look. */
+  /** The splits and merges that the most recent load measurement suggests. */
   suggestions: readonly Suggestion[] = [];
   readonly #context: ManagerContext;
-  readonly #duty: Duty;
-  /** The manager's term and its last job, when the load began to be measured. */
+  readonly #task: PeriodicTask;
+  /** The manager's term and the id of the last job when the current load measurement started. */
   #measuredSince = '';
 
   constructor({ metadata, everyMs, ...parts }: ManagerOptions) {
@@ -50,7 +51,7 @@ export class Manager {
     this.metadata = metadata;
     this.jobs = new Jobs(this.#context, everyMs);
     this.placer = new Placer(this.#context, everyMs);
-    this.#duty = new Duty(parts, everyMs, (signal) => this.#oversee(signal));
+    this.#task = new PeriodicTask(parts, everyMs, (signal) => this.#oversee(signal));
   }
 
   /** This node's copy of the state. */
@@ -58,7 +59,10 @@ export class Manager {
     return this.#context.copy.state;
   }
 
-  /** Brings the copy up to date. Resolves with the reason if the metadata store cannot be used. */
+  /**
+   * Refreshes the local copy of the state. Resolves with an error message if the metadata store is
+   * unusable.
+   */
   async checkMetadata(): Promise<string | undefined> {
     try {
       await this.#context.keeper.read();
@@ -83,18 +87,21 @@ export class Manager {
     return addShard(this.#context, shard, wait, proof);
   }
 
-  /** The ranges that would move. A split may name a shard that has to be added for it. MOVE_REFUSED. */
+  /**
+   * Returns the ranges that would move. A split may target a shard that must be added first. @throws
+   * MOVE_REFUSED
+   */
   async plan(wanted: Resharding): Promise<readonly RangeMove[]> {
     const { ranges, nodes } = this.#context;
     const [seen] = await Promise.all([this.#survey(), ranges.refresh()]);
-    const sparesFirst = !seen.answers.every(
+    const sparesFirst = !seen.responses.every(
       (status) =>
         hasRole(status, 'shard') && mayHold(nodes.limitsOf(status.id), 1, ranges.shardMap.ranges),
     );
     return movesFor(wanted, { map: ranges.shardMap, shards: ranges.shardCount, sparesFirst });
   }
 
-  /** Begins a job, unless there is nothing to move. MOVE_REFUSED. */
+  /** Starts a job, unless there is nothing to move. @throws MOVE_REFUSED */
   async reshard(
     wanted: Resharding,
     options: JobOptions & WaitOptions,
@@ -110,16 +117,16 @@ export class Manager {
   }
 
   close(): void {
-    for (const duty of [this.#duty, this.jobs.duty, this.placer.duty]) duty.close();
+    for (const task of [this.#task, this.jobs.task, this.placer.task]) task.close();
   }
 
   async #survey(): Promise<Survey> {
     const seen = await Survey.take(this.#context.nodes, this.placer.members);
-    await Promise.all(seen.answers.map((status) => this.#exchange(status)));
+    await Promise.all(seen.responses.map((status) => this.#exchange(status)));
     return seen;
   }
 
-  /** Afterwards this node and the other one both have the newer of their copies. */
+  /** Synchronizes the state with another node, so that both end up with the newer copy. */
   async #exchange({ id, state }: NodeStatus): Promise<void> {
     const { env, nodes, copy } = this.#context;
     if (id === nodes.nodeId || state?.version === copy.state?.version) return;
@@ -129,7 +136,7 @@ export class Manager {
     } catch (error) {
       if (!isThemisError(error)) throw error;
       const fields = { node: id, reason: error.message };
-      env.log.write('warn', 'a node did not take the state of the cluster', fields);
+      env.log.write('warn', 'could not synchronize the cluster state with a node', fields);
     }
   }
 
@@ -147,7 +154,9 @@ export class Manager {
     await this.reshard(first, { isAutomatic: true, timeoutMs: addShardMsMax, signal });
   }
 
-  /** A node without the role manages only as long as none with it can. */
+  /**
+   * Transfers the leadership of shard 1 to a node with the `manager` role, if this node lacks that role.
+   */
   async #handOver({ statuses }: Survey): Promise<boolean> {
     const { nodes, shards } = this.#context;
     if (hasRole(statuses.get(nodes.nodeId), 'manager')) return false;
@@ -160,7 +169,9 @@ export class Manager {
     return successor !== undefined;
   }
 
-  /** Notes what has happened since the last look. */
+  /**
+   * Updates the state from a survey: drops removed nodes, and records the shard count and the shard map.
+   */
   #tidied(state: ClusterState, { statuses }: Survey): ClusterState {
     const { shardMap, shardCount } = this.#context.ranges;
     const isFounded = [...statuses.values()].every((each) => each?.shard_count === state.shards);
@@ -173,21 +184,21 @@ export class Manager {
       ...state,
       nodes: state.nodes.filter(({ id }) => !isGone(id)),
       shards: Math.max(state.shards, shardCount),
-      founders: isFounded || shardCount > state.shards ? undefined : state.founders,
+      initialVoters: isFounded || shardCount > state.shards ? undefined : state.initialVoters,
       map: shardMap.ranges.map((range) => ({ ...storedRange(range), shard: range.shard })),
     };
   }
 
-  #measure(state: ClusterState, { answers }: Survey): void {
+  #measure(state: ClusterState, { responses }: Survey): void {
     const { env, ranges, settings } = this.#context;
     const since = `${state.manager.term} ${state.jobs.at(-1)?.id}`;
     if (since !== this.#measuredSince || runningJob(state) !== undefined) this.load.clear();
     this.#measuredSince = since;
-    this.load.note(env.clock.monotonicMs(), answers);
+    this.load.note(env.clock.monotonicMs(), responses);
     const load = {
       map: ranges.shardMap,
       rates: this.load.rates,
-      nodes: answers.filter((status) => hasRole(status, 'shard')).length,
+      nodes: responses.filter((status) => hasRole(status, 'shard')).length,
       hotRate: settings.hotRequestsPerSecond,
     };
     this.suggestions = this.load.isSettled ? suggestionsFor(load) : [];

@@ -12,23 +12,24 @@ import {
   type Move,
   type Placement,
 } from '../placement/next-move.ts';
-import { mayHold } from '../placement/node-limits.ts';
-import type { ClusterState } from './cluster-state.ts';
-import { lookAgainMs, type ManagerContext, type WaitOptions } from './context.ts';
-import { Duty } from './duty.ts';
-import { memberRefused, prepareNode } from './growth.ts';
-import type { Survey } from './survey.ts';
+import { mayHold } from '../state/node-limits.ts';
+import type { ClusterState } from '../state/cluster-state.ts';
+import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
+import { PeriodicTask } from './periodic-task.ts';
+import { memberRefused } from '../state/errors.ts';
+import { prepareNode } from './growth.ts';
+import type { Survey } from '../placement/survey.ts';
 
-/** What happens with the replicas, for operators. */
+/** The status of replica placement, as shown to operators. */
 export interface PlacerStatus {
-  /** The step under way, and those after it if nothing else changes. */
+  /** The move in progress, followed by the planned moves. */
   readonly moves: readonly Move[];
-  /** Members that are being emptied. */
+  /** Members that are being drained. */
   readonly leaving: readonly number[];
-  /** Members that do not answer. */
+  /** Members that do not respond. */
   readonly unreachable: readonly number[];
   readonly problem: string | undefined;
-  /** What only an operator can mend. */
+  /** A problem that requires action by an operator. */
   readonly warning?: string | undefined;
 }
 
@@ -38,32 +39,34 @@ const refusalsMax = 20;
 const returnMsMax = 120_000;
 
 /**
- * Sees to it that each shard has its replicas, on nodes that are to stay, far apart and spread evenly, one step at a
- * time. A step is a change of members that the group of the shard itself makes and checks.
+ * Reconciles replica placement, one move at a time: each shard should have the configured number of
+ * replicas, in separate failure domains and spread evenly over the nodes that are not leaving. Each move
+ * is a Raft membership change, which the shard's leader validates and executes.
  */
 export class Placer {
-  readonly duty: Duty;
+  readonly task: PeriodicTask;
   readonly #context: ManagerContext;
   readonly #steps = new Serial();
-  /** Since when this manager has not heard from these members. */
+  /** The time since which each unreachable member has been unreachable from this manager. */
   readonly #silentMs = new Map<number, number>();
   #term = 0;
   #move: Move | undefined;
 
   constructor(context: ManagerContext, everyMs: number) {
     this.#context = context;
-    this.duty = new Duty(context, everyMs, (signal) => this.#work(signal));
+    this.task = new PeriodicTask(context, everyMs, (signal) => this.#work(signal));
   }
 
-  /** The nodes of the cluster: each has a replica of shard 1. */
+  /** The members of the cluster, which are the nodes that have a replica of shard 1. */
   get members(): readonly number[] {
     const { members } = this.#context.shards.get(1)!.replica.status();
     return members.map(({ nodeId }) => nodeId);
   }
 
   /**
-   * Changes the nodes of the cluster; resolves when all replicas are where they should be then. MEMBER_CHANGE_REFUSED;
-   * after REQUEST_TIMEOUT, or when the caller leaves, it goes on by itself.
+   * Adds, removes or replaces a node, and resolves when all replicas have been relocated. Relocation
+   * continues in the background after a timeout or cancellation.
+   * @throws MEMBER_CHANGE_REFUSED, REQUEST_TIMEOUT
    */
   async changeNodes(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
     const { env, keeper } = this.#context;
@@ -72,7 +75,9 @@ export class Placer {
     const { leaving } = await keeper.read();
     if (comes === goes) throw memberRefused(`node ${goes} cannot replace itself`);
     if (goes !== undefined && !this.members.includes(goes) && !leaving.includes(goes))
-      throw memberRefused(`node ${goes} is no member; the members are ${this.members.join(', ')}`);
+      throw memberRefused(
+        `node ${goes} is not a member; the members are ${this.members.join(', ')}`,
+      );
     if (comes !== undefined) await this.#admit(comes, wait, proof);
     if (goes !== undefined) await this.#dismiss(goes, proof);
     try {
@@ -86,25 +91,25 @@ export class Placer {
 
   async status(): Promise<PlacerStatus> {
     const leaving = this.members.filter((id) => this.#context.copy.state?.leaving.includes(id));
-    const underWay = this.#move;
+    const inFlight = this.#move;
     const seen = await this.#context.survey();
     const unreachable = [...seen.statuses.keys()].filter((id) => !seen.statuses.get(id));
     try {
       const placement = this.#placementOf(seen, leaving);
       const next = movesFrom(placement, movesShownMax);
       const moves =
-        underWay === undefined
+        inFlight === undefined
           ? next
-          : [underWay, ...next.filter(({ shard }) => shard !== underWay.shard)];
+          : [inFlight, ...next.filter(({ shard }) => shard !== inFlight.shard)];
       const isBlocked = moves.length === 0 && leaving.some((id) => this.members.includes(id));
-      const problem = isBlocked ? noRoomFor(leaving[0]!) : this.duty.problem;
+      const problem = isBlocked ? noRoomFor(leaving[0]!) : this.task.problem;
       return {
         moves,
         leaving,
         unreachable,
         problem: moves.length === 0 && !isBlocked ? undefined : problem,
         warning:
-          seen.answers.find(({ refusal }) => refusal)?.refusal ??
+          seen.responses.find(({ refusal }) => refusal)?.refusal ??
           (moves.length === 0 ? beyondLimits(placement) : undefined),
       };
     } catch (error) {
@@ -115,7 +120,7 @@ export class Placer {
 
   async #admit(id: number, wait: WaitOptions, proof?: string): Promise<void> {
     const { keeper, shards, guard } = this.#context;
-    // A node that returns by itself has no new order.
+    // A node that rejoins automatically has no new signed request.
     if (proof === undefined) await guard?.checkAdmitted(1, id);
     if (!this.members.includes(id)) await prepareNode(this.#context, id, wait);
     await this.#steps.run(async () => {
@@ -154,15 +159,18 @@ export class Placer {
   async #work(signal: AbortSignal): Promise<void> {
     const { copy, nodes } = this.#context;
     if (copy.state === undefined || !nodes.hasOthers) return;
-    await this.#giveUpSilent(copy.state);
+    await this.#evictUnreachable(copy.state);
     while (!copy.state.isPaused && (await this.#step(signal))) signal.throwIfAborted();
     for (const id of copy.state.isPaused ? [] : copy.state.lost)
       if ((await statusOfNode(nodes, id)) !== undefined)
         await this.#admit(id, { timeoutMs: returnMsMax, signal });
   }
 
-  /** A node that has been silent for long leaves, if the others are enough to hold all replicas. */
-  async #giveUpSilent({ leaving, manager, isPaused }: ClusterState): Promise<void> {
+  /**
+   * Evicts nodes that have been unreachable for `replaceAfterMs`, if the remaining nodes can hold all
+   * replicas.
+   */
+  async #evictUnreachable({ leaving, manager, isPaused }: ClusterState): Promise<void> {
     const { env, settings, keeper, survey } = this.#context;
     if (manager.term !== this.#term) this.#silentMs.clear();
     this.#term = manager.term;
@@ -178,7 +186,9 @@ export class Placer {
       else if (!this.#silentMs.has(id)) this.#silentMs.set(id, nowMs);
       const isLost = nowMs - (this.#silentMs.get(id) ?? nowMs) >= settings.replaceAfterMs;
       if (!isLost || !hasSpare || isPaused) continue;
-      env.log.write('warn', 'a node does not answer; others take over its replicas', { node: id });
+      env.log.write('warn', 'a node is unreachable; moving its replicas to other nodes', {
+        node: id,
+      });
       this.#silentMs.delete(id);
       await keeper.change((state) => {
         return { ...state, leaving: [...state.leaving, id], lost: [...state.lost, id] };
@@ -194,26 +204,26 @@ export class Placer {
       try {
         if (!(await this.#step(signal))) return;
       } catch (error) {
-        // The manager before this one may still be making a step, and have changed what was seen.
+        // The previous manager may still have a move in flight, which can invalidate the survey.
         const isRefused = hasCode(error, 'MEMBER_CHANGE_REFUSED') && ++refusals <= refusalsMax;
         if (!isRefused && !hasCode(error, 'NO_LEADER', 'METADATA_UNAVAILABLE')) throw error;
-        await timers.sleep(lookAgainMs, signal);
+        await timers.sleep(pollIntervalMs, signal);
       }
     }
     throw themisError('REQUEST_TIMEOUT', {
       message:
-        'not all replicas are in their places yet; that goes on by itself, see GET /api/admin/rebalance',
+        'not all replicas have been relocated yet; relocation continues in the background, see GET /api/admin/rebalance',
     });
   }
 
-  /** Makes one step, after those that others have begun. False if there was none to make. */
+  /** Executes the next move, after any that are already queued. Returns false if no move is needed. */
   #step(signal: AbortSignal): Promise<boolean> {
     const { env, nodes, shards, keeper, copy, guard } = this.#context;
     return this.#steps.run(async () => {
       const { leaving } = copy.state!;
       const move = nextMove(await this.#look(leaving));
       if (move === undefined) return false;
-      // Reading the store is the fence.
+      // Reading through the keeper fails if a newer manager has fenced this one.
       if (String((await keeper.read()).leaving) !== String(leaving)) return true;
       env.log.write('info', 'placing a replica', { shard: move.shard, ...move.change });
       this.#move = move;
@@ -223,7 +233,7 @@ export class Placer {
           { clock: env.clock, nodes, shards, guard },
           { ...move, endMs, signal },
         );
-        this.duty.problem = undefined;
+        this.task.problem = undefined;
         return true;
       } finally {
         this.#move = undefined;
@@ -231,7 +241,7 @@ export class Placer {
     });
   }
 
-  /** Where everything is. NO_LEADER while some shard has none that could tell. */
+  /** Surveys the current placement. @throws NO_LEADER if any shard has no leader to report its members. */
   async #look(leaving: readonly number[]): Promise<Placement> {
     return this.#placementOf(await this.#context.survey(), leaving);
   }
@@ -255,21 +265,21 @@ function staying(state: ClusterState, id: number): ClusterState {
   return { ...state, leaving: others(state.leaving), lost: others(state.lost), dismissals };
 }
 
-/** Names a node that stores data which its certificate does not allow it. */
+/** Returns a warning if a node stores data that its certificate does not permit. */
 function beyondLimits({ nodes, shards }: Placement): string | undefined {
   for (const { shard, voters, learners, owned = [] } of shards) {
     const holders = nodes.filter(({ id }) => [...voters, ...learners].includes(id));
     const barred = holders.find(({ limits = {} }) => !mayHold(limits, shard, owned));
     if (barred === undefined || owned.length === 0) continue;
-    const wayOut =
+    const hint =
       shard === 1
         ? 'every node holds that shard, so empty it with themisdb rebalance'
         : 'add a node that may take it';
-    return `the certificate of node ${barred.id} does not allow it the data of ${shardName(shard)}: ${wayOut}`;
+    return `the certificate of node ${barred.id} does not allow it the data of ${shardName(shard)}: ${hint}`;
   }
   return undefined;
 }
 
 function noRoomFor(id: number): string {
-  return `the nodes that would take the replicas of node ${id} are full or do not answer: bring them back, or add another node`;
+  return `the nodes that would take the replicas of node ${id} are full or unreachable: bring them back, or add another node`;
 }

@@ -2,18 +2,18 @@ import type { NodeStatus } from '../nodes/topology.ts';
 
 interface Sample {
   readonly atMs: number;
-  /** By node: what each shard has been asked there since the node started. */
+  /** For each node, the number of requests per shard since the node started. */
   readonly counts: ReadonlyMap<number, readonly number[]>;
 }
 
-/** A burst that is shorter than so many rounds of the manager does not make a shard hot. */
+/** The length of the measurement window, in manager runs. A shorter burst does not make a shard hot. */
 const samplesKept = 10;
 
-/** The requests a second that each shard gets, from the counters of all nodes. */
+/** Computes the requests per second of each shard from the counters of all nodes. */
 export class ShardRates {
   #samples: Sample[] = [];
 
-  /** Whether the rates stand on enough samples to act on them. */
+  /** Whether there are enough samples to act on the rates. */
   get isSettled(): boolean {
     return this.#samples.length === samplesKept;
   }
@@ -24,7 +24,7 @@ export class ShardRates {
     if (first === undefined || last === undefined || last.atMs === first.atMs) return rates;
     for (const [node, counts] of last.counts)
       for (const [n, count] of counts.entries()) {
-        // The counters of a node begin anew when it is restarted.
+        // A node's counters are reset when it restarts.
         const added = Math.max(0, count - (first.counts.get(node)?.[n] ?? count));
         rates.set(n + 1, (rates.get(n + 1) ?? 0) + (1000 * added) / (last.atMs - first.atMs));
       }

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { MemoryMetadata, type MetadataStore } from '@themisdb/metadata';
 import { makeSimEnv } from '@themisdb/testing';
 import { beforeEach, expect, test } from 'vitest';
-import type { ClusterState } from './cluster-state.ts';
-import { StateCopy } from './state-copy.ts';
+import type { ClusterState } from '../state/cluster-state.ts';
+import { StateCopy } from '../state/state-copy.ts';
 import { StateKeeper } from './state-keeper.ts';
 
 const key = '/themis/shop/state';
@@ -93,7 +93,7 @@ test.each([{ leaving: [2] }, { leaving: [2], version: 99 }, { leaving: [2], mac:
     await overwrite(
       JSON.stringify({ ...JSON.parse((await usual.store.get(key))!.value), ...change }),
     );
-    await expect(keeper({ term: 2 }).read()).rejects.toThrow('somebody who is not the manager');
+    await expect(keeper({ term: 2 }).read()).rejects.toThrow('not written by the manager');
     expect(await keeper({ term: 2 }).restore()).toMatchObject({ leaving: [], version: 2 });
   },
 );

@@ -1,18 +1,20 @@
-import { Serial, toHex, type Env } from '@themisdb/base';
+import { assert, Serial, toHex, type Env } from '@themisdb/base';
 import type { MetadataEntry, MetadataStore } from '@themisdb/metadata';
 import { themisError } from '@themisdb/protocol';
-import { tryClusterState, type ClusterState } from './cluster-state.ts';
-import type { StateCopy } from './state-copy.ts';
+import { tryClusterState, type ClusterState } from '../state/cluster-state.ts';
+import type { StateCopy } from '../state/state-copy.ts';
 
-/** Where the state of a cluster is kept. */
+/** The metadata store that holds the cluster state. */
 export interface Metadata {
   readonly kind: string;
   readonly store: MetadataStore;
-  /** The store within the cluster's own data, which has its uuid whatever `store` is. */
+  /** The store inside the cluster's own data. It holds the cluster's uuid even if `store` is external. */
   readonly embedded: MetadataStore;
   /** The name of the cluster. */
   readonly cluster: string;
-  /** Makes a message authentication code. Given for a store that others may be able to write to. */
+  /**
+   * Computes a message authentication code. Set for stores to which third parties may have write access.
+   */
   readonly mac?: ((secret: string, text: string) => string) | undefined;
 }
 
@@ -20,21 +22,34 @@ export interface StateKeeperOptions {
   readonly env: Pick<Env, 'random'>;
   readonly metadata: Metadata;
   readonly copy: StateCopy;
-  /** This node and the term in which it leads shard 1. Throws NOT_LEADER if it does not. */
+  /** Returns this node's id and its term as the leader of shard 1. @throws NOT_LEADER */
   readonly mustManage: () => ClusterState['manager'];
 }
 
 type Change = (state: ClusterState) => ClusterState;
 
 /**
- * The manager's access to the metadata store. Every write is a compare-and-swap that names the manager's term, and the
- * first thing a new manager does is such a write: from then on its predecessor can change nothing.
+ * The manager's access to the metadata store, with fencing. The fencing token is the manager's Raft term
+ * in shard 1. Every access, including a read, takes these steps:
  *
- * In an external store the state has a `mac`, whose secret stays in the cluster's own data. So whoever can write there
- * can hold changes up, but not order any.
+ * 1. Check that this node leads shard 1, and read the stored state with its revision.
+ * 2. Reject with NOT_LEADER if the state carries a later term.
+ * 3. Apply the change and set this manager's term. If the result differs, write it with a
+ * compare-and-swap on the revision, and restart from step 1 if that fails. The swap is the commit point.
+ * 4. Save the state in the local copy.
  *
- * All methods reject with NOT_LEADER, METADATA_UNAVAILABLE, and METADATA_MISMATCH where the store does not have what
- * this cluster put there.
+ * A crash before the swap changes nothing. After a crash between steps 3 and 4, the copies on the nodes
+ * lag until the next manager reads the store.
+ *
+ * Invariants:
+ * 1. The stored term never decreases. After a new manager's first access, its predecessor cannot write.
+ * 2. Every write has a higher version than the state it is based on, which is at least as new as the
+ * local copy.
+ * 3. In an external store, the state carries a MAC whose secret stays in the cluster's own data. An
+ * attacker with write access to the store can block changes, but cannot forge them.
+ *
+ * All methods reject with NOT_LEADER, METADATA_UNAVAILABLE, or METADATA_MISMATCH if the store no longer
+ * holds the state that this cluster wrote.
  */
 export class StateKeeper {
   readonly #options: StateKeeperOptions;
@@ -49,12 +64,15 @@ export class StateKeeper {
     return this.change((state) => state);
   }
 
-  /** `change` may run several times, and may throw to refuse. Resolves with the new state. */
+  /**
+   * Applies `change` atomically and resolves with the new state. `change` may run several times, and may
+   * throw to abort.
+   */
   change(change: Change): Promise<ClusterState> {
     return this.#serial.run(() => this.#swap(change, false));
   }
 
-  /** Fills a store that was emptied, damaged or set back with this node's copy. */
+  /** Writes the local copy to a store that was emptied, damaged or rolled back. */
   restore(): Promise<ClusterState> {
     return this.#serial.run(() => this.#swap((state) => state, true));
   }
@@ -71,6 +89,10 @@ export class StateKeeper {
       if (metadata.mac !== undefined) this.#secret ??= await this.#ownRandom('secret', 32);
       const entry = await metadata.store.get(this.#key);
       const before = this.#checked(entry, known, mayRestore);
+      assert(
+        before.version >= known.version,
+        'invariant 2: a change is based on the newest known state',
+      );
       if (before.manager.term > manager.term)
         throw themisError('NOT_LEADER', {
           message: `node ${before.manager.node} has taken over as the manager`,
@@ -92,7 +114,10 @@ export class StateKeeper {
     return JSON.stringify({ ...state, mac });
   }
 
-  /** The state to go on from: the stored one, unless the store is new to this cluster. */
+  /**
+   * Returns the state on which to base a change: the stored one, or the local copy if the store is new
+   * to this cluster.
+   */
   #checked(
     entry: MetadataEntry | undefined,
     known: ClusterState,
@@ -113,22 +138,25 @@ export class StateKeeper {
       : stored === undefined
         ? 'is gone'
         : isCurrent
-          ? 'was changed by somebody who is not the manager'
+          ? 'was not written by the manager'
           : `has version ${stored.version}, and the nodes know version ${known.version}`;
     throw themisError('METADATA_MISMATCH', {
-      message: `${this.#key} in ${store.description} ${what}; if that is the right server, themisdb restore-metadata writes the copy of the nodes there`,
+      message: `${this.#key} in ${store.description} ${what}; if that is the right server, run themisdb restore-metadata to restore the key from the nodes' copy`,
     });
   }
 
-  /** What the nodes know already needs no proof: earlier versions wrote none. */
+  /**
+   * Verifies the MAC. A state equal to the local copy needs none, because earlier versions did not write
+   * one.
+   */
   #isAuthentic(text: string, stored: ClusterState, known: ClusterState): boolean {
     const { mac } = this.#options.metadata;
     if (mac === undefined || text === JSON.stringify(known)) return true;
-    // Comparing codes of both texts keeps the time from telling how much of a guess was right.
+    // Comparing the MACs of both texts, rather than the texts, prevents a timing attack.
     return mac(this.#secret!, text) === mac(this.#secret!, this.#textOf(stored));
   }
 
-  /** A random value that the first manager chooses for all. */
+  /** Returns a cluster-wide random value, which the first manager generates. */
   async #ownRandom(key: string, bytes: number): Promise<string> {
     const { env, metadata } = this.#options;
     await metadata.embedded.put(key, toHex(env.random.bytes(bytes)), undefined);

@@ -1,20 +1,26 @@
 import { isThemisError, readTextFile, replaceTextFile, type Disk } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
-import type { ClusterState } from '../manager/cluster-state.ts';
-import type { ManagerSettings } from '../manager/context.ts';
-import { memberRefused } from '../manager/growth.ts';
-import type { Ordered } from '../shards/shard-guard.ts';
+import type { ClusterState } from '../state/cluster-state.ts';
+import type { ManagerSettings } from '../state/settings.ts';
+import { memberRefused } from '../state/errors.ts';
+import type { SignedOperation } from './shard-guard.ts';
 
-export interface AdmissionsParts {
+export interface AdmissionsDeps {
   readonly settings: Pick<ManagerSettings, 'shards' | 'autoReshard'>;
-  /** Absent for data in memory. */
+  /** Absent for an in-memory database. */
   readonly disk: Disk | undefined;
-  /** The members according to the manager's log; undefined while this node is not among them. */
+  /**
+   * Returns the members according to the log of shard 1, or undefined while this node is not one of
+   * them.
+   */
   readonly members: () => readonly number[] | undefined;
-  /** Verifies a signed order by this node's authorities and revocations. Throws if it does not count. */
-  readonly read: (proof: string) => Ordered;
-  readonly onVerified: (order: Ordered) => void;
+  /**
+   * Verifies a signed request against this node's certificate authorities and revocations. Throws if it
+   * is invalid.
+   */
+  readonly read: (proof: string) => SignedOperation;
+  readonly onVerified: (operation: SignedOperation) => void;
 }
 
 interface Admitted {
@@ -22,32 +28,36 @@ interface Admitted {
   version: number;
   nodes: number[];
   shards: number;
-  /** The ids of the orders that were used up. */
+  /** The ids of the signed requests that have been used, to prevent replay. */
   orders: string[];
 }
 
 const file = 'admitted.json';
 
 /**
- * The nodes and shards that this node accepts as part of a secured cluster: those that it found when it became a
- * member, and those for which it has verified an order since. The record is in the node's own folder, where no manager
- * writes. So an order counts once, and what it added stays when its operator is revoked.
+ * The nodes and shards that this node accepts as part of a secured cluster: those that existed when it
+ * joined, and those for which it has since verified a signed request. The record is stored in the node's
+ * own folder, which the manager cannot write. Each signed request is therefore accepted only once, and
+ * its effect outlives the revocation of its operator.
  */
 export class Admissions {
-  /** Why this node does not open the newest shards of the state. */
+  /** The reason why this node refuses to open the newest shards in the cluster state. */
   refusal: string | undefined;
-  readonly #parts: AdmissionsParts;
+  readonly #deps: AdmissionsDeps;
   #admitted: Admitted | undefined;
-  /** The last order that was seen for each node, and what was wrong with it. */
+  /** The last signed request seen for each node, and the reason if it was rejected. */
   #seen = new Map<number, { readonly proof: string; readonly fault: string | undefined }>();
 
-  constructor(parts: AdmissionsParts) {
-    this.#parts = parts;
+  constructor(deps: AdmissionsDeps) {
+    this.#deps = deps;
   }
 
-  /** Verifies what is new in a state, and resolves with the number of shards to have open. Calls must not overlap. */
+  /**
+   * Verifies the new nodes and shards in `state`, and resolves with the number of shards to open. Calls
+   * must not overlap.
+   */
   async review(state: ClusterState, shardsOpen: number): Promise<number> {
-    const { disk, members } = this.#parts;
+    const { disk, members } = this.#deps;
     const before = (this.#admitted ??= await this.#load());
     const found = members();
     if (before === undefined && found === undefined) return state.shards;
@@ -80,59 +90,60 @@ export class Admissions {
     return Math.min(next.shards, state.shards);
   }
 
-  /** MEMBER_CHANGE_REFUSED unless the node was admitted at the last review. */
+  /** @throws MEMBER_CHANGE_REFUSED unless the node was admitted as of the last review. */
   mustInclude(id: number): void {
     if (this.#admitted?.nodes.includes(id) !== true)
       throw notAdmitted(id, this.#seen.get(id)?.fault);
   }
 
   #admitNode(admitted: Admitted, id: number, proof: string): void {
-    const order = this.#parts.read(proof);
-    if (order.type !== 'members' || order.comes !== id) throw otherOrder();
-    this.#useUp(admitted, order);
+    const operation = this.#deps.read(proof);
+    if (operation.type !== 'members' || operation.comes !== id) throw wrongOperation();
+    this.#useUp(admitted, operation);
     if (!admitted.nodes.includes(id)) admitted.nodes.push(id);
   }
 
   #admitShards(
     admitted: Admitted,
-    { shards, founders = [], shardOrders = {} }: ClusterState,
+    { shards, initialVoters = [], shardOrders = {} }: ClusterState,
   ): void {
-    const { settings } = this.#parts;
+    const { settings } = this.#deps;
     if (shards <= admitted.shards) return;
-    const stranger = founders.find((id) => !admitted.nodes.includes(id));
-    if (stranger !== undefined) throw notAdmitted(stranger);
+    const unknownNode = initialVoters.find((id) => !admitted.nodes.includes(id));
+    if (unknownNode !== undefined) throw notAdmitted(unknownNode);
     const configured = settings.autoReshard ? shards : Math.min(shards, settings.shards);
     admitted.shards = Math.max(admitted.shards, configured);
     while (admitted.shards < shards) {
-      // Shards are numbered without gaps, so an order that names the last one stands for all.
+      // Shards are numbered without gaps, so a request for the last shard covers all earlier ones.
       if (faultOf(() => this.#admitShard(admitted, shards, shardOrders[shards])) === undefined)
         return;
       const shard = admitted.shards + 1;
       const fault = faultOf(() => this.#admitShard(admitted, shard, shardOrders[shard]));
       if (fault !== undefined)
         throw memberRefused(
-          `no operator has ordered ${shardName(shard)} (${fault}): run themisdb add-shard --shard-id ${shardName(shards)}`,
+          `no operator has authorized ${shardName(shard)} (${fault}): run themisdb add-shard --shard-id ${shardName(shards)}`,
         );
     }
   }
 
   #admitShard(admitted: Admitted, shard: number, proof: string | undefined): void {
     if (proof === undefined) throw memberRefused('there is no signature');
-    const order = this.#parts.read(proof);
-    const adds = order.type === 'add-shard' || order.type === 'split';
-    if (!adds || (order.to ?? admitted.shards + 1) !== shard) throw otherOrder();
-    this.#useUp(admitted, order);
+    const operation = this.#deps.read(proof);
+    const adds = operation.type === 'add-shard' || operation.type === 'split';
+    if (!adds || (operation.to ?? admitted.shards + 1) !== shard) throw wrongOperation();
+    this.#useUp(admitted, operation);
     admitted.shards = shard;
   }
 
-  #useUp({ orders }: Admitted, order: Ordered): void {
-    if (orders.includes(order.id)) throw memberRefused(`the order ${order.id} was used before`);
-    orders.push(order.id);
-    this.#parts.onVerified(order);
+  #useUp({ orders }: Admitted, operation: SignedOperation): void {
+    if (orders.includes(operation.id))
+      throw memberRefused(`the signed request ${operation.id} was already used`);
+    orders.push(operation.id);
+    this.#deps.onVerified(operation);
   }
 
   async #load(): Promise<Admitted | undefined> {
-    const { disk } = this.#parts;
+    const { disk } = this.#deps;
     const text = disk && (await readTextFile(disk, file));
     if (text === undefined) return undefined;
     try {
@@ -156,12 +167,12 @@ function faultOf(check: () => void): string | undefined {
   }
 }
 
-function otherOrder(): Error {
-  return memberRefused('the order was signed for something else');
+function wrongOperation(): Error {
+  return memberRefused('the request was signed for a different operation');
 }
 
 function notAdmitted(id: number, fault = 'there is no signature'): Error {
   return memberRefused(
-    `no operator has ordered node ${id} to join (${fault}): run themisdb node add ${id}, or node remove ${id}`,
+    `no operator has authorized node ${id} to join (${fault}): run themisdb node add ${id}, or node remove ${id}`,
   );
 }

@@ -4,37 +4,40 @@ import { themisError } from '@themisdb/protocol';
 import type { MemberChange, MemberStatus, Replica } from '@themisdb/replication';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
-import type { ShardGuard } from '../shards/shard-guard.ts';
+import type { ShardGuard } from './shard-guard.ts';
 
-export interface ChangeMembersParts {
+export interface ChangeMembersDeps {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly nodes: ClusterNodes;
   readonly shards: ReadonlyMap<number, Leadership>;
-  /** Absent without certificates. */
+  /** Absent in a cluster without certificates. */
   readonly guard?: ShardGuard | undefined;
 }
 
-/** What a node asks the leader of a shard, as JSON. */
+/** The JSON request that the manager sends to the leader of a shard. */
 interface ShardMemberChange {
   readonly shard: number;
   readonly change: MemberChange;
 }
 
 const timeoutMsDefault = 120_000;
-/** Pause before a leader is asked again; a change of leader ends it early. */
+/** The delay before a retry. A leader change ends it early. */
 const retryMs = 100;
 
-interface Asked {
+interface ChangeRequest {
   readonly shard: number;
   readonly change: MemberChange;
   readonly endMs: number;
   readonly signal: AbortSignal;
 }
 
-/** Changes the members of one shard at its leader, wherever that is. REQUEST_TIMEOUT, MEMBER_CHANGE_REFUSED. */
+/**
+ * Changes the membership of a shard through its leader, local or remote. @throws REQUEST_TIMEOUT,
+ * MEMBER_CHANGE_REFUSED
+ */
 export async function changeAtLeader(
-  { clock, nodes, shards, guard }: ChangeMembersParts,
-  { shard, change, endMs, signal }: Asked,
+  { clock, nodes, shards, guard }: ChangeMembersDeps,
+  { shard, change, endMs, signal }: ChangeRequest,
 ): Promise<void> {
   const leadership = shards.get(shard)!;
   for (;;) {
@@ -47,16 +50,19 @@ export async function changeAtLeader(
       else await nodes.changeMembers(leader, encode({ shard, change }), timeoutMs);
       return;
     } catch (error) {
-      // Asking again is safe: what is in force already is not done twice.
+      // Retrying is safe, because a change that is already in effect is skipped.
       if (!hasCode(error, 'NOT_LEADER', 'CONNECTION_FAILED')) throw error;
     }
     await leadership.awaitChange(retryMs, signal);
   }
 }
 
-/** Answers a node that changes members: for one shard, which this node should lead. NOT_LEADER. */
+/**
+ * Handles the manager's request to change the membership of a shard that this node leads. @throws
+ * NOT_LEADER, MEMBER_CHANGE_REFUSED
+ */
 export async function takeMemberChange(
-  { shards, guard }: Pick<ChangeMembersParts, 'shards' | 'guard'>,
+  { shards, guard }: Pick<ChangeMembersDeps, 'shards' | 'guard'>,
   body: Uint8Array,
   context: CallContext,
 ): Promise<Uint8Array> {
@@ -79,7 +85,7 @@ export async function takeMemberChange(
   return emptyBytes;
 }
 
-/** Does nothing when the change is in force already. */
+/** Does nothing if the change is already in effect. */
 async function changeMembersOf(
   replica: Replica,
   change: MemberChange,
@@ -113,6 +119,6 @@ function encode(change: ShardMemberChange): Uint8Array {
 
 function notInTime(shard: number): Error {
   return themisError('REQUEST_TIMEOUT', {
-    message: `the members of shard ${shard} could not be changed in time; the same request again goes on there`,
+    message: `the members of shard ${shard} could not be changed in time; repeat the request to resume the change`,
   });
 }

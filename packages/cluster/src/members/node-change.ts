@@ -1,6 +1,6 @@
 import type { MemberChange } from '@themisdb/replication';
 
-/** The node that a change of members adds, and the one that it removes. */
+/** The node that a membership change adds, and the node that it removes. */
 export interface NodeChange {
   readonly comes: number | undefined;
   readonly goes: number | undefined;

@@ -6,14 +6,14 @@ import {
   type CallOptions,
   type ChannelHandlers,
   type ChannelServer,
-  type DuplexAnswer,
+  type DuplexResponse,
   type Peer,
 } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
-import { tryClusterState, type ClusterState } from '../manager/cluster-state.ts';
-import type { StateCopy } from '../manager/state-copy.ts';
-import type { Locality } from '../placement/locality.ts';
-import type { NodeLimits } from '../placement/node-limits.ts';
+import { tryClusterState, type ClusterState } from '../state/cluster-state.ts';
+import type { StateCopy } from '../state/state-copy.ts';
+import type { NodeAddress } from '../state/node-address.ts';
+import type { NodeLimits } from '../state/node-limits.ts';
 import { ChannelTransport } from './raft-transport.ts';
 import {
   shardCall,
@@ -23,30 +23,21 @@ import {
   type ShardService,
 } from './shard-calls.ts';
 
-/** The addresses of a node, and where it stands. */
-export interface NodeAddress extends Locality {
-  readonly id: number;
-  /** `host:port`, used by other nodes. */
-  readonly address: string;
-  /** The URL that clients use. */
-  readonly url: string;
-}
-
 export interface ClusterNodesOptions {
   readonly env: Env;
   readonly network: Network;
   readonly clusterId: string;
   readonly nodeId: number;
-  /** A router passes requests on as its clients sent them. Default `node`. */
+  /** A router forwards requests unchanged from its clients. Default `node`. */
   readonly role?: 'node' | 'router' | undefined;
   /** `host:port` on which this node listens for other nodes; undefined for a single node. */
   readonly listen: string | undefined;
   /** All nodes; the list may include this one. */
   readonly nodes: readonly NodeAddress[];
-  /** What the certificate of a node says, if it has shown one. */
+  /** Returns the limits in a node's certificate, if the node has presented one. */
   readonly limitsOf?: ((id: number) => NodeLimits | undefined) | undefined;
   /** Called when a handler throws anything but a ThemisError. */
-  readonly onDefect: (error: unknown) => void;
+  readonly onBug: (error: unknown) => void;
 }
 
 type UsedLogins = readonly (readonly [id: string, usedMs: number])[];
@@ -58,18 +49,18 @@ export interface NodeService {
     head: Uint8Array,
     chunks: AsyncIterable<Uint8Array>,
     context: CallContext,
-  ): Promise<DuplexAnswer>;
+  ): Promise<DuplexResponse>;
   /** The status of this node, as a JSON value. */
   status(): unknown;
   /** Changes the members of one shard that this node leads; see `members/change-members.ts`. */
   changeMembers(body: Uint8Array, context: CallContext): Promise<Uint8Array>;
-  /** What a router has to know, as a JSON value. */
+  /** The routing information for routers, as a JSON value. */
   routes?(): Promise<unknown>;
-  /** The logins that this node has served lately. */
+  /** The logins that were recently used on this node. */
   logins?(): UsedLogins;
-  /** This node's copy of the state of a cluster with shards. */
+  /** This node's copy of the cluster state, in a sharded cluster. */
   readonly copy?: StateCopy | undefined;
-  /** Answers `callShard` and `streamShard`; without it they are refused with NOT_IMPLEMENTED. */
+  /** Handles `callShard` and `streamShard`. If absent, both are rejected with NOT_IMPLEMENTED. */
   readonly shard?: ShardService | undefined;
 }
 
@@ -95,24 +86,26 @@ export class ClusterNodes {
   #server: ChannelServer | undefined;
 
   private constructor(options: ClusterNodesOptions) {
-    const { env, network, nodeId, nodes, onDefect } = options;
+    const { env, network, nodeId, nodes, onBug } = options;
     this.#options = options;
     this.nodeId = nodeId;
     this.transport = new ChannelTransport({ log: env.log, peerOf: (id) => this.#byId.get(id) });
-    this.#peers = new Peers({ ...this.#channelOptions(), network, onDefect });
+    this.#peers = new Peers({ ...this.#channelOptions(), network, onBug: onBug });
     this.setNodes(nodes);
   }
 
-  /** Listens for other nodes and begins to connect to them. CONFIG_INVALID when the port is taken. */
+  /**
+   * Listens for other nodes and starts connecting to them. @throws CONFIG_INVALID if the port is in use.
+   */
   static async open(options: ClusterNodesOptions): Promise<ClusterNodes> {
     const nodes = new ClusterNodes(options);
-    const { network, listen, onDefect } = options;
+    const { network, listen, onBug } = options;
     if (listen === undefined) return nodes;
     try {
       nodes.#server = await serveChannels(listen, {
         ...nodes.#channelOptions(),
         network,
-        onDefect,
+        onBug: onBug,
       });
     } catch (error) {
       await nodes.close();
@@ -130,13 +123,16 @@ export class ClusterNodes {
     this.#reconnect();
   }
 
-  /** Replaces the nodes that the manager has made known. What the configuration says of a node has priority. */
+  /**
+   * Replaces the nodes registered by the manager. The configuration takes precedence for nodes that it
+   * lists.
+   */
   setRegistered(nodes: readonly NodeAddress[]): void {
     this.#registered = nodes;
     this.#reconnect();
   }
 
-  /** Knows one more node for as long as `work` runs. */
+  /** Connects to an additional node for the duration of `work`. */
   async tryOut(node: NodeAddress, work: () => Promise<void>): Promise<void> {
     const other = [...this.#addresses.values()].find(({ address }) => address === node.address);
     if (other !== undefined && other.id !== node.id)
@@ -194,8 +190,9 @@ export class ClusterNodes {
   }
 
   /**
-   * Asks another node to do something with its replica of a shard. Rejects with what its service rejects with,
-   * and with CONNECTION_FAILED, whose `details.sent` is false if the node certainly never got the call.
+   * Calls another node's replica of a shard.
+   * @throws The remote service's error, or CONNECTION_FAILED, whose `details.sent` is false if the call
+   * certainly did not reach the node.
    */
   async callShard(
     node: number,
@@ -206,7 +203,7 @@ export class ClusterNodes {
     return this.#mustPeer(node).call(shardCall, toShard(shard, body), options);
   }
 
-  /** The same, answered by chunks. Leaving the loop early cancels the work of the other node. */
+  /** Like `callShard`, with a streamed response. Leaving the loop early cancels the remote work. */
   async *streamShard(
     node: number,
     shard: number,
@@ -216,12 +213,12 @@ export class ClusterNodes {
     yield* this.#mustPeer(node).stream(shardStream, toShard(shard, body), options);
   }
 
-  /** Has the members of a shard changed that another node leads. */
+  /** Asks another node to change the membership of a shard that it leads. */
   async changeMembers(node: number, body: Uint8Array, deadlineMs: number): Promise<void> {
     await this.#mustPeer(node).call('members', body, { deadlineMs });
   }
 
-  /** Offers a state of the cluster to another node, and resolves with the one that it has afterwards. */
+  /** Sends a cluster state to another node, and resolves with the state that the node holds afterwards. */
   async exchangeState(
     node: number,
     state: ClusterState | undefined,
@@ -316,7 +313,7 @@ export class ClusterNodes {
     const { shard } = this.#mustServe();
     if (shard !== undefined) return shard;
     throw themisError('NOT_IMPLEMENTED', {
-      message: `node ${this.nodeId} does nothing for others with single shards`,
+      message: `node ${this.nodeId} does not serve shard calls`,
     });
   }
 

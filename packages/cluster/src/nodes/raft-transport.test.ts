@@ -8,5 +8,5 @@ test('a request for a snapshot travels whole, or is refused', () => {
     const request = { shard: 2 ** 31 - 1, ...part };
     expect(decodeRequest(encodeRequest(request))).toEqual(request);
   }
-  expect(() => decodeRequest(new Uint8Array([0, 0, 0, 1, 5, 1]))).toThrow(/cut short/);
+  expect(() => decodeRequest(new Uint8Array([0, 0, 0, 1, 5, 1]))).toThrow(/truncated/);
 });

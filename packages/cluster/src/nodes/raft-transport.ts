@@ -9,7 +9,7 @@ import {
   type SnapshotRequest,
 } from '@themisdb/replication';
 
-/** The most bytes of a batch that go into one frame; longer batches are split. */
+/** The maximum size of one frame. Larger batches are split. */
 const pieceBytesMax: number = 8 * 1024 * 1024;
 
 export interface TransportOptions {
@@ -17,7 +17,7 @@ export interface TransportOptions {
   readonly peerOf: (id: number) => Peer | undefined;
 }
 
-/** Raft between the nodes of a cluster: messages one way, snapshots as streams. */
+/** Carries Raft traffic between nodes: one-way messages, and snapshots as streams. */
 export class ChannelTransport implements RaftTransport {
   readonly #options: TransportOptions;
   receive: RaftTransport['receive'] = () => {};
@@ -120,7 +120,7 @@ export function decodeRequest(body: Uint8Array): SnapshotRequest {
   const start = shardBytes + 1;
   const end = start + (body[shardBytes] ?? 0);
   if (body.length <= end) {
-    throw themisError('PROTOCOL_ERROR', { message: 'the snapshot request is cut short' });
+    throw themisError('PROTOCOL_ERROR', { message: 'the snapshot request is truncated' });
   }
   const shard = viewOf(body).getUint32(0);
   const id = end === start ? undefined : utf8Decode(body.subarray(start, end));

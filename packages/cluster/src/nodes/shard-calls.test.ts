@@ -23,7 +23,7 @@ async function withPair(
           nodeId: id,
           listen: address,
           nodes: addresses,
-          onDefect: (error) => expect.unreachable(String(error)),
+          onBug: (error) => expect.unreachable(String(error)),
         }),
       ),
     );
@@ -49,8 +49,8 @@ const echo: ShardService = {
 
 test('a call reaches the shard it names, with its body, deadline and sender', () =>
   withPair(echo, async (first) => {
-    const answer = await first.callShard(2, 2 ** 31, hello, { deadlineMs: 1000 });
-    expect(utf8Decode(answer)).toBe('hello 2147483648 from 1, timed: true');
+    const response = await first.callShard(2, 2 ** 31, hello, { deadlineMs: 1000 });
+    expect(utf8Decode(response)).toBe('hello 2147483648 from 1, timed: true');
     expect(utf8Decode(await first.callShard(2, 7, new Uint8Array(0)))).toMatch(/^ 7 from 1/);
   }));
 
@@ -65,7 +65,7 @@ test('a stream gives all chunks, or its error', () =>
     await expect(read(9)).rejects.toMatchObject({ code: 'NOT_LEADER', details: { leader: 1 } });
   }));
 
-test('who cannot answer says so', () =>
+test('a node that cannot serve a call rejects it', () =>
   withPair(undefined, async (first, second) => {
     await expect(first.callShard(2, 1, hello)).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' });
     second.service = undefined;

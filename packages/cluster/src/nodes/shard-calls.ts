@@ -2,8 +2,8 @@ import type { CallContext, ChannelHandlers } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
 
 /**
- * What a node does for other nodes with its replicas. Bodies are for the caller and this service to agree on.
- * Either may reject with NOT_LEADER, which certainly had no effect.
+ * The server side of shard RPC. The format of the bodies is up to the caller and the service. Both
+ * methods may reject with NOT_LEADER, in which case the call had no effect.
  */
 export interface ShardService {
   call(shard: number, body: Uint8Array, context: CallContext): Promise<Uint8Array>;
@@ -12,7 +12,10 @@ export interface ShardService {
   peerDown?(node: number): void;
 }
 
-/** How one node asks the replicas of another. CONNECTION_FAILED, REQUEST_TIMEOUT, and what the other one answers. */
+/**
+ * The client side of shard RPC. Calls reject with CONNECTION_FAILED, REQUEST_TIMEOUT, or the remote
+ * node's error.
+ */
 export interface ShardCalls {
   callShard(
     node: number,
@@ -55,7 +58,7 @@ export function shardHandlers(
 
 function shardOf(body: Uint8Array): number {
   if (body.length < shardBytes) {
-    throw themisError('PROTOCOL_ERROR', { message: 'a call to a shard does not name it' });
+    throw themisError('PROTOCOL_ERROR', { message: 'a shard call has no shard number' });
   }
   return new DataView(body.buffer, body.byteOffset).getUint32(0);
 }

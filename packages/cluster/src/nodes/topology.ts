@@ -2,7 +2,7 @@ import { emptyBytes, isThemisError, utf8Decode } from '@themisdb/base';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { formatTimestamp, tryTimestamp, type Store } from '@themisdb/storage';
-import type { Locality } from '../placement/locality.ts';
+import type { Locality } from '../state/locality.ts';
 import type { ClusterNodes } from './cluster-nodes.ts';
 
 /** Whether a node serves requests, or why it does not. */
@@ -10,27 +10,30 @@ export type Readiness = 'ok' | 'stopping' | 'no-leader' | 'catching-up';
 
 export const roles = ['router', 'shard', 'manager'] as const;
 
-/** What a node is there for. */
+/** A role that a node can be configured to have. */
 export type Role = (typeof roles)[number];
 
-/** What the manager wants to know of a node in a cluster with shards. */
+/** The part of a node's status that only the manager of a sharded cluster needs. */
 export interface NodeReport {
-  /** Why the node does not open a shard that the manager has announced. */
+  /** The reason why the node refuses to open a shard that the manager has announced. */
   readonly refusal?: string | undefined;
   readonly roles: readonly Role[];
-  /** Identifies its copy of the state of the cluster; empty as long as it has none. */
+  /** Identifies the node's copy of the cluster state; empty if it has none yet. */
   readonly state: { readonly uuid?: string | undefined; readonly version?: number | undefined };
-  /** Whether its disk has less room than it is to keep free. */
+  /** Whether the node's free disk space is below its reserve. */
   readonly is_full: boolean;
-  /** The latency of its users' requests in the last seconds, at the 99th percentile. */
+  /** The 99th percentile latency of user requests over the last few seconds. */
   readonly p99_ms: number;
-  /** For how long its oldest transaction that reads ranges has been repeated after a conflict. */
+  /** How long the node's oldest range-reading transaction has been retrying after a conflict. */
   readonly repeated_scan_ms?: number | undefined;
-  /** The requests that it has served as the leader of each shard since it started, from shard 1. */
+  /**
+   * The number of requests that the node has served as leader since it started, per shard, starting with
+   * shard 1.
+   */
   readonly shard_requests: readonly number[];
 }
 
-/** How a replica stands. */
+/** The Raft status of a replica. */
 export interface ReplicaBody {
   readonly role: string;
   readonly term: number;
@@ -43,16 +46,16 @@ export interface ReplicaBody {
 
 export interface ShardBody extends ReplicaBody {
   readonly shard_id: string;
-  /** The replicas of the shard, as this one knows them. */
+  /** The members of the shard, according to this replica. */
   readonly members: readonly ShardMemberBody[];
-  /** Above the ids of all replicas the shard has ever had. */
+  /** Greater than the id of every replica that the shard has ever had. */
   readonly next_replica: number;
-  /** Committed entries that the node has not applied yet, where all nodes were asked. */
+  /** The number of committed entries that the node has not applied. Only set by `allNodes`. */
   readonly lag_entries?: number;
 }
 
 export interface ShardMemberBody {
-  /** Number of the node. */
+  /** The node id. */
   readonly id: number;
   readonly replica: number;
   readonly is_voter: boolean;
@@ -97,7 +100,7 @@ export interface NodeBody extends Partial<NodeStatus>, Locality {
   readonly lag_ms?: number;
 }
 
-export interface NodeStatusParts {
+export interface NodeStatusSources {
   readonly replicas: ReadonlyMap<number, Replica>;
   readonly readiness: Readiness;
   readonly store: Pick<Store, 'lastCommit'>;
@@ -111,7 +114,7 @@ export function nodeStatus({
   store,
   version,
   audit,
-}: NodeStatusParts): NodeStatus {
+}: NodeStatusSources): NodeStatus {
   const statuses = [...replicas.values()].map((replica) => replica.status());
   const status = statuses.find(({ shard }) => shard === 1)!;
   const failure = statuses.find((each) => each.failure !== undefined)?.failure;
@@ -135,7 +138,7 @@ export function nodeStatus({
   };
 }
 
-/** How the replica of a shard stands. */
+/** Converts the status of a replica to its JSON form. */
 export function shardBody(status: ReplicaStatus): ShardBody {
   return {
     shard_id: shardName(status.shard),
@@ -159,37 +162,37 @@ function replicaBody(status: ReplicaStatus): ReplicaBody {
   };
 }
 
-/** A node that does not answer within this time is reported as unreachable. */
-const patienceMs = 300;
+/** A node that does not respond within this time is reported as unreachable. */
+const timeoutMs = 300;
 
 /** The status of this node and, as reported by each of them, of all other nodes. */
 export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<readonly NodeBody[]> {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     nodes.ids.map(async (id) => (id === own.id ? own : statusOfNode(nodes, id))),
   );
-  const known = answers.filter((answer) => answer !== undefined);
+  const known = responses.filter((response) => response !== undefined);
   const commits = new Map<string, number>();
   for (const { shards = [] } of known as readonly Partial<NodeStatus>[])
     for (const { shard_id, commit_index } of shards)
       commits.set(shard_id, Math.max(commit_index, commits.get(shard_id) ?? 0));
-  const commit = Math.max(...known.map((answer) => answer.commit_index));
+  const commit = Math.max(...known.map((response) => response.commit_index));
   const newestMs = Math.max(...known.map(({ token }) => millisOf(token)));
   return nodes.ids.map((id, i) => {
     const url = nodes.urlOf(id);
-    const place = { ...nodes.addressOf(id), id, ...(url === undefined ? {} : { url }) };
-    const answer = answers[i];
-    if (answer === undefined) return { ...place, is_reachable: false };
-    const lag_entries = Math.max(0, commit - answer.applied_index);
-    const lag_ms = lag_entries === 0 ? 0 : newestMs - millisOf(answer.token);
-    // A node of an older version has no such list.
-    const shards = (answer as Partial<NodeStatus>).shards?.map((shard) => {
+    const address = { ...nodes.addressOf(id), id, ...(url === undefined ? {} : { url }) };
+    const response = responses[i];
+    if (response === undefined) return { ...address, is_reachable: false };
+    const lag_entries = Math.max(0, commit - response.applied_index);
+    const lag_ms = lag_entries === 0 ? 0 : newestMs - millisOf(response.token);
+    // Nodes running an older version do not report their shards.
+    const shards = (response as Partial<NodeStatus>).shards?.map((shard) => {
       const newest = commits.get(shard.shard_id)!;
       return { ...shard, lag_entries: Math.max(0, newest - shard.applied_index) };
     });
     return {
-      ...place,
+      ...address,
       is_reachable: true,
-      ...answer,
+      ...response,
       ...(shards && { shards }),
       lag_entries,
       lag_ms,
@@ -197,18 +200,18 @@ export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<re
   });
 }
 
-/** What a node tells of itself; undefined when it does not answer in time. */
+/** Fetches the status of a node. Returns undefined if the node does not respond in time. */
 export async function statusOfNode(
   nodes: ClusterNodes,
   id: number,
-  deadlineMs: number = patienceMs,
+  deadlineMs: number = timeoutMs,
 ): Promise<NodeStatus | undefined> {
   if (id === nodes.nodeId) return nodes.service?.status() as NodeStatus | undefined;
   const peer = nodes.peerOf(id);
   if (peer === undefined) return undefined;
   try {
     const body = await peer.call('status', emptyBytes, {
-      deadlineMs: peer.state === 'up' ? deadlineMs : patienceMs,
+      deadlineMs: peer.state === 'up' ? deadlineMs : timeoutMs,
     });
     return (JSON.parse(utf8Decode(body)) as NodeStatus | null) ?? undefined;
   } catch (error) {

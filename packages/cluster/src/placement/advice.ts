@@ -10,21 +10,22 @@ export interface Suggestion {
 
 export interface Load {
   readonly map: ShardMap;
-  /** Requests a second, by shard. */
+  /** Requests per second, by shard. */
   readonly rates: ReadonlyMap<number, number>;
   /** The number of nodes that hold shards. */
   readonly nodes: number;
-  /** No shard below this rate is hot. */
+  /** The minimum request rate at which a shard counts as hot. */
   readonly hotRate: number;
 }
 
-/** A shard with fewer tokens is hot because of single keys, which no split can take apart. */
+/** A smaller shard is hot because of individual keys, which a split cannot separate. */
 const splitTokensMin = tokensEnd / 256n;
 
 /**
- * Suggests the split of a shard that gets twice the requests of the average other one, or of the busiest while some
- * node has no shard to lead; and the merge of two that together get less than a quarter of the average. The gap between
- * the two rules keeps one from undoing the other. A quiet cluster gets no advice: its rates say nothing.
+ * Suggests splits and merges from the load. The busiest shard is split if it gets twice the average rate
+ * of the others, or if there are fewer shards than nodes. Two shards are merged if together they get
+ * less than a quarter of the average. The gap between the thresholds prevents oscillation. An idle
+ * cluster gets no suggestions, because its rates are not meaningful.
  */
 export function suggestionsFor({ map, rates, nodes, hotRate }: Load): readonly Suggestion[] {
   const shards = map.shards

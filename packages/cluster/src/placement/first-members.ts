@@ -1,6 +1,7 @@
 /**
- * The nodes that hold a shard of a new cluster. Every node computes the same from the same list. Neighbours in the
- * list share shards, so that all nodes hold about as many. Shard 1 has the catalogue, which all of them need.
+ * Returns the nodes that hold a shard in a new cluster. The result is deterministic, so all nodes agree
+ * on it. Shards are assigned round-robin to consecutive nodes. Shard 1 is on every node, because it
+ * holds the catalog.
  */
 export function firstMembers(
   nodes: readonly number[],

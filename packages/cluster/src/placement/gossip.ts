@@ -60,7 +60,7 @@ export class Gossip {
 
   async #learn(leadership: Leadership, told: readonly ShardBody[]): Promise<void> {
     const led = told.filter(({ leader }) => leader !== null).sort((a, b) => b.term - a.term);
-    leadership.hear(led[0]?.leader ?? undefined);
+    leadership.setLeaderHint(led[0]?.leader ?? undefined);
     const { replica } = leadership;
     const { nodeId, replicaId } = replica.status();
     // Ids are given once. A group that has given this one, and lacks it, has removed it for good.

@@ -66,7 +66,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test('a node that does not answer is given nothing, and keeps what it has', () => {
+test('an unreachable node receives no replicas, and keeps those it has', () => {
   const nodes = [1, 2, 3, 4].map((id) => ({ id, isReachable: id !== 4, isLeaving: false }));
   const shards = [1, 2, 3].map((shard) => {
     return { shard, voters: [1, 2, 3], learners: shard === 1 ? [4] : [] };

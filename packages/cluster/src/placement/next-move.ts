@@ -1,24 +1,24 @@
 import type { MemberChange } from '@themisdb/replication';
 import type { TokenRange } from '@themisdb/sharding';
-import { closeness, domainsOf, type Locality } from './locality.ts';
-import { mayHold, type NodeLimits } from './node-limits.ts';
+import { closeness, domainsOf, type Locality } from '../state/locality.ts';
+import { mayHold, type NodeLimits } from '../state/node-limits.ts';
 
 /** Which nodes hold which shards. */
 export interface Placement {
   readonly nodes: readonly PlacedNode[];
   readonly shards: readonly PlacedShard[];
-  /** Voters that each shard should have. */
+  /** The desired number of voters per shard. */
   readonly replicas: number;
 }
 
 export interface PlacedNode extends Locality {
   readonly id: number;
   readonly isReachable: boolean;
-  /** It is to hold nothing. */
+  /** Whether the node is being drained. */
   readonly isLeaving: boolean;
-  /** It keeps what it has, and takes no more. */
+  /** A full node keeps its replicas but receives no new ones. */
   readonly isFull?: boolean;
-  /** False if it is to hold shard 1 only. */
+  /** False if the node should hold only shard 1. */
   readonly holdsShards?: boolean;
   readonly mayManage?: boolean;
   readonly limits?: NodeLimits;
@@ -26,7 +26,7 @@ export interface PlacedNode extends Locality {
 
 export interface PlacedShard {
   readonly shard: number;
-  /** Numbers of nodes. */
+  /** Node ids. */
   readonly voters: readonly number[];
   readonly learners: readonly number[];
   readonly owned?: readonly TokenRange[];
@@ -38,11 +38,12 @@ export interface Move {
 }
 
 /**
- * The next step towards a placement in which each shard has as many voters as it should, as far apart as possible, nodes
- * that leave hold nothing, and the others hold about as many replicas each. Undefined when that is reached, or
- * nothing can be done while nodes are down.
+ * Returns the next membership change towards the ideal placement: every shard has the desired number of
+ * voters, in separate failure domains where possible; leaving nodes hold nothing; and the other nodes
+ * hold about the same number of replicas. Returns undefined if the placement is ideal, or if unreachable
+ * nodes prevent progress.
  *
- * Shard 1 has a replica on every node, because it has the catalogue: what is no voter there is a learner.
+ * Shard 1 holds the catalog, so it has a replica on every node, either as a voter or as a learner.
  */
 export function nextMove(placement: Placement): Move | undefined {
   const nodes = new Candidates(placement);
@@ -54,12 +55,12 @@ export function nextMove(placement: Placement): Move | undefined {
     }
   }
   const first = placement.shards.find(({ shard }) => shard === 1);
-  const change = first && placeCatalogue(nodes, first);
+  const change = first && placeCatalog(nodes, first);
   return change && { shard: 1, change };
 }
 
 /** The best nodes for a new shard. */
-export function foundersOf(placement: Placement): readonly number[] {
+export function initialVotersOf(placement: Placement): readonly number[] {
   const nodes = new Candidates(placement).allowedFor({ shard: placement.shards.length + 1 });
   const voters: number[] = [];
   for (;;) {
@@ -77,13 +78,13 @@ export function votersWanted(
   return new Candidates(placement).allowedFor(shard).wanted;
 }
 
-/** Whether the others can take all that a leaving node holds. */
+/** Whether the other nodes can take over all replicas of a leaving node. */
 export function canSpare(placement: Placement, id: number): boolean {
   const { shards } = movesFrom(placement, Infinity).reduce(afterMove, placement);
   return shards.every(({ voters, learners }) => ![...voters, ...learners].includes(id));
 }
 
-/** All steps from there on, at most `max`. */
+/** Plans up to `max` consecutive moves. */
 export function movesFrom(placement: Placement, max: number): readonly Move[] {
   const moves: Move[] = [];
   for (let now = placement; moves.length < max;) {
@@ -95,7 +96,7 @@ export function movesFrom(placement: Placement, max: number): readonly Move[] {
   return moves;
 }
 
-/** The placement once the move is made. */
+/** Returns the placement that results from a move. */
 export function afterMove(placement: Placement, { shard, change }: Move): Placement {
   return {
     ...placement,
@@ -123,15 +124,15 @@ function changed({ shard, voters, learners }: PlacedShard, change: MemberChange)
   }
 }
 
-/** The nodes as places for replicas. */
+/** The nodes, viewed as candidates for holding replicas. */
 class Candidates {
   readonly all: readonly PlacedNode[];
   readonly replicas: number;
-  /** The voters that each shard can have: no two on one machine. */
+  /** The achievable number of voters per shard, with at most one per machine. */
   readonly wanted: number;
   /** Nodes that can take a replica now. */
   readonly usable: readonly number[];
-  /** Replicas that each node holds, without those of shard 1. */
+  /** The number of replicas on each node, excluding shard 1. */
   readonly #loads = new Map<number, number>();
   readonly #domains: ReadonlyMap<number, readonly string[]>;
   readonly #shards: Placement['shards'];
@@ -150,7 +151,7 @@ class Candidates {
         for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
   }
 
-  /** Without the nodes whose certificates do not allow them this shard. */
+  /** Excludes the nodes whose certificates do not permit this shard. */
   allowedFor({ shard, owned = [] }: Pick<PlacedShard, 'shard' | 'owned'>): Candidates {
     const isAllowed = ({ limits = {} }: PlacedNode): boolean => mayHold(limits, shard, owned);
     if (this.all.every(isAllowed)) return this;
@@ -169,7 +170,7 @@ class Candidates {
     return this.#loads.get(id) ?? 0;
   }
 
-  /** How close a node is to the others among these. */
+  /** The sum of the node's `closeness` to the other voters. */
   crowding(id: number, voters: readonly number[]): number {
     const own = this.#domains.get(id) ?? [];
     return without(voters, id).reduce(
@@ -178,7 +179,7 @@ class Candidates {
     );
   }
 
-  /** These nodes, beginning with the one that is furthest from the voters and holds least. */
+  /** Sorts nodes by their distance from the voters, furthest first, and then by load. */
   ranked(ids: readonly number[], voters: readonly number[]): number[] {
     return [...ids].sort(
       (a, b) =>
@@ -186,7 +187,7 @@ class Candidates {
     );
   }
 
-  /** The best node to take the place of a voter, and by how much it is further from the others. */
+  /** Returns the best replacement for a voter, and how much it would reduce crowding. */
   successor(
     id: number,
     voters: readonly number[],
@@ -232,7 +233,7 @@ function dropSurplus(
   return { type: 'remove', nodeId: nodes.ranked(voters, voters).at(-1)! };
 }
 
-/** Moves a replica away from the others. */
+/** Moves a replica to a node that shares fewer failure domains with the other voters. */
 function spreadOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
   for (const nodeId of nodes.ranked(voters, voters).reverse()) {
     const next = nodes.successor(nodeId, voters);
@@ -241,7 +242,7 @@ function spreadOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | u
   return undefined;
 }
 
-/** Moves a replica to a node that holds fewer, if it comes no closer to the others there. */
+/** Moves a replica to a less loaded node, provided that this does not increase crowding. */
 function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
   for (const nodeId of [...voters].sort((a, b) => nodes.load(b) - nodes.load(a))) {
     const next = nodes.successor(nodeId, voters);
@@ -251,10 +252,13 @@ function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | und
   return undefined;
 }
 
-const catalogueVotersMax = 9;
+const catalogVotersMax = 9;
 
-/** A voter of shard 1 stays one as long as its node is a member, so this shard is spread by adding voters. */
-function placeCatalogue(
+/**
+ * Places shard 1. Its voters are never demoted while their nodes are members, so it is spread by adding
+ * voters.
+ */
+function placeCatalog(
   nodes: Candidates,
   { voters, learners }: PlacedShard,
 ): MemberChange | undefined {
@@ -265,7 +269,7 @@ function placeCatalogue(
     voting.length < nodes.replicas ||
     (node.mayManage !== false && managers < nodes.replicas) ||
     (nodes.replicas >= 3 &&
-      voting.length < catalogueVotersMax &&
+      voting.length < catalogVotersMax &&
       weakensMajority(node, voting, staying));
   const needed = staying.filter(
     (node) => learners.includes(node.id) && node.isReachable && isNeeded(node),
@@ -284,14 +288,17 @@ function placeCatalogue(
     : { type: 'remove', nodeId: emptied.id };
 }
 
-/** Whether a node stands outside a datacenter, rack or machine whose loss would leave the voters without a majority. */
+/**
+ * Whether the node is outside a datacenter, rack or machine whose loss would leave the voters without a
+ * majority.
+ */
 function weakensMajority(
   node: PlacedNode,
   voting: readonly PlacedNode[],
   all: readonly PlacedNode[],
 ): boolean {
   return domainsOf(node).some((own, level) => {
-    // With two of a kind, one of them always has half of the voters.
+    // With only two domains at this level, one of them always holds half of the voters.
     if (new Set(all.map((each) => domainsOf(each)[level])).size < 3) return false;
     const domains = voting.map((each) => domainsOf(each)[level]);
     return domains.some(

@@ -1,11 +1,14 @@
-import { themisError } from '@themisdb/protocol';
 import { shardName, sizeOf, tokensEnd, type ShardMap, type TokenRange } from '@themisdb/sharding';
-import type { RangeMove } from '@themisdb/storage';
+import type { RangeMove } from '@themisdb/coordinator';
+import { moveRefused } from '../state/errors.ts';
 
-/** Differences below this share of all tokens are not worth a move. */
+/** An imbalance of less than one part in this many of the ring is not worth a move. */
 const negligible = 10_000n;
 
-/** What an operator, or the load, asks for. A split without `to` goes to an empty shard, or to a new one. */
+/**
+ * A resharding requested by an operator or suggested by the load. A split without `to` targets an empty
+ * or new shard.
+ */
 export type Resharding =
   | { readonly type: 'rebalance' }
   | { readonly type: 'split' | 'merge'; readonly from: number; readonly to: number | undefined }
@@ -13,13 +16,16 @@ export type Resharding =
 
 export interface Ownership {
   readonly map: ShardMap;
-  /** The number of shards, with those that own nothing. */
+  /** The number of shards, including empty ones. */
   readonly shards: number;
-  /** Whether shard 1 should own nothing: every node holds it, also those that are not meant to hold data. */
+  /**
+   * Whether shard 1 should own no tokens, because it is also replicated to nodes that should hold no
+   * data.
+   */
   readonly sparesFirst: boolean;
 }
 
-/** The ranges that have to move for it. MOVE_REFUSED where nothing sensible is asked for. */
+/** Returns the range moves that implement a resharding. @throws MOVE_REFUSED if the request is invalid. */
 export function movesFor(
   wanted: Resharding,
   { map, shards, sparesFirst }: Ownership,
@@ -52,7 +58,10 @@ export function movesFor(
   );
 }
 
-/** Moves after which these shards own about as many tokens, and others none. Each takes from the end of what a shard has. */
+/**
+ * Returns moves that spread the ring evenly over `shards` and empty all other shards. Each move takes
+ * the end of a shard's ranges.
+ */
 export function movesToEven(map: ShardMap, shards: readonly number[]): readonly RangeMove[] {
   const share = tokensEnd / BigInt(shards.length);
   const least = tokensEnd / negligible;
@@ -84,7 +93,7 @@ export function movesToEven(map: ShardMap, shards: readonly number[]): readonly 
   return moves;
 }
 
-/** Gives the second half of what a shard has to another. */
+/** Moves the second half of a shard's ring tokens to another shard. */
 export function movesToSplit(map: ShardMap, from: number, to: number): readonly RangeMove[] {
   const ranges = map.rangesOf(from);
   let left = sizeOf(ranges) / 2n;
@@ -98,12 +107,12 @@ export function movesToSplit(map: ShardMap, from: number, to: number): readonly 
   return moves;
 }
 
-/** Gives all that a shard has to another. */
+/** Moves all of a shard's ring tokens to another shard. */
 export function movesToMerge(map: ShardMap, from: number, to: number): readonly RangeMove[] {
   return map.rangesOf(from).map(({ start, end }) => ({ from, to, range: { start, end } }));
 }
 
-/** The tokens of `range` that `from` has, to `to`. */
+/** Returns moves for the parts of `range` that `from` currently owns. */
 export function movesOfRange(map: ShardMap, { from, to, range }: RangeMove): readonly RangeMove[] {
   return map.rangesOf(from).flatMap(({ start, end }) => {
     const piece = {
@@ -112,8 +121,4 @@ export function movesOfRange(map: ShardMap, { from, to, range }: RangeMove): rea
     };
     return piece.start < piece.end ? [{ from, to, range: piece }] : [];
   });
-}
-
-export function moveRefused(message: string): Error {
-  return themisError('MOVE_REFUSED', { message });
 }

@@ -2,7 +2,7 @@ import { hasCode, isThemisError, type ThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
 /**
- * Errors that mean there was no time or no leader. They say nothing about the outcome of an earlier
+ * Errors caused by a timeout or a missing leader. They say nothing about the outcome of an earlier
  * attempt.
  */
 export const inconclusiveCodes = [
@@ -26,22 +26,19 @@ const silentCodes: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether an error reveals something about the data, such as ENTITY_NOT_FOUND; then it must not come
- * from stale data.
+ * Whether an error reveals something about the data, as ENTITY_NOT_FOUND does. Such errors need a
+ * leadership check.
  */
 export function revealsState(error: unknown): boolean {
   return isThemisError(error) && !silentKinds.has(error.kind) && !silentCodes.has(error.code);
 }
 
-/**
- * Whether the error lists what was committed before it, which proves leadership just as the answer of a
- * commit does.
- */
+/** Whether the error reports earlier commits, which prove leadership just as a successful commit does. */
 export function listsCommits(error: unknown): boolean {
   return isThemisError(error) && error.details['committed'] !== undefined;
 }
 
-/** Whether a request that got no answer from another node may have been carried out there. */
+/** Whether a forwarded request that got no response may have been executed by the other node. */
 export function mayHaveTakenEffect(error: unknown): error is ThemisError {
   // This node is stopping, which says nothing about how far the request got on the other one.
   if (hasCode(error, 'SHUTTING_DOWN')) return !wasRefusedOnArrival(error);
@@ -60,16 +57,16 @@ export function refusedOnArrival(): Error {
   });
 }
 
-/** False for a request that the stop interrupted: it may have taken effect in part. */
+/** Returns false for a request that the shutdown interrupted, because it may have partly taken effect. */
 export function wasRefusedOnArrival(error: ThemisError): boolean {
   return error.code === 'SHUTTING_DOWN' && error.details['started'] === notStarted.started;
 }
 
-/** The error for a request whose node did not answer, so that nobody knows whether it took effect. */
+/** The error for a forwarded request that got no response, so that its outcome is unknown. */
 export function unknownOutcome(cause: Error): Error {
   const committed = isThemisError(cause) ? cause.details['committed'] : undefined;
   return themisError('UNKNOWN_OUTCOME', {
-    message: `the node running the request did not answer (${cause.message}): the request may have taken effect, in part or in full`,
+    message: `the node running the request did not respond (${cause.message}): the request may have taken effect, in part or in full`,
     ...(committed === undefined ? {} : { details: { committed } }),
     cause,
   });

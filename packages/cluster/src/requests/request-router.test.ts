@@ -7,16 +7,16 @@ import { OwnedIds } from './owned-ids.ts';
 import type { ClusterRequest, Forwarded } from './request.ts';
 import { RequestRouter, type Owned } from './request-router.ts';
 
-interface Told {
+interface TestResponse {
   readonly text: string;
-  readonly isProven?: boolean;
+  readonly isLeadershipConfirmed?: boolean;
 }
 
-const done: Told = { text: 'done', isProven: true };
+const done: TestResponse = { text: 'done', isLeadershipConfirmed: true };
 const nobodyStops = new AbortController().signal;
 
 /** A request at node 1. */
-function requestOf(facts: Partial<ClusterRequest<Told>>): ClusterRequest<Told> {
+function requestOf(facts: Partial<ClusterRequest<TestResponse>>): ClusterRequest<TestResponse> {
   return {
     forwardedBy: undefined,
     isKeyed: false,
@@ -26,7 +26,7 @@ function requestOf(facts: Partial<ClusterRequest<Told>>): ClusterRequest<Told> {
     signal: nobodyStops,
     presence: nobodyStops,
     run: () => Promise.resolve(done),
-    forward: () => Promise.resolve({ answer: done, refusal: undefined }),
+    forward: () => Promise.resolve({ response: done, refusal: undefined }),
     ...facts,
   };
 }
@@ -56,23 +56,23 @@ function routerOf(
   });
 }
 
-async function outcomeOf(work: Promise<Told>): Promise<unknown> {
+async function outcomeOf(work: Promise<TestResponse>): Promise<unknown> {
   return work.then(
     ({ text }) => text,
     ({ code }: ThemisError) => code,
   );
 }
 
-/** Node 2 leads, and answers with these words one after the other; undefined is success. */
+/** Node 2 leads, and responds with these errors in order; undefined is success. */
 async function write(
   words: readonly (Error | undefined)[],
-  facts: Partial<ClusterRequest<Told>> = {},
+  facts: Partial<ClusterRequest<TestResponse>> = {},
 ): Promise<{ outcome: unknown; asked: number }> {
   let asked = 0;
-  const forward = (): Promise<Forwarded<Told>> => {
+  const forward = (): Promise<Forwarded<TestResponse>> => {
     const refusal = words[Math.min(asked++, words.length - 1)] as ThemisError | undefined;
-    const answer = refusal === undefined ? done : { text: refusal.code };
-    return Promise.resolve({ answer, refusal });
+    const response = refusal === undefined ? done : { text: refusal.code };
+    return Promise.resolve({ response: response, refusal });
   };
   const outcome = await outcomeOf(routerOf(2).atLeader(requestOf({ ...facts, forward })));
   return { outcome, asked };
@@ -117,11 +117,11 @@ describe('a request that another node leads', () => {
 });
 
 describe('a request whose way to another node this node cuts off by stopping', () => {
-  const owned = (commits: boolean): Owned<Told> => ({
+  const owned = (commits: boolean): Owned<TestResponse> => ({
     of: 'transaction',
     id: 'n2-BBBBx',
     commits,
-    findAnswer: (otherwise) => Promise.reject(otherwise),
+    findStoredResponse: (otherwise) => Promise.reject(otherwise),
     fence: () => Promise.reject(themisError('NO_LEADER', { message: 'm' })),
   });
 
@@ -130,8 +130,8 @@ describe('a request whose way to another node this node cuts off by stopping', (
     const notSent = requestOf({ forward: () => Promise.reject(refusedOnArrival()) });
     const router = routerOf(2);
     for (const send of [
-      (request: ClusterRequest<Told>) => router.atLeader(request),
-      (request: ClusterRequest<Told>) => router.atOwner(request, owned(true)),
+      (request: ClusterRequest<TestResponse>) => router.atLeader(request),
+      (request: ClusterRequest<TestResponse>) => router.atOwner(request, owned(true)),
     ]) {
       expect(await outcomeOf(send(sent))).toBe('UNKNOWN_OUTCOME');
       expect(await outcomeOf(send(notSent))).toBe('SHUTTING_DOWN');
@@ -143,17 +143,19 @@ describe('a request whose way to another node this node cuts off by stopping', (
 describe('a node that was deposed without noticing', () => {
   const deposed = (): RequestRouter =>
     routerOf(1, () => Promise.reject(themisError('NO_LEADER', { message: 'm' })));
-  const run = (work: Promise<Told>): Promise<unknown> =>
+  const run = (work: Promise<TestResponse>): Promise<unknown> =>
     outcomeOf(deposed().atLeader(requestOf({ run: () => work })));
 
-  test('answers what a commit stands behind, and nothing it only read', async () => {
+  test('returns the result of a commit, but not of a read', async () => {
     expect(await run(Promise.resolve(done))).toBe('done');
     expect(await run(Promise.resolve({ text: 'read' }))).toBe('NO_LEADER');
-    expect(await run(Promise.resolve({ text: 'read', isProven: false }))).toBe('NO_LEADER');
+    expect(await run(Promise.resolve({ text: 'read', isLeadershipConfirmed: false }))).toBe(
+      'NO_LEADER',
+    );
   });
 
-  test('tells of missing data only what commits prove', async () => {
-    const gone = (details: object): Promise<Told> =>
+  test('reports missing data only if a commit proved its leadership', async () => {
+    const gone = (details: object): Promise<TestResponse> =>
       Promise.reject(
         themisError('COLLECTION_NOT_FOUND', { message: 'm', details: { ...details } }),
       );
@@ -166,11 +168,11 @@ describe('a node that was deposed without noticing', () => {
 test('with shards, a repeated commit is not called lost as long as it cannot be fenced off', async () => {
   const unreached = themisError('CONNECTION_FAILED', { message: 'm', details: { sent: false } });
   const request = requestOf({ isKeyed: true, forward: () => Promise.reject(unreached) });
-  const commit: Owned<Told> = {
+  const commit: Owned<TestResponse> = {
     of: 'transaction',
     id: 'n2-BBBBx',
     commits: true,
-    findAnswer: (otherwise) => Promise.reject(otherwise),
+    findStoredResponse: (otherwise) => Promise.reject(otherwise),
     fence: () => Promise.reject(themisError('NO_LEADER', { message: 'm' })),
   };
   expect(await outcomeOf(routerOf(3).atOwner(request, commit))).toBe('TRANSACTION_LOST');
@@ -178,3 +180,18 @@ test('with shards, a repeated commit is not called lost as long as it cannot be 
     'UNKNOWN_OUTCOME',
   );
 });
+
+test.each([undefined, 3])(
+  'the leadership check follows the read (forwarded by %s)',
+  async (forwardedBy) => {
+    const events: string[] = [];
+    const router = routerOf(1, async () => void events.push('check'));
+    const run = async (): Promise<TestResponse> => {
+      await Promise.resolve();
+      events.push('read');
+      return { text: 'read' };
+    };
+    await router.atLeader(requestOf({ forwardedBy, run }));
+    expect(events).toEqual(['read', 'check']);
+  },
+);

@@ -1,4 +1,4 @@
-import { hasCode, isThemisError, type Env } from '@themisdb/base';
+import { assert, hasCode, isThemisError, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ReadMode } from '@themisdb/replication';
 import { formatTimestamp } from '@themisdb/storage';
@@ -12,43 +12,63 @@ import {
   wasRefusedOnArrival,
 } from './outcome.ts';
 import type { OwnedIds } from './owned-ids.ts';
-import { readOptionsOf, type ClusterAnswer, type ClusterRequest } from './request.ts';
+import { readOptionsOf, type ClusterResponse, type ClusterRequest } from './request.ts';
 
 export interface RequestRouterOptions {
   readonly clock: Env['clock'];
   readonly leadership: Leadership;
   readonly ids: OwnedIds;
-  /** Whether nodes commit by way of the leaders of shards, and not only while they lead. Default: no. */
+  /**
+   * Whether any node can commit, through the shard leaders. Otherwise only the leader commits. Default
+   * false.
+   */
   readonly isSharded?: (() => boolean) | undefined;
   /** The longest time a request waits for a leader, or for this node to catch up. */
   readonly leaderWaitMs: number;
 }
 
 /** A request that names a transaction or a cursor, which live on one node only. */
-export interface Owned<Answer> {
+export interface Owned<Response> {
   readonly of: 'transaction' | 'cursor';
   readonly id: string;
-  /** True for a commit: if its answer is lost, its outcome is unknown. */
+  /** True for a commit, whose outcome is unknown if the response is lost. */
   readonly commits?: boolean | undefined;
   /**
-   * Resolves with the stored answer of an earlier request with the same idempotency key; rejects with
-   * `otherwise` when there is none.
+   * Resolves with the stored response of an earlier request with the same idempotency key, or rejects
+   * with `otherwise`.
    */
-  findAnswer(otherwise: Error): Promise<Answer>;
+  findStoredResponse(otherwise: Error): Promise<Response>;
   /**
-   * Resolves with that answer too. Where there is none it makes sure that no commit under the key can
-   * succeed any more, and then rejects with TRANSACTION_LOST.
+   * Like `findStoredResponse`, but if there is no stored response, prevents any commit with the key from
+   * succeeding later and rejects with TRANSACTION_LOST.
    */
-  fence(): Promise<Answer>;
+  fence(): Promise<Response>;
 }
 
 /** Pause between attempts; a change of leader ends it early. */
 const retryMs = 20;
 
 /**
- * Runs each request on the node that has to run it. A forwarded request is never forwarded again: if
- * this node is the wrong one it answers NOT_LEADER, and the node that received the request from the
- * client retries, as long as the request certainly had no effect.
+ * Request forwarding: runs each request on the leader, or on the node that owns its transaction or
+ * cursor. For a request that needs the leader:
+ *
+ * 1. The node that received the request from the client waits until it knows a leader.
+ * 2. It forwards the request, unless it is the leader itself.
+ * 3. The leader applies all committed entries and runs the request. The commit point is the request's
+ * own commit, if it has one. Otherwise the leader performs a leadership check before it responds.
+ * 4. If the attempt failed, the first node decides whether to retry from step 1.
+ *
+ * If the leader fails before the request is sent, the request had no effect and is retried. If it fails
+ * later, the outcome is unknown: the request is retried only if it has an idempotency key, and otherwise
+ * fails with UNKNOWN_OUTCOME. If the first node fails, the client faces the same choice.
+ *
+ * Invariants:
+ * 1. A request is forwarded at most once. A node that receives a forwarded request but does not lead
+ * responds with NOT_LEADER.
+ * 2. A request is retried only if its earlier attempts certainly had no effect, or if it has an
+ * idempotency key.
+ * 3. A result or error that reveals data is returned only after a commit or a leadership check.
+ * 4. After an attempt with an unknown outcome, a timeout or missing leader is reported as UNKNOWN_OUTCOME.
  */
 export class RequestRouter {
   readonly #options: RequestRouterOptions;
@@ -58,9 +78,9 @@ export class RequestRouter {
   }
 
   /**
-   * Waits until reads on this node satisfy all `modes`. Returns undefined when there is nothing to wait
-   * for, which saves a point read on a single node an `await`. NO_LEADER; INVALID_FIELD for a token
-   * that a single node never issued.
+   * Waits until reads on this node satisfy all `modes`. Returns undefined if there is nothing to wait
+   * for, which saves an `await` for point reads on a single node.
+   * @throws NO_LEADER; INVALID_FIELD for a commit token that a single node never issued.
    */
   awaitFresh(
     request: Pick<ClusterRequest<never>, 'remainingMs' | 'presence'>,
@@ -77,10 +97,12 @@ export class RequestRouter {
   }
 
   /**
-   * Runs the request on the leader. Waits for an election if necessary, and retries until the outcome
-   * is known. NO_LEADER, UNKNOWN_OUTCOME, and whatever `run` rejects with.
+   * Runs the request on the leader, waiting for an election and retrying where that is safe.
+   * @throws NO_LEADER, UNKNOWN_OUTCOME, or the error of `request.run`.
    */
-  async atLeader<Answer extends ClusterAnswer>(request: ClusterRequest<Answer>): Promise<Answer> {
+  async atLeader<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+  ): Promise<Response> {
     const { leadership } = this.#options;
     if (request.forwardedBy !== undefined) {
       if (!leadership.isLeading) throw leadership.notLeader();
@@ -95,10 +117,12 @@ export class RequestRouter {
   }
 
   /**
-   * Runs the request on this node, as any node can where the database has several shards: only changes of the
-   * catalogue go to the leader of shard 1. Like `atLeader` it tries again what was certainly not done.
+   * Runs the request on this node, which any node can do in a sharded database. Only catalog changes are
+   * forwarded, to the leader of shard 1. Like `atLeader`, retries attempts that certainly had no effect.
    */
-  async anywhere<Answer extends ClusterAnswer>(request: ClusterRequest<Answer>): Promise<Answer> {
+  async anywhere<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+  ): Promise<Response> {
     const { clock, leadership, leaderWaitMs } = this.#options;
     const endMs = clock.monotonicMs() + Math.min(request.remainingMs(), leaderWaitMs);
     for (;;) {
@@ -116,13 +140,14 @@ export class RequestRouter {
 
   /**
    * Runs the request on the node that holds its transaction or cursor. A commit with an idempotency key
-   * may repeat one that succeeded, so its stored answer is looked up before the transaction is reported
-   * as lost. TRANSACTION_LOST, CURSOR_LOST, UNKNOWN_OUTCOME.
+   * may be a retry of one that succeeded, so its stored response is looked up before the transaction is
+   * reported as lost.
+   * @throws TRANSACTION_LOST, CURSOR_LOST, UNKNOWN_OUTCOME
    */
-  async atOwner<Answer extends ClusterAnswer>(
-    request: ClusterRequest<Answer>,
-    owned: Owned<Answer>,
-  ): Promise<Answer> {
+  async atOwner<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+    owned: Owned<Response>,
+  ): Promise<Response> {
     try {
       return await this.#askOwner(request, owned);
     } catch (error) {
@@ -134,17 +159,21 @@ export class RequestRouter {
         'UNKNOWN_OUTCOME',
       );
       if (!isKeyedCommit || !isInDoubt) throw error;
-      return this.#findAnswer(request, owned, error);
+      return this.#findStoredResponse(request, owned, error);
     }
   }
 
-  async #untilKnown<Answer extends ClusterAnswer>(
-    request: ClusterRequest<Answer>,
+  async #untilKnown<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
     before: Attempts,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     const { clock, leadership, leaderWaitMs } = this.#options;
     const endMs = clock.monotonicMs() + Math.min(request.remainingMs(), leaderWaitMs);
     for (;;) {
+      assert(
+        before.unknown === undefined || request.isKeyed,
+        'invariant 2: an unknown outcome is retried only with an idempotency key',
+      );
       const leader = await leadership.awaitLeader(
         endMs - clock.monotonicMs(),
         () => request.signal,
@@ -153,11 +182,11 @@ export class RequestRouter {
       const outcome = await (leader === leadership.replica.nodeId
         ? this.#tryLocally(request)
         : this.#tryRemotely(request, leader));
-      if (outcome.type === 'answer') return outcome.answer;
+      if (outcome.type === 'response') return outcome.response;
       if (outcome.type === 'refused') {
-        const { answer, error } = outcome;
+        const { response, error } = outcome;
         if (before.unknown !== undefined && hasCode(error, ...inconclusiveCodes)) throw error;
-        return answer;
+        return response;
       }
       if (outcome.type === 'unknown') {
         if (!request.isKeyed) throw outcome.error;
@@ -170,11 +199,11 @@ export class RequestRouter {
     }
   }
 
-  async #tryLocally<Answer extends ClusterAnswer>(
-    request: ClusterRequest<Answer>,
-  ): Promise<Outcome<Answer>> {
+  async #tryLocally<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+  ): Promise<Outcome<Response>> {
     try {
-      return { type: 'answer', answer: await this.#asLeader(request) };
+      return { type: 'response', response: await this.#asLeader(request) };
     } catch (error) {
       if (hasCode(error, 'UNKNOWN_OUTCOME')) return { type: 'unknown', error };
       if (!hasCode(error, 'NOT_LEADER')) throw error;
@@ -182,39 +211,39 @@ export class RequestRouter {
     }
   }
 
-  /**
-   * A new leader first applies everything committed before its term. An answer that did not come from a
-   * commit is returned only after leadership is confirmed.
-   */
-  async #asLeader<Answer extends ClusterAnswer>(request: ClusterRequest<Answer>): Promise<Answer> {
+  /** Runs the request as the leader, with the leadership check of invariant 3. */
+  async #asLeader<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+  ): Promise<Response> {
     const { leadership, leaderWaitMs } = this.#options;
     if (leadership.replica.isAlone) return await request.run();
     const term = await leadership.begin(readOptionsOf(request, leaderWaitMs));
     const confirm = (): Promise<void> =>
       leadership.confirm(term, readOptionsOf(request, leaderWaitMs));
-    let answer: Answer;
+    let response: Response;
     try {
-      answer = await request.run();
+      response = await request.run();
     } catch (error) {
       if (revealsState(error) && !listsCommits(error)) await confirm();
       throw error;
     }
-    if (answer.isProven !== true) await confirm();
-    return answer;
+    if (response.isLeadershipConfirmed !== true) await confirm();
+    return response;
   }
 
-  async #tryRemotely<Answer extends ClusterAnswer>(
-    request: ClusterRequest<Answer>,
+  async #tryRemotely<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
     leader: number,
-  ): Promise<Outcome<Answer>> {
+  ): Promise<Outcome<Response>> {
+    assert(request.forwardedBy === undefined, 'invariant 1: a request is forwarded at most once');
     try {
-      const { answer, refusal } = await request.forward(leader);
-      if (refusal === undefined) return { type: 'answer', answer };
+      const { response, refusal } = await request.forward(leader);
+      if (refusal === undefined) return { type: 'response', response };
       if (refusal.code === 'UNKNOWN_OUTCOME') return { type: 'unknown', error: refusal };
       const isNotDone = refusal.code === 'NOT_LEADER' || wasRefusedOnArrival(refusal);
       return isNotDone
         ? { type: 'not-done', error: refusal }
-        : { type: 'refused', answer, error: refusal };
+        : { type: 'refused', response, error: refusal };
     } catch (error) {
       if (hasCode(error, 'NOT_LEADER')) return { type: 'not-done', error };
       if (request.isClientGone) throw error;
@@ -224,15 +253,15 @@ export class RequestRouter {
     }
   }
 
-  async #askOwner<Answer extends ClusterAnswer>(
-    request: ClusterRequest<Answer>,
-    owned: Owned<Answer>,
-  ): Promise<Answer> {
+  async #askOwner<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+    owned: Owned<Response>,
+  ): Promise<Response> {
     const owner = this.#options.ids.find(owned.id);
     if (owner.type === 'lost') throw lost(owned, 'its node was restarted');
     if (owner.type !== 'node' || request.forwardedBy !== undefined) return request.run();
     try {
-      return (await request.forward(owner.node)).answer;
+      return (await request.forward(owner.node)).response;
     } catch (error) {
       if (hasCode(error, 'NOT_LEADER', 'NO_LEADER')) throw lost(owned, error.message);
       if (owned.commits === true && mayHaveTakenEffect(error)) throw unknownOutcome(error);
@@ -241,18 +270,17 @@ export class RequestRouter {
   }
 
   /**
-   * Resolves with the stored answer; rejects with `error`, or with UNKNOWN_OUTCOME when the commit may
-   * still succeed.
+   * Resolves with the stored response. Otherwise rejects with `error`, or with UNKNOWN_OUTCOME if the
+   * commit may still succeed.
    */
-  async #findAnswer<Answer extends ClusterAnswer>(
-    request: ClusterRequest<Answer>,
-    owned: Owned<Answer>,
+  async #findStoredResponse<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+    owned: Owned<Response>,
     error: Error,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     const { leadership, leaderWaitMs, ids, isSharded } = this.#options;
     const unknown = hasCode(error, 'UNKNOWN_OUTCOME') ? error : unknownOutcome(error);
-    // A commit that outlives its request still holds the key, and looking the answer up would wait for
-    // it.
+    // A commit that outlives its request still locks the key, so the lookup would block.
     if (request.remainingMs() <= 0) throw unknown;
     try {
       const options = readOptionsOf(request, leaderWaitMs);
@@ -261,8 +289,8 @@ export class RequestRouter {
       throw isThemisError(failure) ? unknown : failure;
     }
     if (isSharded?.() === true) {
-      if (hasCode(error, 'TRANSACTION_NOT_FOUND')) return owned.findAnswer(error);
-      // The commit may be on the way to the leader of a shard even after its owner has died.
+      if (hasCode(error, 'TRANSACTION_NOT_FOUND')) return owned.findStoredResponse(error);
+      // The commit may still be in flight to a shard leader even though its owner has crashed.
       return owned.fence().catch((failure: unknown) => {
         const isSettled = hasCode(failure, 'TRANSACTION_LOST', 'IDEMPOTENCY_MISMATCH');
         throw isSettled || !isThemisError(failure) ? failure : unknown;
@@ -272,13 +300,13 @@ export class RequestRouter {
     // The owner may still be committing if it leads. If it no longer leads, any commit it made is
     // visible here by now.
     const mayCommitStill = owner.type === 'node' && owner.node === leadership.leader;
-    return owned.findAnswer(mayCommitStill ? unknown : error);
+    return owned.findStoredResponse(mayCommitStill ? unknown : error);
   }
 
   #noLeader(cause?: Error): Error {
     const why = cause === undefined ? 'no node leads' : cause.message;
     return themisError('NO_LEADER', {
-      message: `${why}; waited as long as X-Request-Timeout and cluster.leaderWaitMs (${this.#options.leaderWaitMs} ms) let`,
+      message: `${why}; gave up waiting at the limit set by X-Request-Timeout and cluster.leaderWaitMs (${this.#options.leaderWaitMs} ms)`,
       ...(cause === undefined ? {} : { cause }),
     });
   }
@@ -289,10 +317,10 @@ interface Attempts {
   unknown: Error | undefined;
 }
 
-type Outcome<Answer> =
-  | { readonly type: 'answer'; readonly answer: Answer }
-  /** The other node answered that it could not serve the request, or not in time. */
-  | { readonly type: 'refused'; readonly answer: Answer; readonly error: Error }
+type Outcome<Response> =
+  | { readonly type: 'response'; readonly response: Response }
+  /** The other node responded that it could not serve the request, or timed out. */
+  | { readonly type: 'refused'; readonly response: Response; readonly error: Error }
   /** The request certainly had no effect. */
   | { readonly type: 'not-done'; readonly error: Error }
   | { readonly type: 'unknown'; readonly error: Error };
@@ -305,13 +333,16 @@ function lost({ of }: Pick<Owned<never>, 'of'>, why: string): Error {
       });
 }
 
-/** On a single node a token ahead of the last commit can never be reached, so it is refused at once. */
+/**
+ * A single node can never catch up with a commit token beyond its last commit, so it rejects the token
+ * immediately.
+ */
 function mustHaveIssued(mode: ReadMode, lastCommit: bigint): void {
   if (mode.type === 'atLeast' && mode.timestamp > lastCommit)
     throw tokenAhead(mode.timestamp, lastCommit);
 }
 
-/** The error for a token that this database cannot have given. */
+/** The error for a commit token that this database cannot have issued. */
 export function tokenAhead(timestamp: bigint, lastCommit: bigint): Error {
   const token = formatTimestamp(timestamp);
   return themisError('INVALID_FIELD', {

@@ -1,21 +1,21 @@
 import type { ThemisError } from '@themisdb/base';
 import type { ReadOptions } from '@themisdb/replication';
 
-/** What the router needs to know about an answer. */
-export interface ClusterAnswer {
+/** The part of a response that the router inspects. */
+export interface ClusterResponse {
   /**
-   * True when the request committed something, which proves that this node led. For any other answer
-   * the router confirms leadership first, because a deposed leader may read stale data without
-   * noticing.
+   * True if the request committed something, which proves that this node was the leader. For all other
+   * responses the router performs a leadership check, because a deposed leader may read stale data
+   * without noticing.
    */
-  readonly isProven?: boolean | undefined;
+  readonly isLeadershipConfirmed?: boolean | undefined;
 }
 
 /**
  * A request that can run on this node or be forwarded whole to another one. The HTTP server and the
  * simulator each implement it.
  */
-export interface ClusterRequest<Answer extends ClusterAnswer> {
+export interface ClusterRequest<Response extends ClusterResponse> {
   /** The node that forwarded the request, if any. A request is forwarded at most once. */
   readonly forwardedBy: number | undefined;
   /** The request has an idempotency key: it takes effect once, however often it is sent. */
@@ -34,20 +34,20 @@ export interface ClusterRequest<Answer extends ClusterAnswer> {
    * running the request can still report whether it took effect.
    */
   readonly presence: AbortSignal;
-  /** The client has disconnected and will not read the answer. */
+  /** The client has disconnected and will not read the response. */
   readonly isClientGone: boolean;
   /** Runs the request on this node. */
-  run(): Promise<Answer>;
+  run(): Promise<Response>;
   /**
-   * Forwards the request to `node`. Rejects with the channel's error when no answer came, and with
-   * NO_LEADER when the node has no known address.
+   * Forwards the request to `node`. Rejects with the channel's error if no response arrives, and with
+   * NO_LEADER if the node has no known address.
    */
-  forward(node: number): Promise<Forwarded<Answer>>;
+  forward(node: number): Promise<Forwarded<Response>>;
 }
 
-export interface Forwarded<Answer> {
-  readonly answer: Answer;
-  /** Set when the other node answered that it could not serve the request, or not in time. */
+export interface Forwarded<Response> {
+  readonly response: Response;
+  /** Set if the other node responded that it could not serve the request, or timed out. */
   readonly refusal: ThemisError | undefined;
 }
 
@@ -62,7 +62,7 @@ export function readOptionsOf(
   return new ReadOfRequest(request, Math.min(request.remainingMs(), timeoutMsMax));
 }
 
-/** The signal is made only if the read has to wait. */
+/** Creates the abort signal only if the read has to wait. */
 class ReadOfRequest implements ReadOptions {
   readonly timeoutMs: number;
   readonly #request: Pick<ClusterRequest<never>, 'presence'>;

@@ -1,4 +1,4 @@
-import type { DecideOptions, OpenState, Outcome, Shard, Timestamp } from '@themisdb/storage';
+import type { DecideOptions, ShardSnapshot, Outcome, Shard, Timestamp } from '@themisdb/storage';
 import type { ReadOptions } from '@themisdb/replication';
 import type { Leadership } from '../leadership/leadership.ts';
 
@@ -24,22 +24,22 @@ export class LedShard implements Shard {
   }
 
   latest(): Promise<Timestamp> {
-    return this.#proven(() => this.#shard.latest());
+    return this.#withLeadershipCheck(() => this.#shard.latest());
   }
 
   outcome(id: string): Promise<Outcome> {
-    return this.#proven(() => this.#shard.outcome(id));
+    return this.#withLeadershipCheck(() => this.#shard.outcome(id));
   }
 
-  async open(moment: Timestamp): Promise<OpenState> {
+  async open(readTimestamp: Timestamp): Promise<ShardSnapshot> {
     await this.#begin();
-    return this.#shard.open(moment);
+    return this.#shard.open(readTimestamp);
   }
 
-  async openNow(moment?: Timestamp): Promise<OpenState | undefined> {
+  async openNow(readTimestamp?: Timestamp): Promise<ShardSnapshot | undefined> {
     const term = await this.#begin();
-    if (moment === undefined) this.requests++;
-    const state = await this.#shard.openNow(moment);
+    if (readTimestamp === undefined) this.requests++;
+    const state = await this.#shard.openNow(readTimestamp);
     try {
       await this.#confirm(term);
       return state;
@@ -54,10 +54,10 @@ export class LedShard implements Shard {
     return this.#shard.changed(after);
   }
 
-  async commit(part: Uint8Array): Promise<Timestamp> {
+  async commit(writeSet: Uint8Array): Promise<Timestamp> {
     await this.#begin();
     this.requests++;
-    return this.#shard.commit(part);
+    return this.#shard.commit(writeSet);
   }
 
   async expect(): Promise<string> {
@@ -65,21 +65,21 @@ export class LedShard implements Shard {
     return this.#shard.expect();
   }
 
-  async prepare(id: string, decider: number, part: Uint8Array): Promise<Timestamp> {
+  async prepare(id: string, primaryShard: number, writeSet: Uint8Array): Promise<Timestamp> {
     await this.#begin();
     this.requests++;
-    return this.#shard.prepare(id, decider, part);
+    return this.#shard.prepare(id, primaryShard, writeSet);
   }
 
-  decide(id: string, part: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
+  decide(id: string, writeSet: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
     this.requests++;
-    return this.#shard.decide(id, part, decision);
+    return this.#shard.decide(id, writeSet, decision);
   }
 
   /** A later leader may have what this one does not find. */
-  async finish(id: string, version: Timestamp): Promise<boolean> {
+  async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
     const term = await this.#begin();
-    const wasThere = await this.#shard.finish(id, version);
+    const wasThere = await this.#shard.commitPrepared(id, version);
     if (!wasThere) await this.#confirm(term);
     return wasThere;
   }
@@ -94,7 +94,7 @@ export class LedShard implements Shard {
     await this.#shard.forget(ids);
   }
 
-  async #proven<Result>(ask: () => Promise<Result>): Promise<Result> {
+  async #withLeadershipCheck<Result>(ask: () => Promise<Result>): Promise<Result> {
     const term = await this.#begin();
     const result = await ask();
     await this.#confirm(term);

@@ -4,7 +4,7 @@ import {
   openValue,
   type EdgeLists,
   type EdgeRequest,
-  type OpenState,
+  type ShardSnapshot,
   type RecordHit,
   type SearchRequest,
   type Timestamp,
@@ -21,10 +21,10 @@ import {
 } from './stream-codec.ts';
 
 type Entries = ReturnType<typeof decodeEntries>;
-type ScanArguments = Parameters<OpenState['scan']>;
+type ScanArguments = Parameters<ShardSnapshot['scan']>;
 
 /** The state of a shard at a moment, held by another node. */
-export class RemoteState implements OpenState {
+export class RemoteState implements ShardSnapshot {
   readonly #nodes: ShardCalls;
   readonly #place: { readonly node: number; readonly shard: number };
   readonly #opened: OpenedBody;
@@ -51,7 +51,7 @@ export class RemoteState implements OpenState {
     return this.#opened.catalog;
   }
 
-  get owned(): OpenState['owned'] {
+  get owned(): ShardSnapshot['owned'] {
     return this.#opened.owned;
   }
 

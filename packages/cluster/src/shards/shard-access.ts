@@ -5,7 +5,7 @@ import { Leadership } from '../leadership/leadership.ts';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
 import { LedShard } from './led-shard.ts';
 import { ShardClient } from './shard-client.ts';
-import type { ShardGuard } from './shard-guard.ts';
+import type { ShardGuard } from '../members/shard-guard.ts';
 import { ShardServer } from './shard-server.ts';
 
 export interface ShardAccessOptions {

@@ -1,13 +1,13 @@
 import { hasCode, utf8Decode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { DecideOptions, OpenState, Outcome, Shard, Timestamp } from '@themisdb/storage';
+import type { DecideOptions, ShardSnapshot, Outcome, Shard, Timestamp } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
 import {
   decodeOpened,
   decodeOutcome,
-  decodeStamp,
+  decodeTimestamp,
   encodeShardRequest,
   type ShardRequest,
 } from './shard-codec.ts';
@@ -48,23 +48,23 @@ export class ShardClient implements Shard {
   }
 
   latest(): Promise<Timestamp> {
-    return this.#ask({ type: 'latest' }, (shard) => shard.latest(), decodeStamp);
+    return this.#ask({ type: 'latest' }, (shard) => shard.latest(), decodeTimestamp);
   }
 
-  open(moment: Timestamp): Promise<OpenState> {
+  open(readTimestamp: Timestamp): Promise<ShardSnapshot> {
     const { nodes } = this.#options;
-    return this.#ask<OpenState>(
-      { type: 'open', moment },
-      (shard) => shard.open(moment),
+    return this.#ask<ShardSnapshot>(
+      { type: 'open', readTimestamp },
+      (shard) => shard.open(readTimestamp),
       (body, node) => new RemoteState(nodes, { node, shard: this.id }, decodeOpened(body)),
     );
   }
 
-  openNow(moment: Timestamp = 0n): Promise<OpenState | undefined> {
+  openNow(readTimestamp: Timestamp = 0n): Promise<ShardSnapshot | undefined> {
     const { nodes } = this.#options;
-    return this.#ask<OpenState | undefined>(
-      { type: 'open-now', moment },
-      (shard) => shard.openNow(moment === 0n ? undefined : moment),
+    return this.#ask<ShardSnapshot | undefined>(
+      { type: 'open-now', readTimestamp },
+      (shard) => shard.openNow(readTimestamp === 0n ? undefined : readTimestamp),
       (body, node) =>
         body.length === 0
           ? undefined
@@ -73,33 +73,48 @@ export class ShardClient implements Shard {
   }
 
   changed(after: Timestamp): Promise<Timestamp> {
-    const request = { type: 'changed', moment: after } as const;
-    return this.#ask(request, (shard) => shard.changed(after), decodeStamp);
+    const request = { type: 'changed', readTimestamp: after } as const;
+    return this.#ask(request, (shard) => shard.changed(after), decodeTimestamp);
   }
 
-  commit(part: Uint8Array): Promise<Timestamp> {
-    return this.#ask({ type: 'commit', part }, (shard) => shard.commit(part), decodeStamp, once);
+  commit(writeSet: Uint8Array): Promise<Timestamp> {
+    return this.#ask(
+      { type: 'commit', writeSet },
+      (shard) => shard.commit(writeSet),
+      decodeTimestamp,
+      once,
+    );
   }
 
   expect(): Promise<string> {
     return this.#ask({ type: 'expect' }, (shard) => shard.expect(), utf8Decode);
   }
 
-  prepare(id: string, decider: number, part: Uint8Array): Promise<Timestamp> {
-    const request = { type: 'prepare', id, decider, part } as const;
-    return this.#ask(request, (shard) => shard.prepare(id, decider, part), decodeStamp, once);
-  }
-
-  decide(id: string, part: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
-    const request = { type: 'decide', id, part, decision } as const;
-    return this.#ask(request, (shard) => shard.decide(id, part, decision), decodeStamp, once);
-  }
-
-  finish(id: string, version: Timestamp): Promise<boolean> {
-    const request = { type: 'finish', id, version } as const;
+  prepare(id: string, primaryShard: number, writeSet: Uint8Array): Promise<Timestamp> {
+    const request = { type: 'prepare', id, primaryShard, writeSet } as const;
     return this.#ask(
       request,
-      (shard) => shard.finish(id, version),
+      (shard) => shard.prepare(id, primaryShard, writeSet),
+      decodeTimestamp,
+      once,
+    );
+  }
+
+  decide(id: string, writeSet: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
+    const request = { type: 'decide', id, writeSet, decision } as const;
+    return this.#ask(
+      request,
+      (shard) => shard.decide(id, writeSet, decision),
+      decodeTimestamp,
+      once,
+    );
+  }
+
+  commitPrepared(id: string, version: Timestamp): Promise<boolean> {
+    const request = { type: 'commitPrepared', id, version } as const;
+    return this.#ask(
+      request,
+      (shard) => shard.commitPrepared(id, version),
       (body) => body[0] === 1,
     );
   }
@@ -142,7 +157,7 @@ export class ShardClient implements Shard {
         const isPassing = isNotDone || hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT');
         if (!isPassing) throw error;
         if (clock.monotonicMs() >= endMs) throw this.#noLeader(error as Error);
-        leadership.hear(undefined);
+        leadership.setLeaderHint(undefined);
         await leadership.awaitChange(retryMs, this.#never);
       }
     }

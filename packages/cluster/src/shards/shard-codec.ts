@@ -13,25 +13,25 @@ import {
 export type ShardRequest =
   | { readonly type: 'latest' | 'expect' }
   /** 0: as it is now. */
-  | { readonly type: 'open-now'; readonly moment: Timestamp }
-  | { readonly type: 'open' | 'changed'; readonly moment: Timestamp }
+  | { readonly type: 'open-now'; readonly readTimestamp: Timestamp }
+  | { readonly type: 'open' | 'changed'; readonly readTimestamp: Timestamp }
   | { readonly type: 'get'; readonly state: number; readonly keys: readonly Uint8Array[] }
   | { readonly type: 'release'; readonly state: number }
-  | { readonly type: 'commit'; readonly part: Uint8Array }
+  | { readonly type: 'commit'; readonly writeSet: Uint8Array }
   | { readonly type: 'abort' | 'outcome'; readonly id: string }
   | {
       readonly type: 'prepare';
       readonly id: string;
-      readonly decider: number;
-      readonly part: Uint8Array;
+      readonly primaryShard: number;
+      readonly writeSet: Uint8Array;
     }
   | {
       readonly type: 'decide';
       readonly id: string;
-      readonly part: Uint8Array;
+      readonly writeSet: Uint8Array;
       readonly decision: DecideOptions;
     }
-  | { readonly type: 'finish'; readonly id: string; readonly version: Timestamp }
+  | { readonly type: 'commitPrepared'; readonly id: string; readonly version: Timestamp }
   | { readonly type: 'forget'; readonly ids: readonly string[] };
 
 /** Their numbers on the wire: never change or reuse one. */
@@ -46,24 +46,24 @@ const types: readonly ShardRequest['type'][] = [
   'outcome',
   'prepare',
   'decide',
-  'finish',
+  'commitPrepared',
   'forget',
   'open-now',
   'changed',
 ];
 
 export function encodeShardRequest(request: ShardRequest): Uint8Array {
-  const out = new ByteWriter('part' in request ? request.part.length + 256 : 256);
+  const out = new ByteWriter('writeSet' in request ? request.writeSet.length + 256 : 256);
   out.u8(types.indexOf(request.type));
-  if ('moment' in request) out.u64(request.moment);
+  if ('readTimestamp' in request) out.u64(request.readTimestamp);
   if ('state' in request) out.varint(request.state);
   if ('keys' in request) writeList(out, request.keys, (key) => out.sized(key));
   if ('id' in request) out.sized(utf8Encode(request.id));
-  if ('decider' in request) out.varint(request.decider);
-  if ('part' in request) out.sized(request.part);
+  if ('primaryShard' in request) out.varint(request.primaryShard);
+  if ('writeSet' in request) out.sized(request.writeSet);
   if ('decision' in request) {
     writeList(out, request.decision.others, (shard) => out.varint(shard));
-    writeList(out, request.decision.after, (stamp) => out.u64(stamp));
+    writeList(out, request.decision.after, (timestamp) => out.u64(timestamp));
   }
   if ('version' in request) out.u64(request.version);
   if ('ids' in request) writeList(out, request.ids, (id) => out.sized(utf8Encode(id)));
@@ -83,25 +83,25 @@ export function decodeShardRequest(bytes: Uint8Array): ShardRequest {
     case 'open':
     case 'open-now':
     case 'changed':
-      return { type, moment: readU64(from) };
+      return { type, readTimestamp: readU64(from) };
     case 'get':
       return { type, state: from.varint(), keys: readList(from, () => from.sized()) };
     case 'release':
       return { type, state: from.varint() };
     case 'commit':
-      return { type, part: from.sized() };
+      return { type, writeSet: from.sized() };
     case 'abort':
     case 'outcome':
       return { type, id: id() };
     case 'prepare':
-      return { type, id: id(), decider: from.varint(), part: from.sized() };
+      return { type, id: id(), primaryShard: from.varint(), writeSet: from.sized() };
     case 'decide': {
-      const [name, part] = [id(), from.sized()];
+      const [name, writeSet] = [id(), from.sized()];
       const others = readList(from, () => from.varint());
       const after = readList(from, () => readU64(from));
-      return { type, id: name, part, decision: { others, after } };
+      return { type, id: name, writeSet, decision: { others, after } };
     }
-    case 'finish':
+    case 'commitPrepared':
       return { type, id: id(), version: readU64(from) };
     case 'forget':
       return { type, ids: readList(from, id) };
@@ -112,13 +112,13 @@ export function decodeShardRequest(bytes: Uint8Array): ShardRequest {
   }
 }
 
-export function encodeStamp(stamp: Timestamp): Uint8Array {
+export function encodeTimestamp(timestamp: Timestamp): Uint8Array {
   const out = new ByteWriter(8);
-  out.u64(stamp);
+  out.u64(timestamp);
   return out.subarray();
 }
 
-export function decodeStamp(bytes: Uint8Array): Timestamp {
+export function decodeTimestamp(bytes: Uint8Array): Timestamp {
   return readU64(new ByteReader(bytes));
 }
 
@@ -164,12 +164,12 @@ export function decodeValues(bytes: Uint8Array): (Uint8Array | undefined)[] {
 }
 
 export function encodeOutcome(outcome: Outcome): Uint8Array {
-  if (outcome.type === 'committed') return encodeStamp(outcome.version);
+  if (outcome.type === 'committed') return encodeTimestamp(outcome.version);
   return outcome.type === 'open' ? Uint8Array.of(1) : emptyBytes;
 }
 
 export function decodeOutcome(bytes: Uint8Array): Outcome {
-  if (bytes.length === 8) return { type: 'committed', version: decodeStamp(bytes) };
+  if (bytes.length === 8) return { type: 'committed', version: decodeTimestamp(bytes) };
   return { type: bytes.length === 1 ? 'open' : 'aborted' };
 }
 

@@ -1,15 +1,15 @@
-import type { OpenState, Shard } from '@themisdb/storage';
+import type { ShardSnapshot, Shard } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
 import { decodeOpened, encodeShardRequest } from './shard-codec.ts';
 import { ShardServer } from './shard-server.ts';
 
-const open = encodeShardRequest({ type: 'open-now', moment: 0n });
+const open = encodeShardRequest({ type: 'open-now', readTimestamp: 0n });
 const from = (nodeId: number) => ({ peer: { nodeId, clusterId: 'test', role: 'node' } });
 
 test('a state that was opened before a restart is gone, and not mistaken for a new one', async () => {
   const env = makeSimEnv(1);
-  const held: Partial<OpenState> = { index: 1, timestamp: 1n, catalog: 1, get: async () => [] };
+  const held: Partial<ShardSnapshot> = { index: 1, timestamp: 1n, catalog: 1, get: async () => [] };
   const shards = new Map([[1, { openNow: async () => held } as Shard]]);
   const { state } = decodeOpened(await new ShardServer(shards, env).call(1, open, from(2)));
   const restarted = new ShardServer(shards, env);
@@ -22,7 +22,7 @@ test('the states of a node that went away are released, unless it comes back and
   const env = makeSimEnv(1);
   const released: number[] = [];
   let opened = 0;
-  const openNow = async (): Promise<Partial<OpenState>> => {
+  const openNow = async (): Promise<Partial<ShardSnapshot>> => {
     const index = ++opened;
     return {
       index,

@@ -1,13 +1,13 @@
 import { emptyBytes, utf8Encode, type Env } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
-import { sealValue, type OpenState, type Shard } from '@themisdb/storage';
+import { sealValue, type ShardSnapshot, type Shard } from '@themisdb/storage';
 import type { ShardService } from '../nodes/shard-calls.ts';
 import {
   decodeShardRequest,
   encodeOpened,
   encodeOutcome,
-  encodeStamp,
+  encodeTimestamp,
   encodeValues,
   type ShardRequest,
 } from './shard-codec.ts';
@@ -27,7 +27,7 @@ const orphanMsMax = 30_000;
 
 interface Held {
   readonly node: number;
-  readonly state: OpenState;
+  readonly state: ShardSnapshot;
   usedMs: number;
 }
 
@@ -124,26 +124,28 @@ export class ShardServer implements ShardService {
   ): Promise<Uint8Array> {
     switch (request.type) {
       case 'latest':
-        return encodeStamp(await shard.latest());
+        return encodeTimestamp(await shard.latest());
       case 'open':
-        return this.#opened(await shard.open(request.moment), node);
+        return this.#opened(await shard.open(request.readTimestamp), node);
       case 'open-now': {
-        const { moment } = request;
-        const state = await shard.openNow(moment === 0n ? undefined : moment);
+        const { readTimestamp } = request;
+        const state = await shard.openNow(readTimestamp === 0n ? undefined : readTimestamp);
         return state === undefined ? emptyBytes : this.#opened(state, node);
       }
       case 'changed':
-        return encodeStamp(await shard.changed(request.moment));
+        return encodeTimestamp(await shard.changed(request.readTimestamp));
       case 'commit':
-        return encodeStamp(await shard.commit(request.part));
+        return encodeTimestamp(await shard.commit(request.writeSet));
       case 'expect':
         return utf8Encode(await shard.expect());
       case 'prepare':
-        return encodeStamp(await shard.prepare(request.id, request.decider, request.part));
+        return encodeTimestamp(
+          await shard.prepare(request.id, request.primaryShard, request.writeSet),
+        );
       case 'decide':
-        return encodeStamp(await shard.decide(request.id, request.part, request.decision));
-      case 'finish':
-        return Uint8Array.of((await shard.finish(request.id, request.version)) ? 1 : 0);
+        return encodeTimestamp(await shard.decide(request.id, request.writeSet, request.decision));
+      case 'commitPrepared':
+        return Uint8Array.of((await shard.commitPrepared(request.id, request.version)) ? 1 : 0);
       case 'abort':
         await shard.abort(request.id);
         return emptyBytes;
@@ -164,12 +166,12 @@ export class ShardServer implements ShardService {
     });
   }
 
-  #opened(state: OpenState, node: number): Uint8Array {
+  #opened(state: ShardSnapshot, node: number): Uint8Array {
     const { index, timestamp, catalog, owned } = state;
     return encodeOpened({ state: this.#hold(state, node), index, timestamp, catalog, owned });
   }
 
-  #hold(state: OpenState, node: number): number {
+  #hold(state: ShardSnapshot, node: number): number {
     const nowMs = this.#clock.monotonicMs();
     for (const [id, { usedMs }] of this.#held) {
       if (usedMs > nowMs - idleMsMax) break;
@@ -180,7 +182,7 @@ export class ShardServer implements ShardService {
     return id;
   }
 
-  #use(id: number): OpenState {
+  #use(id: number): ShardSnapshot {
     const held = this.#held.get(id);
     if (held === undefined)
       throw themisError('NOT_LEADER', {

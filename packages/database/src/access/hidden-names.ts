@@ -3,8 +3,8 @@ import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 
 /**
- * The error of a write for somebody who sees only a part of the catalog. Rules of collections act below the gate, so
- * their errors may name any collection.
+ * Removes the names of collections that the principal may not read from a write error. Collection rules
+ * run below the permission checks, so their errors can name any collection.
  */
 export function withoutHiddenNames(
   error: unknown,

@@ -1,17 +1,18 @@
 import type { Catalog } from '@themisdb/storage';
-import { everyCollection, type Decide } from './permission.ts';
+import { everyCollection, type Authorizer } from './permission.ts';
 import { isOwner, type Owner, type Principal } from './principal.ts';
 
-/** Whether a caller may go on with the cursor or transaction that `owner` opened. */
+/** Whether a caller may use a cursor or transaction that `owner` opened. */
 export type MayTakeOver = (owner: Owner, caller: Owner) => boolean;
 
 const permissions = ['entity:read', 'encrypted:read', 'entity:write'] as const;
 
 /**
- * Other credentials of the same user, such as a renewed login, may take over unless they may do less with the data:
- * the rows of a cursor and the writes of a transaction were checked for the owner alone.
+ * Lets another credential of the same user, such as a renewed login, take over if it has at least the
+ * owner's data permissions. The cursor's rows and the transaction's writes were authorized only for the
+ * owner.
  */
-export function takeOverRule(catalog: () => Catalog, decide: Decide): MayTakeOver {
+export function takeOverRule(catalog: () => Catalog, authorizer: Authorizer): MayTakeOver {
   return (owner, caller) => {
     if (!isOwner(owner, caller)) return false;
     if (haveSameLimits(owner.principal, caller.principal)) return true;
@@ -21,8 +22,10 @@ export function takeOverRule(catalog: () => Catalog, decide: Decide): MayTakeOve
       .map(({ name }) => name);
     return [everyCollection, ...names].every((collection) =>
       permissions.every((permission) => {
-        const need = { permission, namespace, collection };
-        return decide(caller.principal, need) || !decide(owner.principal, need);
+        const accessRequest = { permission, namespace, collection };
+        return (
+          authorizer(caller.principal, accessRequest) || !authorizer(owner.principal, accessRequest)
+        );
       }),
     );
   };

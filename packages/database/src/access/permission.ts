@@ -20,57 +20,71 @@ export type Permission =
   | 'audit:read';
 
 export const permissions: Readonly<Record<Permission, string>> = {
-  public: 'Everybody has it: health checks, logging in, and the description of the API.',
+  public: 'Granted to everyone: health checks, logging in, and the API description.',
   'entity:read': 'Read entities of a collection.',
   'entity:write': 'Create, change and remove entities of a collection.',
   'encrypted:read':
     'See encrypted attributes as plaintext, find them by index, and change entities that have some.',
-  'query:run': 'Run AQL; what it reads and writes needs `entity:read` and `entity:write`.',
-  'query:manage': 'See and stop queries under way.',
+  'query:run': 'Run AQL. Its reads and writes also need `entity:read` and `entity:write`.',
+  'query:manage': 'List and stop running queries.',
   'collection:read': 'See collections, indexes and schemas.',
   'collection:manage': 'Create, change and drop collections and indexes.',
   'transaction:use': 'Open, commit and roll back transactions.',
   'changes:read': 'Read the change feed.',
   'server:observe': 'Read metrics and the topology.',
   'server:backup': 'Read everything in the database, of all namespaces, for a backup.',
-  'server:manage': 'Change the members of the cluster and who leads.',
+  'server:manage': 'Change cluster membership and leadership.',
   'access:manage': 'Manage users and API keys.',
   'audit:read': 'Read the audit logs.',
 };
 
-/** In the place of a collection: all of the namespace. */
+/** A wildcard that matches every collection of a namespace. */
 export const everyCollection = '*';
 
-export interface Need {
+/** A permission that an operation needs, and the scope in which it needs it. */
+export interface AccessRequest {
   readonly permission: Permission;
   readonly namespace: string;
-  /** Default: at least one of them, which is what routes ask for. */
+  /** If omitted, the permission on any one collection is enough. Routes are checked this way. */
   readonly collection?: string;
 }
 
-/** Decides whether a principal may do something. */
-export type Decide = (principal: Principal, need: Need) => boolean;
+/** Decides whether a principal is granted an access request. */
+export type Authorizer = (principal: Principal, accessRequest: AccessRequest) => boolean;
 
-/** The access rules of a database without users. */
-export const isAllowed: Decide = (principal) => principal.type === 'anyone';
+/** The authorizer of a database without users: it allows only the unrestricted principal. */
+export const isAllowed: Authorizer = (principal) => principal.type === 'unrestricted';
 
 /**
- * Throws PERMISSION_DENIED, which names the missing permission and reveals nothing about the data, or
- * UNAUTHENTICATED for a request without credentials.
+ * Checks that the owner has a permission in its namespace, or in one collection of it.
+ *
+ * @throws PERMISSION_DENIED, which names the missing permission and reveals nothing about the data.
+ * @throws UNAUTHENTICATED if the principal is anonymous.
  */
 export function mustBeAllowed(
   { principal, namespace }: Owner,
   permission: Permission,
-  decide: Decide,
+  authorizer: Authorizer,
   collection?: string,
 ): void {
-  const need = { permission, namespace, ...(collection === undefined ? {} : { collection }) };
-  if (decide(principal, need)) return;
-  throw denial(principal, need);
+  const accessRequest = {
+    permission,
+    namespace,
+    ...(collection === undefined ? {} : { collection }),
+  };
+  if (authorizer(principal, accessRequest)) return;
+  throw denial(principal, accessRequest);
 }
 
-export function denial(principal: Principal, { permission, namespace, collection }: Need): Error {
-  if (principal.type === 'stranger') {
+/**
+ * Builds the error for a denied request: UNAUTHENTICATED if the principal is anonymous, else
+ * PERMISSION_DENIED.
+ */
+export function denial(
+  principal: Principal,
+  { permission, namespace, collection }: AccessRequest,
+): Error {
+  if (principal.type === 'anonymous') {
     return themisError('UNAUTHENTICATED', {
       message:
         'this server has users: log in (POST /auth/login), or send an API key as Authorization: Bearer',

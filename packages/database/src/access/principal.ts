@@ -1,48 +1,51 @@
 /**
- * The identity behind a request, as its credentials prove it. What a principal may do is not part of it:
- * every node decides that by the users and roles it knows. A forwarded request takes its principal along
- * to the node that runs it.
+ * The authenticated identity behind a request. It carries no permissions: each node derives those from
+ * its own copy of the users and roles. A forwarded request carries its principal to the node that
+ * executes it.
  */
 export type Principal =
-  /** The server has no users, so everybody may do everything. Also the program that embeds a database. */
-  | { readonly type: 'anyone' }
+  /** Has every permission. Used when the server has no users, and by a program that embeds the database. */
+  | { readonly type: 'unrestricted' }
   /** The request has no credentials, and the server has users. */
-  | { readonly type: 'stranger' }
+  | { readonly type: 'anonymous' }
   /**
-   * `token` is the id of the API key or login that proved it, `certificate` the serial number of the
-   * certificate.
+   * `token` is the id of the API key or login that authenticated the user; `certificate` is the serial
+   * number of the client certificate.
    */
   | {
       readonly type: 'user';
       readonly name: string;
       readonly token?: string;
       readonly certificate?: string;
-      /** Identifies the password that the user had at that time, or that they had none. A new password ends this principal's rights. */
+      /**
+       * Identifies the user's password (or its absence) at authentication. Changing the password
+       * invalidates this principal.
+       */
       readonly passwordId?: string;
       /** The capabilities of the router that the request came through, if they limit it. */
       readonly via?: readonly string[];
     }
-  /** A person who runs the cluster and has proved it by a certificate, or by a login made with it. */
+  /** A cluster operator, authenticated by a certificate or by a login created with one. */
   | {
       readonly type: 'operator';
       readonly name: string;
       readonly token?: string;
       readonly certificate: string;
-      /** What the certificate limits the operator to. Absent: no limit. */
+      /** The capabilities to which the certificate limits the operator. Undefined means no limit. */
       readonly capabilities?: readonly string[] | undefined;
       readonly via?: readonly string[];
     };
 
-export const anyone: Principal = { type: 'anyone' };
-export const stranger: Principal = { type: 'stranger' };
+export const unrestricted: Principal = { type: 'unrestricted' };
+export const anonymous: Principal = { type: 'anonymous' };
 
-/** The one who opened a cursor or a transaction. Others must not use it, nor learn that it exists. */
+/** The owner of a cursor or transaction. Other principals can neither use it nor learn that it exists. */
 export interface Owner {
   readonly namespace: string;
   readonly principal: Principal;
 }
 
-/** Names the principal, so that two are equal if and only if their names are. */
+/** Returns a string that identifies the principal, regardless of the credential it used. */
 export function nameOf(principal: Principal): string {
   return 'name' in principal ? `${principal.type} ${principal.name}` : principal.type;
 }

@@ -1,23 +1,26 @@
 import type { Catalog } from '@themisdb/storage';
-import { everyCollection, type Decide } from './permission.ts';
+import { everyCollection, type Authorizer } from './permission.ts';
 import type { Owner } from './principal.ts';
 
 const permissions = ['entity:read', 'encrypted:read'] as const;
 
-/** The collections of a namespace in which somebody may read and decrypt. A permission that is absent holds in all. */
+/**
+ * The collections of a namespace that a principal may read and decrypt. An absent permission applies to
+ * all collections.
+ */
 export type ReadRights = { [Name in (typeof permissions)[number]]?: readonly string[] };
 
-/** Undefined for somebody who may read everything in the namespace. */
+/** Returns the owner's read rights, or undefined if the owner may read everything in the namespace. */
 export function readRightsOf(
   catalog: Catalog,
   { principal, namespace }: Owner,
-  decide: Decide,
+  authorizer: Authorizer,
 ): ReadRights | undefined {
-  if (principal.type === 'anyone') return undefined;
+  if (principal.type === 'unrestricted') return undefined;
   let rights: ReadRights | undefined;
   for (const permission of permissions) {
     const holds = (collection: string): boolean =>
-      decide(principal, { permission, namespace, collection });
+      authorizer(principal, { permission, namespace, collection });
     if (holds(everyCollection)) continue;
     (rights ??= {})[permission] = catalog
       .collections(namespace)
@@ -27,16 +30,16 @@ export function readRightsOf(
   return rights;
 }
 
-/** Whether the owner may read all that `rights` allowed. */
+/** Whether the owner may read everything that `rights` covers. */
 export function hasReadRights(
   { principal, namespace }: Owner,
-  decide: Decide,
+  authorizer: Authorizer,
   rights: ReadRights = {},
 ): boolean {
-  if (principal.type === 'anyone') return true;
+  if (principal.type === 'unrestricted') return true;
   return permissions.every((permission) =>
     (rights[permission] ?? [everyCollection]).every((collection) =>
-      decide(principal, { permission, namespace, collection }),
+      authorizer(principal, { permission, namespace, collection }),
     ),
   );
 }

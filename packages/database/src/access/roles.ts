@@ -1,4 +1,4 @@
-import { everyCollection, type Need, type Permission } from './permission.ts';
+import { everyCollection, type AccessRequest, type Permission } from './permission.ts';
 
 export type RoleName = 'viewer' | 'editor' | 'owner' | 'monitor' | 'operator' | 'admin';
 
@@ -20,7 +20,7 @@ const editor: readonly Permission[] = [...viewer, 'entity:write'];
 const owner: readonly Permission[] = [...editor, 'collection:manage', 'query:manage'];
 const operator: readonly Permission[] = ['server:observe', 'server:manage'];
 
-/** What each role allows in the namespaces for which a user has it. */
+/** The built-in roles, and the permissions that each grants. */
 export const roles: Readonly<Record<RoleName, Role>> = {
   viewer: { summary: 'Reads data.', permissions: viewer },
   editor: { summary: 'Reads and writes data.', permissions: editor },
@@ -29,17 +29,17 @@ export const roles: Readonly<Record<RoleName, Role>> = {
     permissions: owner,
   },
   monitor: { summary: 'Reads metrics and the topology.', permissions: ['server:observe'] },
-  operator: { summary: 'Runs the cluster and sees no data.', permissions: operator },
+  operator: { summary: 'Operates the cluster, without access to data.', permissions: operator },
   admin: {
     summary: 'May do everything, backups and users included.',
     permissions: [...owner, ...operator, 'server:backup', 'access:manage', 'audit:read'],
   },
 };
 
-/** In the place of namespaces: all of them, also those to come. */
+/** A wildcard that matches every namespace, including future ones. */
 export const allNamespaces = '*';
 
-/** A role, and where it holds: in whole namespaces, or only in some collections of them. */
+/** A role and its scope: whole namespaces, or only some collections in them. */
 export interface Grant {
   /** A built-in role, or one that an administrator defined. */
   readonly role: string;
@@ -47,10 +47,12 @@ export interface Grant {
   readonly collections?: readonly string[] | undefined;
 }
 
-/** Holds users and keys. No grant reaches it, not even one for all namespaces. */
+/**
+ * The namespace that stores users and API keys. No grant applies to it, not even one for all namespaces.
+ */
 export const systemNamespace = '_system';
 
-/** These concern all namespaces at once, so only a grant for all of them gives them. */
+/** Permissions that affect every namespace, and therefore require a grant for all namespaces. */
 const serverWide: ReadonlySet<Permission> = new Set([
   'server:manage',
   'server:backup',
@@ -59,8 +61,8 @@ const serverWide: ReadonlySet<Permission> = new Set([
 ]);
 
 /**
- * All that a role gives in single collections. Routes ask for it without a collection; the transaction asks
- * again for each one.
+ * The permissions that a collection-level grant can give. A route checks them without naming a
+ * collection; the transaction checks them again for each collection.
  */
 const inCollections: ReadonlySet<Permission> = new Set([
   'entity:read',
@@ -77,8 +79,8 @@ const none: ReadonlySet<Permission> = new Set();
 /** The grants of one user or key, compiled so that a decision takes a few look-ups. */
 export class Rights {
   readonly #byNamespace = new Map<string, Set<Permission>>();
-  /** What holds in some collection of a namespace. */
-  readonly #somewhere = new Map<string, Set<Permission>>();
+  /** By namespace, the permissions granted on at least one of its collections. */
+  readonly #inAnyCollection = new Map<string, Set<Permission>>();
   /** By `namespace/collection`. */
   readonly #byCollection = new Map<string, Set<Permission>>();
 
@@ -87,41 +89,41 @@ export class Rights {
     known: ReadonlyMap<string, Role> = new Map(Object.entries(roles)),
   ) {
     for (const { role, namespaces, collections } of grants) {
-      // A role of a later version is one this node does not know: it gives nothing here.
+      // An unknown role, for example one from a newer version, grants nothing on this node.
       const permissions = known.get(role)?.permissions ?? none;
       for (const namespace of namespaces) {
         if (collections === undefined) add(this.#byNamespace, namespace, permissions);
         else {
           const given = [...permissions].filter((permission) => inCollections.has(permission));
-          add(this.#somewhere, namespace, given);
+          add(this.#inAnyCollection, namespace, given);
           for (const name of collections) add(this.#byCollection, `${namespace}/${name}`, given);
         }
       }
     }
   }
 
-  allow({ permission, namespace, collection }: Need): boolean {
+  allow({ permission, namespace, collection }: AccessRequest): boolean {
     if (namespace === systemNamespace) return false;
     if (this.#byNamespace.get(allNamespaces)?.has(permission) === true) return true;
     if (serverWide.has(permission)) return false;
     if (this.#byNamespace.get(namespace)?.has(permission) === true) return true;
-    if (this.#somewhere.size === 0 || collection === everyCollection) return false;
-    const places = [namespace, allNamespaces];
+    if (this.#inAnyCollection.size === 0 || collection === everyCollection) return false;
+    const scopes = [namespace, allNamespaces];
     if (collection === undefined) {
-      return places.some((place) => this.#somewhere.get(place)?.has(permission));
+      return scopes.some((scope) => this.#inAnyCollection.get(scope)?.has(permission));
     }
-    return places.some((place) =>
-      this.#byCollection.get(`${place}/${collection}`)?.has(permission),
+    return scopes.some((scope) =>
+      this.#byCollection.get(`${scope}/${collection}`)?.has(permission),
     );
   }
 }
 
 function add(
   held: Map<string, Set<Permission>>,
-  place: string,
+  scope: string,
   permissions: Iterable<Permission>,
 ): void {
-  let all = held.get(place);
-  if (all === undefined) held.set(place, (all = new Set()));
+  let all = held.get(scope);
+  if (all === undefined) held.set(scope, (all = new Set()));
   for (const permission of permissions) all.add(permission);
 }

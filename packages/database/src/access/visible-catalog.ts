@@ -1,26 +1,30 @@
 import type { AnalyzerInfo, Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
-import { everyCollection, type Decide } from './permission.ts';
+import { everyCollection, type Authorizer } from './permission.ts';
 import type { Owner } from './principal.ts';
 
-/** The catalog as its owner may see it: collections that he may not read are not there. */
-export function visibleCatalog(catalog: Catalog, owner: Owner, decide: Decide): Catalog {
+/** Returns a view of the catalog that omits the collections that the owner may not read. */
+export function visibleCatalog(catalog: Catalog, owner: Owner, authorizer: Authorizer): Catalog {
   const { principal, namespace } = owner;
-  const need = { permission: 'entity:read', namespace, collection: everyCollection } as const;
-  return principal.type === 'anyone' || decide(principal, need)
+  const accessRequest = {
+    permission: 'entity:read',
+    namespace,
+    collection: everyCollection,
+  } as const;
+  return principal.type === 'unrestricted' || authorizer(principal, accessRequest)
     ? catalog
-    : new VisibleCatalog(catalog, owner, decide);
+    : new VisibleCatalog(catalog, owner, authorizer);
 }
 
 class VisibleCatalog implements Catalog {
   readonly isPartial = true;
   readonly #all: Catalog;
   readonly #owner: Owner;
-  readonly #decide: Decide;
+  readonly #authorizer: Authorizer;
 
-  constructor(all: Catalog, owner: Owner, decide: Decide) {
+  constructor(all: Catalog, owner: Owner, authorizer: Authorizer) {
     this.#all = all;
     this.#owner = owner;
-    this.#decide = decide;
+    this.#authorizer = authorizer;
   }
 
   get version(): number {
@@ -68,11 +72,11 @@ class VisibleCatalog implements Catalog {
   }
 
   #sees({ namespace, name }: Pick<CollectionInfo, 'namespace' | 'name'>): boolean {
-    const need = { permission: 'entity:read', namespace, collection: name } as const;
-    return this.#decide(this.#owner.principal, need);
+    const accessRequest = { permission: 'entity:read', namespace, collection: name } as const;
+    return this.#authorizer(this.#owner.principal, accessRequest);
   }
 
-  /** A graph is there when all its edges are. */
+  /** A graph is visible if all of its edge collections are. */
   #seesGraph({ namespace, edgeDefinitions }: GraphInfo): boolean {
     return edgeDefinitions.every(({ collection }) => this.#sees({ namespace, name: collection }));
   }

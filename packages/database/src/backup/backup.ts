@@ -1,16 +1,34 @@
-import { makeObject, type Value, type ValueObject } from '@themisdb/base';
+// Online logical backup. A backup is a full part followed by any number of incremental parts;
+// `format.ts` defines their lines and `restore.ts` reads them.
+//
+// 1. Open an MVCC snapshot and, in the same event loop turn, take the token of the end of the change log.
+// 2. Write the header: the catalog as of the snapshot, and the token.
+// 3. For a full part, scan every collection in the snapshot. For an incremental part, copy the change
+// log from the previous part's token up to the new one.
+// 4. Write all time series points, which the change log does not contain.
+// 5. Write the `$end` line. This is the commit point: restore rejects a part without it.
+//
+// A backup writes nothing to the database, so a crash at any step leaves only an incomplete part.
+//
+// Invariants:
+// B1. The snapshot and the token describe the same state, so consecutive parts neither skip nor repeat
+// a change.
+// B2. Documents are copied as stored, so encrypted attributes stay encrypted.
+// B3. Every document line has a `_key`, which distinguishes it from control lines.
+
+import { assert, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import {
   formatTimestamp,
   vectorSpecOf,
   type Change,
-  type ChangeToken,
+  type ResumeToken,
   type CollectionInfo,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
 import { mustHaveReached } from '../changes/changes.ts';
-import type { Session } from '../session.ts';
+import type { Session } from '../session/session.ts';
 import {
   backupFormat,
   type BackedUpChange,
@@ -21,28 +39,33 @@ import {
 const changesPerRead = 1000;
 
 /**
- * Yields a snapshot of the whole database as the lines described in `format.ts`, or only the changes
- * since the token `after`. Writes can continue meanwhile. CHANGES_TRIMMED when those changes are no
- * longer kept: then a full backup is needed. INVALID_FIELD for a token of another database.
+ * Streams one part of a backup, in the format of `format.ts`. Writes can continue meanwhile.
+ *
+ * @param after The `to` token of the previous part for an incremental backup, or undefined for a full one.
+ * @throws CHANGES_TRIMMED if the changes since `after` are no longer retained; take a full backup instead.
+ * @throws INVALID_FIELD if `after` is ahead of this database's change log.
+ * @example
+ * for await (const lines of backUp(session, undefined)) await file.write(lines);
  */
 export async function* backUp(
   session: Session,
-  after: ChangeToken | undefined,
+  after: ResumeToken | undefined,
 ): AsyncGenerator<string> {
-  for await (const piece of piecesOf(session, after)) {
+  for await (const piece of chunksOf(session, after)) {
     yield piece;
-    // With cached records and a fast reader nothing else would give other requests a turn.
+    // With cached records and a fast reader, this loop would otherwise never yield to the event loop.
     await session.database.env.timers.yield();
   }
 }
 
-async function* piecesOf(session: Session, after: ChangeToken | undefined): AsyncGenerator<string> {
+async function* chunksOf(session: Session, after: ResumeToken | undefined): AsyncGenerator<string> {
   await session.refresh();
-  // There is no `await` between the next statements, so the token belongs to the snapshot.
+  // B1: there must be no `await` between opening the snapshot and taking the token.
   session.database.mustBeOpen();
   const { store } = session.database;
   if (after !== undefined) mustHaveReached(store, after);
-  // A backup has everything, users included, whatever collections the caller may read.
+  // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
+  // collection grants.
   const transaction = store.begin({ readOnly: true });
   const to = store.changesEnd();
   try {
@@ -71,8 +94,8 @@ function headOf(
   { catalog, readTimestamp }: Transaction,
   parts: {
     readonly collections: readonly CollectionInfo[];
-    readonly after: ChangeToken | undefined;
-    readonly to: ChangeToken;
+    readonly after: ResumeToken | undefined;
+    readonly to: ResumeToken;
   },
 ): BackupHead {
   const { after, to } = parts;
@@ -162,6 +185,7 @@ async function* pointsOf(
  */
 function withoutDerived(document: ValueObject): ValueObject {
   const out = makeObject();
+  assert(document['_key'] !== undefined, 'B3: a backed-up document has no _key');
   out['_key'] = document['_key']!;
   for (const name of Object.keys(document)) {
     if (name !== '_id' && name !== '_rev' && name !== '_urn') out[name] = document[name]!;
@@ -169,13 +193,13 @@ function withoutDerived(document: ValueObject): ValueObject {
   return out;
 }
 
-/** Entities that are series come with their points. */
+/** The URN prefix of time series. Their changes are skipped, because every part contains all points. */
 const series = 'urn:themis:timeseries:';
 
 async function* changesOf(
   store: Store,
-  after: ChangeToken,
-  to: ChangeToken,
+  after: ResumeToken,
+  to: ResumeToken,
 ): AsyncGenerator<string, number> {
   let count = 0;
   for (let token = after; ;) {

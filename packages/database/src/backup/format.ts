@@ -8,10 +8,11 @@ import type { AnalyzerInfo, CollectionSpec, GraphSpec, IndexSpec } from '@themis
  * - changes: `{"$backup": BackupHead}`, `{"$change": BackedUpChange}` in order, then each collection of time series
  *   as in a full backup, `{"$end": …}`.
  *
- * Instead of documents a collection of time series has `{"$points": BackedUpPoints}`. Its points are not in the change
- * log, so that later parts have all of them again.
+ * A time series collection has `{"$points": BackedUpPoints}` lines instead of documents. Points are not
+ * in the change
+ * log, so every part contains all of them.
  *
- * A part without its last line was cut off.
+ * A part without the `$end` line is truncated.
  */
 export const backupFormat = 1;
 
@@ -23,7 +24,7 @@ export interface BackupHead {
   readonly to: string;
   /** The last version in this part. */
   readonly version: string;
-  /** All collections that existed at that moment. */
+  /** All collections that existed at `version`. */
   readonly collections: readonly BackedUpCollection[];
   readonly graphs: readonly (GraphSpec & { readonly namespace: string })[];
   /** Absent in older backups. */

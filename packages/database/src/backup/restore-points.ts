@@ -12,8 +12,8 @@ type Declare = (declared: BackedUpCollection) => Promise<CollectionInfo>;
 
 interface Section {
   readonly declared: BackedUpCollection;
-  /** The collection is emptied first. */
-  readonly isAgain: boolean;
+  /** Whether to truncate the collection before writing the points. */
+  readonly replacesAll: boolean;
   readonly series: SeriesWrite[];
 }
 
@@ -29,13 +29,16 @@ export class RestorePoints {
     this.#store = store;
   }
 
-  /** `isLater`: the points are of a later moment than the one wanted, and are skipped. */
+  /**
+   * Starts the points of a collection. With `isLater` they are newer than the restore target, and are
+   * skipped.
+   */
   begin(
     declared: BackedUpCollection,
-    { isAgain, isLater }: { readonly isAgain: boolean; readonly isLater: boolean },
+    { replacesAll, isLater }: { readonly replacesAll: boolean; readonly isLater: boolean },
   ): void {
     this.#isSkipping = isLater;
-    if (!isLater) this.#sections.push({ declared, isAgain, series: [] });
+    if (!isLater) this.#sections.push({ declared, replacesAll, series: [] });
   }
 
   add({ tags, times, values }: BackedUpPoints): void {
@@ -46,19 +49,19 @@ export class RestorePoints {
   /** Returns the number of points written. */
   async write(): Promise<number> {
     let count = 0;
-    for (const { declared, isAgain, series } of this.#sections) {
-      if (!isAgain && series.length === 0) continue;
+    for (const { declared, replacesAll, series } of this.#sections) {
+      if (!replacesAll && series.length === 0) continue;
       const collection = await this.#declare(declared);
-      if (isAgain) await this.#store.truncateCollection(collection);
+      if (replacesAll) await this.#store.truncateCollection(collection);
       if (series.length === 0) continue;
       await runTransaction(this.#store, {}, (transaction) =>
         transaction.putPoints(collection, series),
       );
       count += series.reduce((sum, { times }) => sum + times.length, 0);
     }
-    // The last one may go on in the next piece of the file.
+    // The last section may continue in the next chunk of the file.
     const last = this.#sections.at(-1);
-    this.#sections = last === undefined ? [] : [{ ...last, isAgain: false, series: [] }];
+    this.#sections = last === undefined ? [] : [{ ...last, replacesAll: false, series: [] }];
     return count;
   }
 }

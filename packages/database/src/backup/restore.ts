@@ -1,4 +1,21 @@
-import { concatBytes, hasCode, utf8Decode } from '@themisdb/base';
+// Restore and point-in-time recovery from a logical backup (see `backup.ts`).
+//
+// 1. Create the collections of the full part, without their secondary indexes, and bulk-import the
+// documents.
+// 2. Replay the changes of each incremental part in log order, skipping those newer than `upTo`.
+// Replace the time series points with those of each part that ends at or before `upTo`.
+// 3. In `finish`, create the analyzers, apply the latest collection definitions, build the indexes and
+// create the graphs.
+//
+// A restore has no single commit point. It commits in many transactions, and the database is usable
+// only after `finish` resolves. After a crash or an error, discard the target and start again.
+//
+// Invariants:
+// R1. A part is accepted only if it has its `$end` line; otherwise `read` throws BACKUP_CORRUPT.
+// R2. No change newer than `upTo` is applied.
+// R3. When `read` resolves, every document and change of that part has been written.
+
+import { assert, concatBytes, hasCode, utf8Decode } from '@themisdb/base';
 import {
   NdjsonReader,
   parseJson,
@@ -16,10 +33,10 @@ import {
   type Store,
   type Transaction,
 } from '@themisdb/storage';
-import { targetOfKey } from '../entities/reference.ts';
+import { targetOfKey } from '../lookup/reference.ts';
 import { writeIn } from '../entities/write-entity.ts';
 import { Importer } from '../import/importer.ts';
-import type { OpenDatabase } from '../open-database.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
 import { RestorePoints } from './restore-points.ts';
 import {
   backupFormat,
@@ -44,17 +61,21 @@ export interface RestoreOptions {
 }
 
 /**
- * Writes the parts of a backup into an empty database: first the full backup, then the changes in
- * order. The database must not validate documents, because schemas may have changed after they were
- * written. Indexes are built at the end. BACKUP_DAMAGED.
+ * Restores a backup into an empty database. Open the database without collection rules: a schema may
+ * have changed since the documents were written, and encrypted attributes are already encrypted.
+ *
+ * @example
+ * const restore = new Restore(database);
+ * for (const part of [full, ...incrementals]) await restore.read(part);
+ * const count = await restore.finish();
  */
 export class Restore implements NdjsonSink {
   readonly #database: OpenDatabase;
   readonly #options: RestoreOptions;
   #head: BackupHead | undefined;
-  /** The head of the last part that ends before the moment to restore. */
+  /** The header of the last part that ends at or before the restore target. */
   #earlier: BackupHead | undefined;
-  /** Collections that were dropped after that moment, as `namespace/name`. */
+  /** Collections that were dropped after the restore target, as `namespace/name`. */
   readonly #droppedLater = new Set<string>();
   #end: BackupEnd | undefined;
   /** The importer of the collection whose documents are being read. */
@@ -70,7 +91,11 @@ export class Restore implements NdjsonSink {
     this.#points = new RestorePoints(database.store, (declared) => this.#declare(declared));
   }
 
-  /** Reads one part of the backup, from its first line to its last. */
+  /**
+   * Reads and applies one part. Pass the full part first, then the incremental parts in order.
+   *
+   * @throws BACKUP_CORRUPT if the part is truncated, malformed or of an unknown format.
+   */
   async read(part: AsyncIterable<Uint8Array>): Promise<void> {
     const chunks = part[Symbol.asyncIterator]();
     const { head, rest } = await readHead(chunks);
@@ -91,7 +116,8 @@ export class Restore implements NdjsonSink {
     this.#endCollection();
     await this.#write();
     if (this.#end === undefined) throw damaged('the last line is missing: it was cut off');
-    // New collections that are empty have left no changes.
+    assert(this.#finishing.length + this.#changes.length === 0, 'R3: a part has unwritten records');
+    // A new collection that is still empty does not appear in the changes.
     if (isWhole) for (const declared of head.collections) await this.#declare(declared);
   }
 
@@ -124,8 +150,9 @@ export class Restore implements NdjsonSink {
   }
 
   /**
-   * The change log does not tell when declarations changed. For a moment between two backups those of the later one
-   * hold, and those of the earlier one for what was dropped.
+   * Chooses the definitions to restore. The change log does not record DDL, so a target between two
+   * parts gets the definitions of the later part, or those of the earlier part for objects that were
+   * dropped.
    */
   #declarations(): Pick<BackupHead, 'collections' | 'graphs' | 'analyzers'> {
     const [earlier, later] = [this.#earlier, this.#head];
@@ -144,7 +171,8 @@ export class Restore implements NdjsonSink {
     try {
       await this.#database.store.createIndex(collection, index);
     } catch (error) {
-      // An index that refuses the documents of a moment did not exist yet at that moment.
+      // Between two parts, an index that rejects the restored documents cannot have existed yet at the
+      // target time.
       const isRefusal = hasCode(error, 'UNIQUE_VIOLATION', 'INVALID_VECTOR', 'INVALID_FIELD');
       if (!isRefusal || this.#earlier === this.#head) throw error;
     }
@@ -172,9 +200,9 @@ export class Restore implements NdjsonSink {
     const { store, env } = this.#database;
     const declared = this.#head?.collections[n];
     if (declared?.spec.model === 'timeseries') {
-      // A later part has all points again, as of its end.
-      const isAgain = this.#head!.kind === 'changes';
-      this.#points.begin(declared, { isAgain, isLater: this.#head !== this.#earlier });
+      // Each incremental part contains all points as of its end.
+      const replacesAll = this.#head!.kind === 'changes';
+      this.#points.begin(declared, { replacesAll, isLater: this.#head !== this.#earlier });
       return;
     }
     const collection = declared && this.#find(declared.namespace, declared.spec.name);
@@ -229,6 +257,7 @@ export class Restore implements NdjsonSink {
       this.#addProgress(batch.length);
     };
     for (const change of changes) {
+      assert(change.version <= (this.#options.upTo ?? change.version), 'R2: a change is past upTo');
       const { namespace, collection: name, operation } = change;
       let collection = this.#find(namespace, name);
       if (operation === 'drop' || operation === 'truncate') {
@@ -321,7 +350,8 @@ async function bringUpToDate(
   collection: CollectionInfo,
   { spec }: BackedUpCollection,
 ): Promise<CollectionInfo> {
-  // Keys were perhaps rotated since the first part. Those of a later collection of the same name would not fit.
+  // Keys may have been rotated since the first part. Ignore the keyring of a newer collection with the
+  // same name, which cannot decrypt these documents.
   const { encryption } = spec;
   const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
   const wanted = {
@@ -332,7 +362,10 @@ async function bringUpToDate(
   return isEqual ? collection : store.alterCollection(collection, wanted);
 }
 
-/** The restored moment may lie before the end of a rotation, so the entities are looked through once more. */
+/**
+ * Marks the keyring as mid-rotation. The restore target may precede the end of a rotation, so
+ * re-encryption must run again.
+ */
 function withAllTokenKeys(encryption: AlterableSpec['encryption']): AlterableSpec['encryption'] {
   const keyring = encryption?.keyring;
   if (keyring?.tokenKeys === undefined || keyring.state === 'destroyed') return encryption;
@@ -345,7 +378,7 @@ function alterable({ schema, columns, foreignKeys, retention }: AlterableSpec): 
 }
 
 function damaged(why: string, cause?: unknown): Error {
-  return themisError('BACKUP_DAMAGED', {
+  return themisError('BACKUP_CORRUPT', {
     message: `this part of the backup is damaged: ${why}`,
     ...(cause === undefined ? {} : { cause }),
   });

@@ -1,21 +1,23 @@
 import { Cancellation } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Change, ChangesPage, ChangesRequest, ChangeToken, Store } from '@themisdb/storage';
-import type { Session } from '../session.ts';
+import type { Change, ChangesPage, ChangesRequest, ResumeToken, Store } from '@themisdb/storage';
+import type { Session } from '../session/session.ts';
 
 const changesPerRead = 1000;
 
 export type ChangesFilter = Pick<ChangesRequest, 'collection' | 'limit'>;
 
 /**
- * Reads the changes of the caller's namespace after a token, or from the oldest change that is kept.
- * CHANGES_TRIMMED; INVALID_FIELD for a token ahead of the log, because waiting for it would skip
- * changes.
+ * Reads one page of the change feed of the caller's namespace.
+ *
+ * @param after The token of the last change seen, or undefined to start at the oldest retained change.
+ * @throws CHANGES_TRIMMED if changes after the token are no longer retained.
+ * @throws INVALID_FIELD if the token is ahead of the log, because waiting for it would skip changes.
  */
 export async function readChanges(
   session: Session,
   filter: ChangesFilter,
-  after: ChangeToken | undefined,
+  after: ResumeToken | undefined,
 ): Promise<ChangesPage> {
   const { database, namespace } = session;
   const { store } = database;
@@ -23,10 +25,13 @@ export async function readChanges(
   return onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
 }
 
-/** Leaves out collections that the caller may not read or follow, also those dropped meanwhile. */
+/**
+ * Filters out changes to collections that the caller may not read or follow, including dropped
+ * collections.
+ */
 function onlyVisible({ database, caller }: Session, page: ChangesPage): ChangesPage {
   const { principal, namespace } = caller;
-  if (principal.type === 'anyone') return page;
+  if (principal.type === 'unrestricted') return page;
   const changes = page.changes.filter(
     ({ collection }) =>
       database.isAllowed(principal, { permission: 'entity:read', namespace, collection }) &&
@@ -35,8 +40,8 @@ function onlyVisible({ database, caller }: Session, page: ChangesPage): ChangesP
   return { ...page, changes };
 }
 
-/** INVALID_FIELD. */
-export function mustHaveReached(store: Store, token: ChangeToken): void {
+/** @throws INVALID_FIELD if the token is ahead of the change log. */
+export function mustHaveReached(store: Store, token: ResumeToken): void {
   if (store.hasReached(token)) return;
   throw themisError('INVALID_FIELD', {
     message: `the token ${token} in after is ahead of this database: was the data folder replaced? Read the data again, then continue from now`,
@@ -46,7 +51,7 @@ export function mustHaveReached(store: Store, token: ChangeToken): void {
 
 export interface FollowOptions {
   /** The token of the last change seen, or `now`. Default: start at the oldest change that is kept. */
-  readonly after: ChangeToken | undefined;
+  readonly after: ResumeToken | undefined;
   readonly collection: string | undefined;
   readonly signal: AbortSignal | undefined;
 }

@@ -14,9 +14,9 @@ import {
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { rewriteStale } from '../encryption/rewrite-stale.ts';
-import type { Session } from '../session.ts';
-import { mustCollection } from './must-collection.ts';
-import { mustIndex } from './must-index.ts';
+import type { Session } from '../session/session.ts';
+import { mustCollection } from '../lookup/must-collection.ts';
+import { mustIndex } from '../lookup/must-index.ts';
 
 /** Changes to a collection. Omitted properties stay as they are; null removes what was declared. */
 export interface CollectionChange {
@@ -51,12 +51,12 @@ export class Collections {
     return all.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** COLLECTION_NOT_FOUND, NAMESPACE_NOT_FOUND. */
+  /** @throws COLLECTION_NOT_FOUND or NAMESPACE_NOT_FOUND. */
   get(name: string): CollectionInfo {
     return mustCollection(this.#session.catalog, this.#session.namespace, name);
   }
 
-  /** Counts the entities one by one. */
+  /** Returns the exact number of entities. */
   count(name: string): Promise<number> {
     const { namespace } = this.#session;
     return this.#session.read((transaction) =>
@@ -65,8 +65,9 @@ export class Collections {
   }
 
   /**
-   * `isNew` is false if the collection already existed. COLLECTION_EXISTS, INVALID_NAME,
-   * INVALID_SCHEMA, INVALID_FIELD.
+   * Creates a collection. `isNew` is false if `ifNotExists` accepted an existing one.
+   *
+   * @throws COLLECTION_EXISTS, INVALID_NAME, INVALID_SCHEMA or INVALID_FIELD.
    */
   async create(
     spec: CollectionSpec,
@@ -82,7 +83,7 @@ export class Collections {
     } catch (error) {
       const found = this.#store.catalog().find(namespace, spec.name);
       if (!ifNotExists || !hasCode(error, 'COLLECTION_EXISTS') || found === undefined) throw error;
-      mustBeAlike(found, spec);
+      mustBeCompatible(found, spec);
       return { collection: found, isNew: false };
     }
   }
@@ -124,13 +125,13 @@ export class Collections {
     const { database } = this.#beginChange();
     const collection = this.get(name);
     const stored = encryptedIndex(collection, this.#withDefinition(spec));
-    // Equal values have equal tokens only once all entities have the same key.
+    // Equal values have equal index tokens only after all entities are encrypted with the same key.
     if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);
     const index = await database.store.createIndex(collection, stored);
     return { index, isNew: collection.indexes.every((other) => other.id !== index.id) };
   }
 
-  /** An index keeps what the name of its analyzer stands for now. */
+  /** Replaces an analyzer name with its current definition, which the index stores. */
   #withDefinition(spec: IndexSpec): IndexSpec {
     const analyzer = spec.params?.['analyzer'];
     if (typeof analyzer !== 'string') return spec;
@@ -140,7 +141,7 @@ export class Collections {
     return { ...spec, params: objectFrom({ ...spec.params, analyzer: named.definition }) };
   }
 
-  /** By name or id. INDEX_NOT_FOUND. */
+  /** Drops an index by name or id. @throws INDEX_NOT_FOUND */
   async dropIndex(name: string, nameOrId: string | number): Promise<void> {
     const { database } = this.#beginChange();
     const collection = this.get(name);
@@ -160,8 +161,11 @@ export class Collections {
   }
 }
 
-/** Checks the model and the type, which cannot be changed later. COLLECTION_EXISTS. */
-function mustBeAlike(found: CollectionInfo, spec: CollectionSpec): void {
+/**
+ * @throws COLLECTION_EXISTS if the existing collection has another model or type, or lacks the requested
+ * encryption.
+ */
+function mustBeCompatible(found: CollectionInfo, spec: CollectionSpec): void {
   if (spec.encryption !== undefined && found.encryption === undefined) {
     throw themisError('COLLECTION_EXISTS', {
       message: `there is a collection ${found.name}, and it is not encrypted; copy it into a new one`,

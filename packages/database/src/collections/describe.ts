@@ -51,7 +51,7 @@ export function describeIndex(
 ): IndexBody {
   const fields = declaredFields(collection, index);
   const { id, name, type, unique, sparse, deduplicate, storedValues, state } = index;
-  const { entries, selectivity, resident } = store.indexStatistics(index);
+  const { entries, selectivity, inMemory } = store.indexStatistics(index);
   const { geoJson, analyzer, ...params } = index.params;
   return {
     id,
@@ -68,6 +68,6 @@ export function describeIndex(
     state,
     entries,
     selectivity,
-    ...(resident && { resident }),
+    ...(inMemory && { inMemory }),
   } as IndexBody;
 }

@@ -1,11 +1,11 @@
 import type { Entity } from '@themisdb/protocol';
 import type { WriteOptions } from '@themisdb/storage';
 import { Collections } from '../collections/collections.ts';
-import { mustCollection } from '../collections/must-collection.ts';
+import { mustCollection } from '../lookup/must-collection.ts';
 import { findEntity, insertEntity, removeEntity, writeEntity } from '../entities/entities.ts';
-import { targetOfKey } from '../entities/reference.ts';
+import { targetOfKey } from '../lookup/reference.ts';
 import { versionOf, type WriteMode } from '../entities/write-entity.ts';
-import type { Session } from '../session.ts';
+import type { Session } from '../session/session.ts';
 import type { Collection, EntityOperations, PatchOptions, VersionOptions } from './types.ts';
 import { toDocument } from './values.ts';
 

@@ -1,23 +1,23 @@
 import { mustName } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest } from '@themisdb/query';
 import { runTransaction, type CollectionSpec } from '@themisdb/storage';
-import { anyone } from '../access/principal.ts';
-import { programCaller } from '../caller.ts';
+import { unrestricted } from '../access/principal.ts';
+import { embeddedCaller } from '../access/caller.ts';
 import { followChanges } from '../changes/changes.ts';
 import { Collections, type CreateOptions } from '../collections/collections.ts';
 import { Graphs } from '../graphs/graphs.ts';
-import type { OpenDatabase } from '../open-database.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
 import { TimeSeries } from '../series/time-series.ts';
-import { Session } from '../session.ts';
+import { Session } from '../session/session.ts';
 import { makeCollection, makeEntityOperations } from './embedded-collection.ts';
 import { makeQueryResult } from './query-result.ts';
 import type { AqlText, Database, QueryResult } from './types.ts';
 import { toParams } from './values.ts';
 
-/** The API of an embedded database. All operations run as one caller with every permission. */
+/** Creates the embedded API for one namespace of an open database. Its operations have every permission. */
 export function makeDatabase(open: OpenDatabase, namespace: string): Database {
   mustName(namespace, 'namespace');
-  const session = new Session(open, programCaller(namespace, anyone));
+  const session = new Session(open, embeddedCaller(namespace, unrestricted));
   return {
     namespace,
     inNamespace: (name) => makeDatabase(open, name),
@@ -71,7 +71,13 @@ function startQuery(
 ): QueryResult<never> {
   const started = (async () => {
     database.mustBeOpen();
-    const request = { ...requestOf(query, params), namespace, options, transaction, gate };
+    const request = {
+      ...requestOf(query, params),
+      namespace,
+      options,
+      transaction,
+      authorize: gate,
+    };
     return database.queries.execute(request);
   })();
   return makeQueryResult<never>(started);

@@ -1,4 +1,4 @@
-// Held by the check of types: `npm test` fails when a line is refused, or accepted below `@ts-expect-error`.
+// Type tests: `npm test` fails if a line does not compile, or does compile below `@ts-expect-error`.
 import type { Collection, Database } from './types.ts';
 
 interface Product {
@@ -35,7 +35,7 @@ void untyped.patch('chair', chair);
 // @ts-expect-error no object
 void untyped.put('chair', 'Chair');
 
-/** A repository of one's own, over whatever type. */
+/** A user-defined generic helper. */
 export async function save<T extends object>(
   collection: Collection<T>,
   key: string,

@@ -3,16 +3,16 @@ import type {
   DocumentInput,
   Entity,
   PatchInput,
-  SeriesAggregateAnswer,
+  SeriesAggregateResponse,
   SeriesAggregateRequest,
-  SeriesPutAnswer,
+  SeriesPutResponse,
   SeriesPutRequest,
-  SeriesQueryAnswer,
+  SeriesQueryResponse,
   SeriesQueryRequest,
 } from '@themisdb/protocol';
 import type {
   Change,
-  ChangeToken,
+  ResumeToken,
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
@@ -33,10 +33,17 @@ export interface AqlText {
 /**
  * An embedded database: the engine of the server, without HTTP. Names refer to one namespace. Every
  * operation outside `transaction` is a transaction of its own, and is on disk when its promise
- * resolves. Errors are ThemisErrors with a code from the error catalogue.
+ * resolves. Errors are ThemisErrors with a code from the error catalog.
  *
  * Documents passed in may be ordinary objects. Documents returned are engine objects: they have no
  * prototype, and must not be modified.
+ *
+ * @example
+ * const database = await open('./data');
+ * const users = await database.createCollection({ name: 'users' }, { ifNotExists: true });
+ * await users.put('ada', { born: 1815 });
+ * const years = await database.query('FOR u IN users RETURN u.born').all();
+ * await database.close();
  */
 export interface Database {
   readonly namespace: string;
@@ -49,12 +56,13 @@ export interface Database {
     params?: Readonly<Record<string, unknown>>,
     options?: QueryOptions,
   ): QueryResult<Row>;
+  /** Returns the plan of a query without running it. */
   explain(query: string | AqlText, params?: Readonly<Record<string, unknown>>): Explanation;
 
   /** `T` is the type of the documents. The collection is looked up at the first operation, not here. */
   collection<T extends object = ValueObject>(name: string): Collection<T>;
   collections(): readonly CollectionInfo[];
-  /** COLLECTION_EXISTS, unless `ifNotExists` is set. */
+  /** @throws COLLECTION_EXISTS unless `ifNotExists` is set. */
   createCollection<T extends object = ValueObject>(
     spec: CollectionSpec,
     options?: CreateOptions,
@@ -62,17 +70,20 @@ export interface Database {
 
   /** All graphs, sorted by name. */
   graphs(): readonly GraphInfo[];
-  /** Also creates the collections it names if they do not exist. INVALID_GRAPH, GRAPH_EXISTS. */
+  /**
+   * Creates a named graph and any missing collections that it names. @throws INVALID_GRAPH or
+   * GRAPH_EXISTS.
+   */
   createGraph(spec: GraphSpec): Promise<GraphInfo>;
-  /** Drops the graph but keeps its collections. GRAPH_NOT_FOUND. */
+  /** Drops the graph but keeps its collections. @throws GRAPH_NOT_FOUND */
   dropGraph(name: string): Promise<void>;
 
-  /** Writes points of time series; all or none. INVALID_POINT. */
-  tsPut(request: SeriesPutRequest): Promise<SeriesPutAnswer>;
-  /** The points of each series that has the given tags. */
-  tsQuery(request: SeriesQueryRequest): Promise<SeriesQueryAnswer['series']>;
-  /** Aggregates by buckets of time: a column of numbers for each function. */
-  tsAggregate(request: SeriesAggregateRequest): Promise<SeriesAggregateAnswer['series']>;
+  /** Writes time series points in one transaction. @throws INVALID_POINT */
+  tsPut(request: SeriesPutRequest): Promise<SeriesPutResponse>;
+  /** Returns the points of each series that has the given tags. */
+  tsQuery(request: SeriesQueryRequest): Promise<SeriesQueryResponse['series']>;
+  /** Aggregates points into time buckets, and returns one column of numbers per function. */
+  tsAggregate(request: SeriesAggregateRequest): Promise<SeriesAggregateResponse['series']>;
 
   /**
    * Runs `work` in one transaction and commits it. If another transaction changed what this one read or
@@ -99,7 +110,7 @@ export interface Database {
 export interface TransactOptions {
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
-  /** How often `work` is run before WRITE_CONFLICT is thrown. Default 20. */
+  /** The maximum number of times `work` runs before WRITE_CONFLICT is thrown. Default 20. */
   readonly attemptsMax?: number | undefined;
   /** Once it aborts, the transaction neither retries nor commits. */
   readonly signal?: AbortSignal | undefined;
@@ -107,7 +118,7 @@ export interface TransactOptions {
 
 export interface ChangesOptions {
   /** The token of the last change seen, or `now`. Default: start at the oldest change that is kept. */
-  readonly after?: ChangeToken | undefined;
+  readonly after?: ResumeToken | undefined;
   readonly collection?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -138,21 +149,21 @@ export interface QueryResult<Row extends Value = Value> extends AsyncIterable<Ro
 export interface EntityOperations<T extends object = ValueObject> {
   get(key: string): Promise<Entity<T> | undefined>;
   getMany(keys: readonly string[]): Promise<(Entity<T> | undefined)[]>;
-  /** Creates an entity; a missing `_key` is generated. KEY_EXISTS. */
+  /** Creates an entity, generating a `_key` if it has none. @throws KEY_EXISTS */
   insert(document: DocumentInput<T>): Promise<Entity<T>>;
   /** Creates the entity, or replaces it if it exists. */
   put(key: string, document: DocumentInput<T>, options?: VersionOptions): Promise<Entity<T>>;
-  /** ENTITY_NOT_FOUND. */
+  /** Replaces an existing entity. @throws ENTITY_NOT_FOUND */
   replace(key: string, document: DocumentInput<T>, options?: VersionOptions): Promise<Entity<T>>;
-  /** Merges the patch into the existing document. ENTITY_NOT_FOUND. */
+  /** Merges the patch into the existing document. @throws ENTITY_NOT_FOUND */
   patch(key: string, patch: PatchInput<T>, options?: PatchOptions): Promise<Entity<T>>;
-  /** Returns the removed entity. ENTITY_NOT_FOUND. */
+  /** Removes an entity and returns it. @throws ENTITY_NOT_FOUND */
   delete(key: string, options?: VersionOptions): Promise<Entity<T>>;
   count(): Promise<number>;
 }
 
 export interface VersionOptions {
-  /** The current `_rev` must be this one, else PRECONDITION_FAILED. */
+  /** The write fails with PRECONDITION_FAILED unless the entity's current `_rev` equals this value. */
   readonly ifRev?: string | undefined;
 }
 
@@ -165,7 +176,7 @@ export interface PatchOptions extends VersionOptions {
 
 export interface Collection<T extends object = ValueObject> extends EntityOperations<T> {
   readonly name: string;
-  /** COLLECTION_NOT_FOUND. */
+  /** Returns the collection's current definition. @throws COLLECTION_NOT_FOUND */
   info(): CollectionInfo;
   /**
    * Inserts all documents in one transaction. Returns an entity or an error for each, in the same
@@ -174,8 +185,9 @@ export interface Collection<T extends object = ValueObject> extends EntityOperat
   insertMany(
     documents: readonly DocumentInput<T>[],
   ): Promise<(Entity<T> | { readonly error: unknown })[]>;
+  /** Creates an index and builds it from the existing entities. */
   createIndex(spec: IndexSpec): Promise<IndexInfo>;
-  /** By name or id. INDEX_NOT_FOUND. */
+  /** Drops an index by name or id. @throws INDEX_NOT_FOUND */
   dropIndex(nameOrId: string | number): Promise<void>;
   truncate(): Promise<void>;
   drop(): Promise<void>;

@@ -2,7 +2,7 @@ import { isObject, type ValueObject } from '@themisdb/base';
 import { ciphertextName, themisError, tokenNames } from '@themisdb/protocol';
 import { encryptionOf, type CollectionInfo } from '@themisdb/storage';
 
-/** Version, salt and tag alone make a ciphertext this long. */
+/** The version, salt and authentication tag alone take 44 base64 characters. */
 const ciphertext = /^[A-Za-z0-9+/=]{44,}$/;
 const tokens = {
   equality: /^[A-Za-z0-9+/]{22}==$/,
@@ -11,8 +11,10 @@ const tokens = {
 };
 
 /**
- * Refuses plaintext in a collection whose keys only the clients have, so that a program which forgets to encrypt
- * stores nothing. SCHEMA_VIOLATION, whose message does not repeat the value.
+ * Rejects plaintext in a client-side encrypted collection, so that a client that forgets to encrypt
+ * stores nothing.
+ *
+ * @throws SCHEMA_VIOLATION, whose message does not quote the value.
  */
 export function mustBeEncrypted(collection: CollectionInfo, document: ValueObject): ValueObject {
   for (const [name, value] of Object.entries(document)) {

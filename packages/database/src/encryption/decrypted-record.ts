@@ -34,7 +34,7 @@ export class DecryptedRecord implements StoredRecord {
   }
 
   document(): ValueObject {
-    // The stored document is another one once its version is final.
+    // The stored record returns a new document object once its version is final, so cache by identity.
     const of = this.stored.document();
     if (this.#decrypted?.of !== of) {
       this.#decrypted = { of, document: this.#cipher.decrypt(this.#collection, this.uuid, of) };

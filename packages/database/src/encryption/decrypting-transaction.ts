@@ -20,8 +20,8 @@ import {
   type WriteOptions,
   type WriteResult,
 } from '@themisdb/storage';
-import { GatedTransaction } from '../access/gated-transaction.ts';
-import { mustBeAllowed, type Decide } from '../access/permission.ts';
+import { AuthorizedTransaction } from '../access/authorized-transaction.ts';
+import { mustBeAllowed, type Authorizer } from '../access/permission.ts';
 import type { Owner } from '../access/principal.ts';
 import { DecryptedRecord } from './decrypted-record.ts';
 import type { DocumentCipher } from './document-cipher.ts';
@@ -30,22 +30,22 @@ import { tokenKeysOf } from './keyrings.ts';
 import { scanUnderKeys } from './mixed-tokens.ts';
 
 /**
- * A gated transaction that also decrypts what it reads. Values to be found in an index of an encrypted attribute
- * become tokens. The store encrypts what is written, by the rules of the collection.
+ * An authorized transaction that also decrypts the records it reads, and converts the bounds of scans on
+ * encrypted indexes to index tokens. Writes are encrypted by the store, through the collection's rules.
  */
-export class DecryptingTransaction extends GatedTransaction {
+export class DecryptingTransaction extends AuthorizedTransaction {
   readonly #cipher: DocumentCipher;
   readonly #owner: Owner;
-  readonly #decide: Decide;
+  readonly #authorizer: Authorizer;
 
   constructor(
     inner: Transaction,
-    { owner, decide, cipher }: { owner: Owner; decide: Decide; cipher: DocumentCipher },
+    { owner, authorizer, cipher }: { owner: Owner; authorizer: Authorizer; cipher: DocumentCipher },
   ) {
-    super(inner, owner, decide);
+    super(inner, owner, authorizer);
     this.#cipher = cipher;
     this.#owner = owner;
-    this.#decide = decide;
+    this.#authorizer = authorizer;
   }
 
   override async get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {
@@ -78,11 +78,11 @@ export class DecryptingTransaction extends GatedTransaction {
     if (!index.paths.some((path) => tokensAt(collection, path)))
       return yield* super.scanIndex(collection, index, range, request);
     this.#mustDecrypt(collection);
-    // The caller's description may be from before or after a rotation that this snapshot sees.
+    // Use this snapshot's keyring: the caller's `collection` may predate or follow a key rotation.
     const seen = this.catalog.byId(collection.id) ?? collection;
     yield* scanUnderKeys(
       tokenKeysOf(seen).map((key) => tokenRanges(this.#cipher, seen, index, { range, key })),
-      (stretch) => super.scanIndex(collection, index, stretch, request),
+      (tokenRange) => super.scanIndex(collection, index, tokenRange, request),
       { ...request, equalCount: range.equal.length },
     );
   }
@@ -99,9 +99,12 @@ export class DecryptingTransaction extends GatedTransaction {
       }));
   }
 
-  /** What was decrypted must not be kept: it would outlive its key. */
-  override async edition(collection: CollectionInfo): Promise<string | undefined> {
-    return collection.encryption === undefined ? super.edition(collection) : undefined;
+  /**
+   * Encrypted collections report no version, which disables result caching: cached plaintext would
+   * outlive its key.
+   */
+  override async collectionVersion(collection: CollectionInfo): Promise<string | undefined> {
+    return collection.encryption === undefined ? super.collectionVersion(collection) : undefined;
   }
 
   override async insert(
@@ -180,11 +183,11 @@ export class DecryptingTransaction extends GatedTransaction {
     return { ...result, before, after: this.#decrypted(collection, result.after) };
   }
 
-  /** Without the permission, attributes are handed out as they are stored. */
+  /** Without `encrypted:read`, attributes are returned as ciphertext. */
   #decrypts(collection: CollectionInfo): boolean {
     if (!hasServerKeys(collection)) return false;
     const { namespace, name } = collection;
-    return this.#decide(this.#owner.principal, {
+    return this.#authorizer(this.#owner.principal, {
       permission: 'encrypted:read',
       namespace,
       collection: name,
@@ -192,18 +195,19 @@ export class DecryptingTransaction extends GatedTransaction {
   }
 
   /**
-   * Whoever searches or writes a value of their choice learns which entities have its tokens. And a document that
-   * was read encrypted would be written back encrypted twice.
+   * Requires `encrypted:read` for index searches and writes. Otherwise a principal could search for or
+   * write a chosen value and learn which entities share its index tokens, and ciphertext that it read
+   * and wrote back would be encrypted twice.
    */
   #mustDecrypt(collection: CollectionInfo): void {
     if (!hasServerKeys(collection)) return;
     const { principal } = this.#owner;
     const { namespace, name } = collection;
-    mustBeAllowed({ principal, namespace }, 'encrypted:read', this.#decide, name);
+    mustBeAllowed({ principal, namespace }, 'encrypted:read', this.#authorizer, name);
   }
 }
 
-/** The store knows only records that it made. */
+/** Unwraps `options.current`, because the store accepts only its own records. */
 function asStored<Options extends WriteOptions>(options: Options | undefined): Options | undefined {
   const current = options?.current;
   return current instanceof DecryptedRecord ? { ...options!, current: current.stored } : options;

@@ -7,7 +7,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { encodeTuple } from '@themisdb/kv';
-import type { FieldPlace, RootKeys } from '@themisdb/pki';
+import type { FieldLocation, RootKeys } from '@themisdb/pki';
 import {
   ciphertextName,
   parseJson,
@@ -31,19 +31,21 @@ import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
 import { mustBeFreeUnderOldKeys } from './mixed-tokens.ts';
 
-/** `key` is the version of the key that makes the tokens. */
+/** `key` is the version of the key that computes the index tokens. */
 type KeyedTokens = IndexedTokens & { readonly key: number };
 
-/** Encrypts and decrypts those attributes of documents for which their collection asks. */
+/**
+ * Encrypts and decrypts the attributes that a collection declares as encrypted (field-level encryption).
+ */
 export class DocumentCipher {
   readonly keyrings: Keyrings;
 
-  /** Without root keys, everything that needs one is refused with ENCRYPTION_KEY_MISSING. */
+  /** Without root keys, every operation that needs one fails with ENCRYPTION_KEY_MISSING. */
   constructor(readRoots: (() => RootKeys) | undefined) {
     this.keyrings = new Keyrings(readRoots);
   }
 
-  /** The rules of collections, which also encrypt what is stored. */
+  /** Extends the collection rules of `others` so that documents are encrypted before they are stored. */
   rules(others: RulesFactory): RulesFactory {
     return (collection, catalog): CollectionRules | undefined => {
       const given = others(collection, catalog);
@@ -87,7 +89,7 @@ export class DocumentCipher {
     );
   }
 
-  /** The value of one attribute, given what is stored of it. */
+  /** Decrypts one stored attribute. @throws ENCRYPTION_KEY_MISSING if no key decrypts it. */
   decryptValue(collection: CollectionInfo, uuid: Uuid, name: string, stored: Value): Value {
     if (stored === null || encryptionOf(collection, name) === undefined) return stored;
     const encrypted = isObject(stored) ? stored[ciphertextName] : undefined;
@@ -113,7 +115,7 @@ export class DocumentCipher {
     );
   }
 
-  /** What an index has for a value. */
+  /** Returns the index token that represents a plaintext value in an index. */
   token(collection: CollectionInfo, tokens: KeyedTokens, value: Value): Value {
     if (value === null) return null;
     if (tokens.search === 'prefix') return prefixToken(this.mac(collection, tokens), value);
@@ -122,16 +124,16 @@ export class DocumentCipher {
     return this.keyrings.cipherOf(collection).token(place, encodeTuple([value]), tokens.key);
   }
 
-  /** Makes the pieces of tokens for beginnings and ranges. */
+  /** Returns the MAC from which prefix and range tokens are built. */
   mac(collection: CollectionInfo, { attribute, search, key }: KeyedTokens): Mac {
     const cipher = this.keyrings.cipherOf(collection);
-    // No collection has such a name, so these tokens have a key of their own.
+    // A collection name cannot contain a space, so these tokens get a separate derived key.
     const place = { collection: `${nameOf(collection)} ${search}`, field: attribute };
     return (text) => cipher.token(place, utf8Encode(text), key);
   }
 }
 
-function placeOf(collection: CollectionInfo, entity: Uuid, field: string): FieldPlace {
+function placeOf(collection: CollectionInfo, entity: Uuid, field: string): FieldLocation {
   return { collection: nameOf(collection), entity, field };
 }
 

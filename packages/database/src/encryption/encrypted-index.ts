@@ -10,18 +10,18 @@ import {
 } from '@themisdb/storage';
 import type { DocumentCipher } from './document-cipher.ts';
 
-/** The index as the store makes it: of an encrypted attribute it has the tokens. INVALID_INDEX. */
+/** Rewrites an index definition to index the tokens of encrypted attributes. @throws INVALID_INDEX */
 export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): IndexSpec {
   if (collection.encryption === undefined) return spec;
   const isEncrypted = (field: string): boolean =>
     encryptionOf(collection, parseAttributePath(field).steps[0]!) !== undefined;
   const stored = spec.storedValues?.find(isEncrypted);
-  if (stored !== undefined) throw invalid(stored, 'an index cannot have a copy of it');
+  if (stored !== undefined) throw invalid(stored, 'an index cannot store its value');
   const fields = spec.fields.map((field, n) => {
     if (!isEncrypted(field)) return field;
     const searches = encryptionOf(collection, field);
-    if (spec.type !== 'persistent') throw invalid(field, 'only persistent indexes can have it');
-    if (searches === undefined) throw invalid(field, 'an index can have it only as a whole');
+    if (spec.type !== 'persistent') throw invalid(field, 'only persistent indexes can include it');
+    if (searches === undefined) throw invalid(field, 'it can be indexed only as a whole');
     const mayBeLossy = !spec.unique && !spec.sparse && n === spec.fields.length - 1;
     const lossy = searches.find((search) => search !== 'equality');
     if (mayBeLossy && lossy !== undefined) return `${field}.${tokenNames[lossy]}`;
@@ -35,7 +35,10 @@ export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): Ind
   return { ...spec, fields };
 }
 
-/** The stretches of an index of tokens that hold all values of a range, and perhaps more, under one key. */
+/**
+ * Converts a plaintext range to the ranges of index tokens that cover it under one key. They may also
+ * contain values outside the range.
+ */
 export function tokenRanges(
   cipher: DocumentCipher,
   collection: CollectionInfo,
@@ -50,18 +53,18 @@ export function tokenRanges(
   if (bounded === undefined || !(range.lower ?? range.upper)) return [{ ...range, equal }];
   const mac = cipher.mac(collection, { ...bounded, key });
   const lower = range.lower?.value ?? null;
-  const beginnings =
+  const prefixes =
     bounded.search === 'range'
       ? rangeCover(mac, lower, range.upper?.value)
       : prefixCover(mac, lower);
-  if (beginnings === undefined) return [{ equal }];
-  const stretches = beginnings.map((value) => ({
+  if (prefixes === undefined) return [{ equal }];
+  const ranges = prefixes.map((value) => ({
     equal,
     lower: { value, inclusive: true },
     // The tilde comes after all characters of base64url.
     upper: { value: `${value}~`, inclusive: false },
   }));
-  return lower === null ? [{ equal: [...equal, null] }, ...stretches] : stretches;
+  return lower === null ? [{ equal: [...equal, null] }, ...ranges] : ranges;
 }
 
 function invalid(field: string, why: string): Error {

@@ -1,30 +1,43 @@
-import { utf8Decode, utf8Encode } from '@themisdb/base';
+import { assert, utf8Decode, utf8Encode } from '@themisdb/base';
 import { FieldCipher, splitKeys, withNewKey, type RootKeys } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, Keyring } from '@themisdb/storage';
+import type { CollectionInfo, Keyring, Store } from '@themisdb/storage';
 
 type Named = Pick<CollectionInfo, 'namespace' | 'name'>;
 
 /**
- * The keys of collections. Each collection has random keys of its own, which stand in the catalog, wrapped by a
- * root key. All nodes therefore change to a new key at the same commit.
+ * Manages data keys. Each collection has its own random keys, stored in the catalog and wrapped by a
+ * root key, so all nodes switch to a new key at the same commit. `key-rotation.ts` describes the
+ * protocol.
  */
 export class Keyrings {
-  /** The newest catalog; set once the store is open. */
-  catalog: () => Catalog | undefined = () => undefined;
+  /**
+   * The store with the latest catalog. It opens after this object is created, because it needs the
+   * encryption rules.
+   */
+  #store: Pick<Store, 'catalog'> | undefined;
   readonly #readRoots: (() => RootKeys) | undefined;
   #roots: RootKeys | undefined;
   readonly #ciphers = new WeakMap<CollectionInfo, FieldCipher>();
 
-  /** `readRoots` is asked again when keys are made, and when no root key fits. */
+  /**
+   * `readRoots` is called again whenever a data key is created, and when no cached root key can unwrap a
+   * keyring.
+   */
   constructor(readRoots?: () => RootKeys) {
     this.#readRoots = readRoots;
   }
 
-  /** ENCRYPTION_KEY_MISSING, ENCRYPTION_KEY_DESTROYED. */
+  /** Makes ciphers use the latest keyrings of `store`. Call this once, as soon as the store is open. */
+  followCatalogOf(store: Pick<Store, 'catalog'>): void {
+    this.#store = store;
+  }
+
+  /** Returns the cipher of a collection. @throws ENCRYPTION_KEY_MISSING or ENCRYPTION_KEY_DESTROYED. */
   cipherOf(given: CollectionInfo): FieldCipher {
-    // A read of an earlier moment must not bring back keys that were destroyed, nor need a retired root key.
-    const newest = this.catalog()?.byId(given.id) ?? given;
+    // Use the latest keyring: a read at an old timestamp must neither revive destroyed keys nor need a
+    // retired root key.
+    const newest = this.#store?.catalog().byId(given.id) ?? given;
     const collection = newest.schemaVersion >= given.schemaVersion ? newest : given;
     let cipher = this.#ciphers.get(collection);
     if (cipher === undefined) {
@@ -33,17 +46,18 @@ export class Keyrings {
     return cipher;
   }
 
-  /** The keyring for a new collection. */
+  /** Creates the keyring of a new collection. */
   make(collection: Named): Keyring {
     const wrapped = this.#wrap(collection, []);
-    // The text begins with a random nonce.
+    // The wrapped key starts with a random nonce, which serves as the keyring's id.
     return { id: wrapped.slice(2, 18), wrapped, version: 1, state: 'ready' };
   }
 
-  /** The keyring with one more key, wrapped by the newest root key. */
+  /** Returns the collection's keyring with a new key appended, wrapped by the newest root key. */
   rotated(collection: CollectionInfo): Keyring {
     const keys = this.#keysOf(collection);
-    const id = collection.encryption?.keyring?.id ?? '';
+    const { id = '', version: previous = keys.length } = collection.encryption?.keyring ?? {};
+    assert(keys.length === previous, 'K1: a keyring has lost a key');
     const wrapped = this.#wrap(collection, keys);
     const version = keys.length + 1;
     return {
@@ -55,14 +69,15 @@ export class Keyrings {
     };
   }
 
-  /** Encrypts a text that is no part of a document; `name` says what it is. */
+  /** Encrypts text that is not part of a document. The same `name` is needed to decrypt it. */
   encryptText(namespace: string, name: string, text: string): string {
     return this.#withRoots(namespace, (roots) => roots.encrypt(namespace, name, utf8Encode(text)));
   }
 
   decryptText(namespace: string, name: string, encrypted: string): string {
-    // The text may repeat what stood in any collection of the namespace.
-    for (const collection of this.catalog()?.collections(namespace) ?? []) mustHaveKeys(collection);
+    // The text may quote any collection of the namespace, so refuse if the keys of any were destroyed.
+    for (const collection of this.#store?.catalog().collections(namespace) ?? [])
+      mustHaveKeys(collection);
     return utf8Decode(
       this.#withRoots(namespace, (roots) => roots.decrypt(namespace, name, encrypted)),
     );
@@ -73,7 +88,7 @@ export class Keyrings {
     const joined = withNewKey(keys);
     if (joined === undefined) {
       throw themisError('LIMIT_EXCEEDED', {
-        message: `${name} has had ${keys.length} keys, which is the most; copy it into a new collection`,
+        message: `${name} has had ${keys.length} keys, which is the maximum; copy it into a new collection`,
         details: { limit: 'keys', max: keys.length },
       });
     }
@@ -106,7 +121,10 @@ export class Keyrings {
   }
 }
 
-/** More than one only during a rotation. */
+/**
+ * The versions of the keys whose tokens may be in the collection's indexes. There are several only
+ * during a rotation.
+ */
 export function tokenKeysOf({ encryption }: CollectionInfo): readonly number[] {
   return encryption?.keyring?.tokenKeys ?? [1];
 }

@@ -19,40 +19,42 @@ import { tokenRanges } from './encrypted-index.ts';
 import { tokenKeysOf } from './keyrings.ts';
 
 /**
- * Reads one range as each key writes it. The entries come in the order of the fields after the `equalCount` given
- * ones, on which a sorted query relies.
+ * Scans the token ranges of every key and merges the results. Entries are ordered by the fields after
+ * the first `equalCount`, which sorted queries rely on.
  */
 export async function* scanUnderKeys(
-  stretchesByKey: readonly (readonly IndexRange[])[],
-  scan: (stretch: IndexRange) => AsyncIterable<IndexEntry[]>,
+  rangesByKey: readonly (readonly IndexRange[])[],
+  scan: (tokenRange: IndexRange) => AsyncIterable<IndexEntry[]>,
   { equalCount, reverse, limit = Infinity }: ScanRequest & { readonly equalCount: number },
 ): AsyncGenerator<IndexEntry[], void> {
-  async function* inTurn(stretches: readonly IndexRange[]): AsyncGenerator<IndexEntry[], void> {
-    for (const stretch of stretches) yield* scan(stretch);
+  async function* scanInOrder(ranges: readonly IndexRange[]): AsyncGenerator<IndexEntry[], void> {
+    for (const tokenRange of ranges) yield* scan(tokenRange);
   }
-  // Where no token bounds the range, as for null, all keys give the same stretches.
-  const distinct = stretchesByKey.filter(
-    (one, n) => n === 0 || compareValues(boundsOf(one), boundsOf(stretchesByKey[0]!)) !== 0,
+  // If no token bounds the range, as for null, all keys produce the same ranges.
+  const distinct = rangesByKey.filter(
+    (one, n) => n === 0 || compareValues(boundsOf(one), boundsOf(rangesByKey[0]!)) !== 0,
   );
-  if (distinct.length === 1) return yield* inTurn(distinct[0]!);
+  if (distinct.length === 1) return yield* scanInOrder(distinct[0]!);
   const compare = (a: IndexEntry, b: IndexEntry): number =>
     (reverse === true ? -1 : 1) *
     compareValues(a.values.slice(equalCount), b.values.slice(equalCount));
   let left = limit;
-  for await (const entries of mergeSorted(distinct.map(inTurn), compare)) {
+  for await (const entries of mergeSorted(distinct.map(scanInOrder), compare)) {
     if (entries.length > 0) yield entries.slice(0, left);
     left -= entries.length;
     if (left <= 0) return;
   }
 }
 
-function boundsOf(stretches: readonly IndexRange[]): Value {
-  return stretches.map(({ equal, lower }) => [...equal, lower?.value ?? null]);
+function boundsOf(ranges: readonly IndexRange[]): Value {
+  return ranges.map(({ equal, lower }) => [...equal, lower?.value ?? null]);
 }
 
 /**
- * UNIQUE_VIOLATION if another entity has a unique value of this one under an older key; the store guards the newest.
- * Writers make tokens only with the newest key, so this check needs to read only the snapshot.
+ * Enforces unique indexes across keys; the store enforces them for the newest key. Writers create tokens
+ * only with the newest key, so reading the snapshot is enough.
+ *
+ * @throws UNIQUE_VIOLATION if another entity has the same value under an older key.
  */
 export async function mustBeFreeUnderOldKeys(
   cipher: DocumentCipher,
@@ -73,13 +75,13 @@ export async function mustBeFreeUnderOldKeys(
     const tuples = tuplesOf(collection, index, plain);
     // An entity that keeps its unique values needs no check. This holds for every write of the rotation job.
     if (old && compareValues(tuples, tuplesOf(collection, index, old)) === 0) continue;
-    const stretches = tuples.flatMap((equal) =>
+    const ranges = tuples.flatMap((equal) =>
       tokenKeysOf(collection)
         .slice(0, -1)
         .flatMap((key) => tokenRanges(cipher, collection, index, { range: { equal }, key })),
     );
-    for (const stretch of stretches)
-      for await (const [holder] of transaction.scanIndex(collection, index, stretch))
+    for (const tokenRange of ranges)
+      for await (const [holder] of transaction.scanIndex(collection, index, tokenRange))
         if (holder !== undefined && holder.uuid !== record.uuid)
           throw valueTaken(index.name, declaredFields(collection, index), plain['_key'] as string);
   }
@@ -92,7 +94,7 @@ export function isUniqueByTokens(
   return unique && paths.some((path) => tokensAt(collection, path));
 }
 
-/** The plain values of each entry that a document has in an index. */
+/** Returns the plaintext values of each index entry of a document. */
 function tuplesOf(collection: CollectionInfo, { paths }: IndexInfo, plain: Value): Value[][] {
   return paths.reduce<Value[][]>(
     (tuples, path) => {

@@ -1,13 +1,22 @@
-import { makeObject } from '@themisdb/base';
+import { makeObject, type Env } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
-import type { OpenDatabase } from '../open-database.ts';
+import type { DocumentCipher } from './document-cipher.ts';
+
+export interface ReencryptionDeps {
+  readonly store: Store;
+  readonly cipher: DocumentCipher;
+  readonly env: Pick<Env, 'timers' | 'log'>;
+}
 
 const batchRows = 100;
 
-/** Writes anew all entities that have an older key. True if the pass came to its end and found none. */
+/**
+ * Re-encrypts the entities that use an older key. Returns true if the pass completed without finding
+ * any.
+ */
 export async function rewriteStale(
-  { store, cipher, env }: OpenDatabase,
+  { store, cipher, env }: ReencryptionDeps,
   collection: CollectionInfo,
   isStopped: () => boolean = () => false,
 ): Promise<boolean> {
@@ -20,7 +29,7 @@ export async function rewriteStale(
       do {
         if (isStopped()) return false;
         isDone &&= stale.length === 0;
-        await writeAnew(
+        await reencrypt(
           store,
           collection,
           stale.splice(0, batchRows).map(({ uuid }) => uuid),
@@ -34,7 +43,7 @@ export async function rewriteStale(
   return isDone;
 }
 
-async function writeAnew(
+async function reencrypt(
   store: Store,
   collection: CollectionInfo,
   uuids: readonly Uuid[],

@@ -4,16 +4,16 @@ import {
   themisError,
   type BatchDeleteRequest,
   type BatchPutRequest,
-  type BatchWriteAnswer,
+  type BatchWriteResponse,
   type BatchWriteResult,
   type ErrorBody,
 } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
-import { ungated } from '../access/gated-transaction.ts';
-import { mustCollection } from '../collections/must-collection.ts';
-import type { Session, ResultForRev, Written } from '../session.ts';
+import { withoutAuthorization } from '../access/authorized-transaction.ts';
+import { mustCollection } from '../lookup/must-collection.ts';
+import type { Session, ResultForRev, Written } from '../session/session.ts';
 import { entityNotFound } from './entities.ts';
-import { checkKey, resolveReference, targetOfKey, type Target } from './reference.ts';
+import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';
 import { metaOfRecord, writtenEntity } from './written-entity.ts';
 import { versionOf, writeIn } from './write-entity.ts';
 
@@ -44,7 +44,7 @@ export function getEntities(
 export function writeEntities(
   session: Session,
   { items, atomic }: BatchPutRequest,
-): Promise<Written<BatchWriteAnswer>> {
+): Promise<Written<BatchWriteResponse>> {
   return writeBatch(session, items, atomic, async (transaction, item, i) => {
     if (i % readAheadItems === 0)
       await readAhead(transaction, session, items.slice(i, i + readAheadItems));
@@ -62,7 +62,10 @@ export function writeEntities(
 
 const readAheadItems = 64;
 
-/** Each write begins with a read. A transaction keeps what it read last, so one round serves many items. */
+/**
+ * Prefetches the targets. Each write starts with a read, and the transaction caches recent reads, so one
+ * round trip serves many items.
+ */
 async function readAhead(
   transaction: Transaction,
   { namespace }: Session,
@@ -71,9 +74,10 @@ async function readAhead(
   const targets = items.map((item) =>
     attempt(() => putTarget(transaction.catalog, namespace, item)),
   );
-  // Nothing of it reaches the caller, who may have no right to read.
+  // No permission check: the caller may have write access only, and the prefetched records are not
+  // returned.
   await readTargets(
-    ungated(transaction),
+    withoutAuthorization(transaction),
     targets.filter((target) => 'uuid' in target),
   );
 }
@@ -82,7 +86,7 @@ async function readAhead(
 export function removeEntities(
   session: Session,
   { items, atomic }: BatchDeleteRequest,
-): Promise<Written<BatchWriteAnswer>> {
+): Promise<Written<BatchWriteResponse>> {
   return writeBatch(session, items, atomic, async (transaction, item) => {
     const { ref, if_match } = typeof item === 'string' ? { ref: item, if_match: undefined } : item;
     const target = resolveReference(transaction.catalog, session.namespace, ref);
@@ -167,7 +171,7 @@ function writeBatch<Item>(
     item: Item,
     index: number,
   ) => Promise<ResultForRev<BatchWriteResult>>,
-): Promise<Written<BatchWriteAnswer>> {
+): Promise<Written<BatchWriteResponse>> {
   return session.write(async (transaction) => {
     const results: ResultForRev<BatchWriteResult>[] = [];
     let failed = 0;

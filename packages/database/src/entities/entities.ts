@@ -1,11 +1,11 @@
 import type { ValueObject } from '@themisdb/base';
-import { themisError, type WriteAnswer } from '@themisdb/protocol';
+import { themisError, type WriteResponse } from '@themisdb/protocol';
 import type { StoredRecord, Transaction, WriteOptions } from '@themisdb/storage';
-import { mustCollection } from '../collections/must-collection.ts';
-import type { Session, ResultForRev, Written } from '../session.ts';
-import { resolveReference, type EntityReference, type Target } from './reference.ts';
+import { mustCollection } from '../lookup/must-collection.ts';
+import type { Session, ResultForRev, Written } from '../session/session.ts';
+import { resolveReference, type EntityReference, type Target } from '../lookup/reference.ts';
 import { removedEntity, writtenEntity, type Returns } from './written-entity.ts';
-import { writeIn, type HowToWrite } from './write-entity.ts';
+import { writeIn, type WriteEntityOptions } from './write-entity.ts';
 
 /** The entity, or undefined if it does not exist. Throws the errors of `resolveReference`. */
 export function findEntity(
@@ -25,7 +25,7 @@ export function findEntity(
   );
 }
 
-/** The entity. ENTITY_NOT_FOUND if it does not exist. */
+/** Reads one entity. @throws ENTITY_NOT_FOUND, or the errors of `resolveReference`. */
 export async function getEntity(
   session: Session,
   reference: EntityReference,
@@ -46,19 +46,19 @@ export function writeEntity(
   session: Session,
   reference: EntityReference,
   document: ValueObject,
-  { returns = {}, ...how }: HowToWrite & { readonly returns?: Returns },
-): Promise<Written<WriteAnswer>> {
+  { returns = {}, ...how }: WriteEntityOptions & { readonly returns?: Returns },
+): Promise<Written<WriteResponse>> {
   return writeOne(session, reference, async (transaction, target) =>
     writtenEntity(await writeIn(transaction, target, document, how), returns),
   );
 }
 
-/** Removes one entity; the result describes the removed version. ENTITY_NOT_FOUND. */
+/** Removes one entity; the result describes the removed version. @throws ENTITY_NOT_FOUND */
 export function removeEntity(
   session: Session,
   reference: EntityReference,
   { returns = {}, ...options }: WriteOptions & { readonly returns?: Returns } = {},
-): Promise<Written<WriteAnswer>> {
+): Promise<Written<WriteResponse>> {
   return writeOne(session, reference, async (transaction, { collection, uuid, key }) => {
     const result = await transaction.remove(collection, uuid, { ...options, key });
     const removed = removedEntity(result, returns);
@@ -66,13 +66,13 @@ export function removeEntity(
   });
 }
 
-/** Creates an entity with the `_key` of the document, or a generated one. KEY_EXISTS. */
+/** Creates an entity with the document's `_key`, or a generated one. @throws KEY_EXISTS */
 export function insertEntity(
   session: Session,
   collection: string,
   document: ValueObject,
   returns: Returns = {},
-): Promise<Written<WriteAnswer>> {
+): Promise<Written<WriteResponse>> {
   return session.write(async (transaction) => {
     const info = mustCollection(transaction.catalog, session.namespace, collection);
     return writtenEntity(await transaction.insert(info, document), returns);
@@ -82,8 +82,8 @@ export function insertEntity(
 function writeOne(
   session: Session,
   reference: EntityReference,
-  work: (transaction: Transaction, target: Target) => Promise<ResultForRev<WriteAnswer>>,
-): Promise<Written<WriteAnswer>> {
+  work: (transaction: Transaction, target: Target) => Promise<ResultForRev<WriteResponse>>,
+): Promise<Written<WriteResponse>> {
   return session.write(
     (transaction) =>
       work(transaction, resolveReference(transaction.catalog, session.namespace, reference)),

@@ -7,7 +7,7 @@ import {
   type WriteOptions,
   type WriteResult,
 } from '@themisdb/storage';
-import { checkKeyOf, withKeyOf, type Target } from './reference.ts';
+import { checkKeyOf, withKeyOf, type Target } from '../lookup/reference.ts';
 
 /**
  * `put` creates or replaces the entity. `insert` fails with KEY_EXISTS if it exists; `replace` and
@@ -15,7 +15,7 @@ import { checkKeyOf, withKeyOf, type Target } from './reference.ts';
  */
 export type WriteMode = 'put' | 'insert' | 'replace' | 'update';
 
-export interface HowToWrite extends WriteOptions {
+export interface WriteEntityOptions extends WriteOptions {
   readonly mode: WriteMode;
 }
 
@@ -26,7 +26,7 @@ export async function writeIn(
   transaction: Transaction,
   target: Target,
   document: ValueObject,
-  { mode, ...options }: HowToWrite,
+  { mode, ...options }: WriteEntityOptions,
 ): Promise<WriteResult> {
   const { collection, uuid, key } = target;
   if (mode === 'insert')
@@ -37,7 +37,7 @@ export async function writeIn(
   return transaction[mode](collection, uuid, document, { ...options, key });
 }
 
-/** Parses a `_rev`. INVALID_FIELD when it is malformed. */
+/** Parses a `_rev`. @throws INVALID_FIELD if it is malformed. */
 export function versionOf(rev: string | undefined, field: string): Timestamp | undefined {
   if (rev === undefined) return undefined;
   const version = tryTimestamp(rev);

@@ -1,7 +1,7 @@
 import type { ValueObject } from '@themisdb/base';
-import type { EntityMeta, WriteAnswer } from '@themisdb/protocol';
+import type { EntityMeta, WriteResponse } from '@themisdb/protocol';
 import { formatTimestamp, type StoredRecord, type WriteResult } from '@themisdb/storage';
-import type { ResultForRev } from '../session.ts';
+import type { ResultForRev } from '../session/session.ts';
 
 /** Which documents the result of a write includes, besides the system attributes. */
 export interface Returns {
@@ -13,7 +13,7 @@ export interface Returns {
 export function writtenEntity(
   { before, after }: WriteResult,
   returns: Returns,
-): ResultForRev<WriteAnswer> {
+): ResultForRev<WriteResponse> {
   const old = before !== undefined && returns.old === true ? { old: before.document() } : {};
   const oldRev = before === undefined ? {} : { _old_rev: formatTimestamp(before.version) };
   const written = after!;
@@ -25,7 +25,7 @@ export function writtenEntity(
 }
 
 /** The result of a removal; `_rev` is the version that was removed. */
-export function removedEntity({ before }: WriteResult, returns: Returns): WriteAnswer {
+export function removedEntity({ before }: WriteResult, returns: Returns): WriteResponse {
   const record = before!;
   const meta = metaOfRecord(record);
   return returns.old === true ? { ...meta, old: record.document() } : meta;

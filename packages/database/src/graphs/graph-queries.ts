@@ -1,12 +1,12 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import {
   themisError,
-  type GraphPlaceBody,
+  type GraphVisitBody,
   type ShortestPathRequest,
   type TraverseRequest,
 } from '@themisdb/protocol';
 import type { Catalog } from '@themisdb/storage';
-import { idOfReference } from '../entities/reference.ts';
+import { idOfReference } from '../lookup/reference.ts';
 
 /** An AQL query with its parameters. */
 export interface GraphQuery {
@@ -24,7 +24,7 @@ export function traverseQuery(
   catalog: Catalog,
   namespace: string,
 ): GraphQuery {
-  const { clause, params } = placeOf(request, catalog, namespace);
+  const { clause, params } = edgeSourceOf(request, catalog, namespace);
   const { include = [], start, max_depth: depth = 3 } = request;
   const parts = [
     'node: v._urn',
@@ -47,7 +47,7 @@ export function shortestPathQuery(
   catalog: Catalog,
   namespace: string,
 ): GraphQuery {
-  const { clause, params } = placeOf(request, catalog, namespace);
+  const { clause, params } = edgeSourceOf(request, catalog, namespace);
   const { start, target, weight, k = 1 } = request;
   const text = `FOR p IN ${clause('K_SHORTEST_PATHS @start TO @target')}
   ${weight === undefined ? '' : 'OPTIONS { weightAttribute: @weight }'}
@@ -57,13 +57,13 @@ export function shortestPathQuery(
   return { text, params: { ...params, ...ends, ...(weight === undefined ? {} : { weight }) } };
 }
 
-interface GraphPlace {
+interface EdgeSource {
   /** The AQL clause `direction ends edges`, such as `OUTBOUND @start GRAPH @graph`. */
   clause(ends: string): string;
   readonly params: Readonly<Record<string, Value>>;
 }
 
-function placeOf(request: GraphPlaceBody, catalog: Catalog, namespace: string): GraphPlace {
+function edgeSourceOf(request: GraphVisitBody, catalog: Catalog, namespace: string): EdgeSource {
   const { graph, edge_type: type, direction = 'outbound' } = request;
   const collections = edgeCollectionsOf(request, catalog, namespace);
   const isCollection = type !== undefined && collections.includes(type);
@@ -83,7 +83,7 @@ function placeOf(request: GraphPlaceBody, catalog: Catalog, namespace: string): 
 }
 
 function edgeCollectionsOf(
-  { graph, edges }: GraphPlaceBody,
+  { graph, edges }: GraphVisitBody,
   catalog: Catalog,
   namespace: string,
 ): readonly string[] {

@@ -1,7 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import type { CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
 import { refuseTransaction } from '../collections/collections.ts';
-import type { Session } from '../session.ts';
+import type { Session } from '../session/session.ts';
 
 /**
  * The named graphs of a caller's namespace. As with collections, changes cannot be part of a
@@ -20,7 +20,7 @@ export class Graphs {
     return catalog.graphs(namespace).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** GRAPH_NOT_FOUND. */
+  /** @throws GRAPH_NOT_FOUND */
   get(name: string): GraphInfo {
     const found = this.list().find((graph) => graph.name === name);
     if (found !== undefined) return found;
@@ -31,7 +31,9 @@ export class Graphs {
 
   /**
    * Creates the graph, and first any collection it names that does not exist. `isNew` is false when an
-   * equal graph already existed. INVALID_GRAPH, GRAPH_EXISTS, INVALID_NAME.
+   * equal graph already existed.
+   *
+   * @throws INVALID_GRAPH, GRAPH_EXISTS or INVALID_NAME.
    */
   async create(spec: GraphSpec): Promise<{ readonly graph: GraphInfo; readonly isNew: boolean }> {
     const { database, namespace } = this.#beginChange();
@@ -45,7 +47,7 @@ export class Graphs {
     return { graph: await store.createGraph(namespace, spec), isNew };
   }
 
-  /** Drops the graph but keeps its collections. GRAPH_NOT_FOUND. */
+  /** Drops the graph but keeps its collections. @throws GRAPH_NOT_FOUND */
   async drop(name: string): Promise<void> {
     const { database, namespace } = this.#beginChange();
     await database.store.dropGraph(namespace, name);

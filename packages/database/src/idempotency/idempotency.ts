@@ -1,95 +1,125 @@
-import { objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/base';
+// Idempotency keys: a write that is retried with the same key executes at most once, and every retry
+// gets the original response.
+//
+// 1. Wait until no other request with the same key is in flight on this node.
+// 2. Look up the key's idempotency record. If its fingerprint matches the request, replay the stored
+// response. If it differs, fail with IDEMPOTENCY_MISMATCH.
+// 3. Otherwise execute the write, and add the record to the same transaction.
+// 4. Commit. This is the commit point of both the write and its record.
+//
+// A crash before step 4 leaves neither, so a retry executes the write. A crash after it leaves both, so
+// a retry replays the response. Errors are not recorded. If a commit may still be in flight, `fence`
+// decides its outcome by competing for the same record.
+//
+// Invariants:
+// I1. A record commits atomically with its write, so it is added only to an open transaction.
+// I2. At most one request per key executes on a node at a time. Across nodes, commit validation lets
+// only one transaction create the record.
+// I3. A stored response is replayed only to the same principal, and only if it still has the read
+// rights of the original request.
+
+import { assert, objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   formatTimestamp,
-  type RememberedAnswer,
+  type IdempotencyRecord,
   type Store,
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
-import { ungated } from '../access/gated-transaction.ts';
-import type { Decide } from '../access/permission.ts';
+import { withoutAuthorization } from '../access/authorized-transaction.ts';
+import type { Authorizer } from '../access/permission.ts';
 import { nameOf, type Owner } from '../access/principal.ts';
 import { hasReadRights, readRightsOf, type ReadRights } from '../access/read-rights.ts';
-import type { Caller } from '../caller.ts';
+import type { Caller } from '../access/caller.ts';
 import { encryptedNamespaces } from '../encryption/decrypting-transaction.ts';
 import type { DocumentCipher } from '../encryption/document-cipher.ts';
 
-/** The name of a stored answer: a key of one principal must not give the answer of another. */
-export function answerName({ namespace, principal }: Owner, key: string): string {
-  const whose = principal.type === 'anyone' ? '' : `${nameOf(principal)}/`;
-  return `${namespace}/${whose}${key}`;
+/**
+ * Returns the storage key of an idempotency record. It includes the principal, so that users cannot read
+ * each other's responses (I3).
+ */
+export function idempotencyRecordKey({ namespace, principal }: Owner, key: string): string {
+  const principalPrefix = principal.type === 'unrestricted' ? '' : `${nameOf(principal)}/`;
+  return `${namespace}/${principalPrefix}${key}`;
 }
 
-/** The stored answer of an earlier request. */
-export interface KeptAnswer {
-  /** The answer as JSON or another text format. */
+/** The stored response to an earlier request. */
+export interface StoredResponse {
+  /** The response body, as JSON or another text format. */
   readonly text: string;
   readonly commit: Timestamp;
 }
 
-/**
- * Idempotency keys: a write that is repeated with its key takes effect once and always gets the same
- * answer. The answer is stored in the same commit as the write. A different request with the same key
- * is refused with IDEMPOTENCY_MISMATCH. Errors are not stored: the write had no effect and may be tried
- * again.
- */
+/** Runs requests under their idempotency keys. There is one instance per open database. */
 export class Idempotency {
   readonly #store: Store;
   readonly #cipher: DocumentCipher;
-  readonly #decide: Decide;
-  /** Keys of running requests: a repetition waits until the first request has ended. */
-  readonly #busy = new ShortLivedMap<string, Promise<unknown>>();
+  readonly #authorizer: Authorizer;
+  /** The requests in flight, by record key. A retry waits for the original request to end. */
+  readonly #inFlight = new ShortLivedMap<string, Promise<unknown>>();
 
-  constructor(store: Store, cipher: DocumentCipher, decide: Decide) {
+  constructor(store: Store, cipher: DocumentCipher, authorizer: Authorizer) {
     this.#store = store;
     this.#cipher = cipher;
-    this.#decide = decide;
+    this.#authorizer = authorizer;
   }
 
   /**
-   * Runs `work`, which must call `find` or `check` of the key before it commits. If they find a stored
-   * answer, the result is made from it by `replay`. Without a key this just runs `work`.
+   * Runs `work` at most once per idempotency key. Without a key, it simply runs `work`.
+   *
+   * @param work Must call `find` or `check` on its argument before it commits.
+   * @param replay Builds the result from the stored response if the request was already executed.
+   * @throws IDEMPOTENCY_MISMATCH if the key was used for a different request.
+   * @throws UNKNOWN_OUTCOME if the deadline passes while the original request is still in flight.
    */
   async once<Result>(
     caller: Caller,
-    work: (key: KeyedWrite | undefined) => Promise<Result>,
-    replay: (kept: KeptAnswer) => Result,
+    work: (key: IdempotentWrite | undefined) => Promise<Result>,
+    replay: (stored: StoredResponse) => Result,
   ): Promise<Result> {
     const { idempotency } = caller;
     if (idempotency === undefined) return work(undefined);
-    const name = answerName(caller, idempotency.key);
-    for (let other = this.#busy.get(name); other !== undefined; other = this.#busy.get(name)) {
+    const name = idempotencyRecordKey(caller, idempotency.key);
+    for (
+      let other = this.#inFlight.get(name);
+      other !== undefined;
+      other = this.#inFlight.get(name)
+    ) {
       await caller.wait(other.catch(() => undefined)).catch((error: unknown) => {
-        throw firstUnderWay(error);
+        throw firstRequestInFlight(error);
       });
     }
-    const turn = work(
-      new KeyedWrite(this.#store, this.#cipher, {
+    const execution = work(
+      new IdempotentWrite(this.#store, this.#cipher, {
         owner: caller,
-        decide: this.#decide,
+        authorizer: this.#authorizer,
         name,
         fingerprint: idempotency.fingerprint,
       }),
     );
-    this.#busy.set(name, turn);
+    this.#inFlight.set(name, execution);
     try {
-      return await turn;
+      return await execution;
     } catch (error) {
-      if (error instanceof CarriedOut) return replay(error.kept);
+      if (error instanceof AlreadyExecuted) return replay(error.stored);
       throw error;
     } finally {
-      this.#busy.delete(name);
+      assert(
+        this.#inFlight.get(name) === execution,
+        'I2: two requests with one key ran concurrently',
+      );
+      this.#inFlight.delete(name);
     }
   }
 }
 
 /** A write under an idempotency key. */
-export class KeyedWrite {
+export class IdempotentWrite {
   readonly #store: Store;
   readonly #cipher: DocumentCipher;
   readonly #owner: Owner;
-  readonly #decide: Decide;
+  readonly #authorizer: Authorizer;
   readonly #name: string;
   readonly #fingerprint: string;
 
@@ -98,52 +128,61 @@ export class KeyedWrite {
     cipher: DocumentCipher,
     {
       owner,
-      decide,
+      authorizer,
       name,
       fingerprint,
-    }: Readonly<{ owner: Owner; decide: Decide; name: string; fingerprint: string }>,
+    }: Readonly<{ owner: Owner; authorizer: Authorizer; name: string; fingerprint: string }>,
   ) {
     this.#store = store;
     this.#cipher = cipher;
     this.#owner = owner;
-    this.#decide = decide;
+    this.#authorizer = authorizer;
     this.#name = name;
     this.#fingerprint = fingerprint;
   }
 
-  /** Ends the work if an earlier request with this key has succeeded. */
+  /**
+   * Looks up the record. If the request was already executed, throws an error that makes `once` replay
+   * the response.
+   */
   async find(): Promise<void> {
-    this.#endIfKnown(await this.#store.findAnswer(this.#name));
+    this.#replayIfRecorded(await this.#store.findIdempotencyRecord(this.#name));
   }
 
   /**
    * Like `find`, but reads in the transaction that will write; it may run concurrently with the work.
    */
   async check(transaction: Transaction): Promise<void> {
-    this.#endIfKnown(await transaction.findAnswer(this.#name));
+    this.#replayIfRecorded(await transaction.findIdempotencyRecord(this.#name));
   }
 
   /**
-   * Stores the answer; call it before the commit. Provisional versions in `text` are replaced when it
-   * is read.
+   * Adds the idempotency record to the transaction; call it before the commit. Provisional versions in
+   * `text` are replaced with the commit timestamp on replay.
    */
-  remember(transaction: Transaction, text: string): void {
-    const kept: StoredAnswer =
-      text.length > keptMax
+  putRecord(transaction: Transaction, text: string): void {
+    const stored: IdempotencyRecordBody =
+      text.length > responseLengthMax
         ? { oversize: text.length }
         : {
             provisional: formatTimestamp(transaction.provisionalVersion),
             ...this.#stored(text, transaction),
           };
-    const rights = readRightsOf(ungated(transaction).catalog, this.#owner, this.#decide);
-    const body = { ...kept, ...(rights && { rights }) } as ValueObject;
-    transaction.rememberAnswer(this.#name, { fingerprint: this.#fingerprint, body });
+    const rights = readRightsOf(
+      withoutAuthorization(transaction).catalog,
+      this.#owner,
+      this.#authorizer,
+    );
+    const body = { ...stored, ...(rights && { rights }) } as ValueObject;
+    transaction.putIdempotencyRecord(this.#name, { fingerprint: this.#fingerprint, body });
   }
 
   /**
-   * Settles a commit that may still be on its way. It either has stored its answer, which ends the work,
-   * or finds its key taken from now on and fails: then this rejects with TRANSACTION_LOST. Any other error
-   * leaves the outcome open.
+   * Resolves the outcome of a commit that may still be in flight. If that commit has stored its record,
+   * `once` replays the response. Otherwise this writes a fencing record, which makes that commit fail.
+   *
+   * @throws TRANSACTION_LOST once the commit is fenced off. After any other error the outcome is still
+   * unknown.
    */
   async fence(): Promise<never> {
     await this.#store.refresh();
@@ -151,7 +190,7 @@ export class KeyedWrite {
     try {
       await this.check(transaction);
       const fingerprint = fencedPrefix + this.#fingerprint;
-      transaction.rememberAnswer(this.#name, { fingerprint, body: null });
+      transaction.putIdempotencyRecord(this.#name, { fingerprint, body: null });
       await transaction.commit();
     } finally {
       transaction.rollback();
@@ -159,24 +198,32 @@ export class KeyedWrite {
     throw fencedOff();
   }
 
-  /** The answer may repeat what is encrypted in the documents. */
-  #stored(text: string, transaction: Transaction): Pick<StoredAnswer, 'body' | 'encrypted'> {
-    if (!encryptedNamespaces(ungated(transaction).catalog).has(this.#owner.namespace))
+  /**
+   * Encrypts the response if the namespace has encrypted attributes, because the response may quote
+   * them.
+   */
+  #stored(
+    text: string,
+    transaction: Transaction,
+  ): Pick<IdempotencyRecordBody, 'body' | 'encrypted'> {
+    if (!encryptedNamespaces(withoutAuthorization(transaction).catalog).has(this.#owner.namespace))
       return { body: text };
     return {
       encrypted: this.#cipher.keyrings.encryptText(this.#owner.namespace, this.#name, text),
     };
   }
 
-  #endIfKnown(known: RememberedAnswer | undefined): void {
+  #replayIfRecorded(known: IdempotencyRecord | undefined): void {
     if (known === undefined) return;
     if (known.fingerprint === fencedPrefix + this.#fingerprint) throw fencedOff();
     if (known.fingerprint === this.#fingerprint) {
-      const { encrypted, rights, ...body } = known.body as StoredAnswer;
-      if (!hasReadRights(this.#owner, this.#decide, rights)) throw answerWithheld();
-      if (encrypted === undefined) throw new CarriedOut(keptOf(known));
+      const { encrypted, rights, ...body } = known.body as IdempotencyRecordBody;
+      if (!hasReadRights(this.#owner, this.#authorizer, rights)) throw responseWithheld();
+      if (encrypted === undefined) throw new AlreadyExecuted(storedResponseOf(known));
       const text = this.#cipher.keyrings.decryptText(this.#owner.namespace, this.#name, encrypted);
-      throw new CarriedOut(keptOf({ ...known, body: objectFrom({ ...body, body: text }) }));
+      throw new AlreadyExecuted(
+        storedResponseOf({ ...known, body: objectFrom({ ...body, body: text }) }),
+      );
     }
     throw themisError('IDEMPOTENCY_MISMATCH', {
       message: 'this Idempotency-Key was used before with another request; make a new key for each',
@@ -185,20 +232,20 @@ export class KeyedWrite {
   }
 }
 
-/** Thrown to end the work of a repeated request. */
-class CarriedOut extends Error {
-  readonly kept: KeptAnswer;
+/** Aborts the work of a retried request and carries the stored response to `once`. */
+class AlreadyExecuted extends Error {
+  readonly stored: StoredResponse;
 
-  constructor(kept: KeptAnswer) {
-    super('the request was carried out before');
-    this.kept = kept;
+  constructor(stored: StoredResponse) {
+    super('the request was already executed');
+    this.stored = stored;
   }
 }
 
-/** The repetition did nothing, but the first request may still succeed. */
-function firstUnderWay(cause: unknown): Error {
+/** The retry had no effect, but the original request may still succeed. */
+function firstRequestInFlight(cause: unknown): Error {
   return themisError('UNKNOWN_OUTCOME', {
-    message: 'the first request under this Idempotency-Key is still under way',
+    message: 'the first request with this Idempotency-Key is still in flight',
     cause,
   });
 }
@@ -212,36 +259,39 @@ function fencedOff(): Error {
   });
 }
 
-/** The user has lost rights since the first request, or repeats it with an API key that has fewer. */
-function answerWithheld(): Error {
+/**
+ * The user has lost permissions since the original request, or is retrying with a more restricted API
+ * key.
+ */
+function responseWithheld(): Error {
   return themisError('PERMISSION_DENIED', {
     message:
-      'the request with this Idempotency-Key was carried out before; its answer needs all the rights to read that it was sent with then',
+      'the request with this Idempotency-Key was already executed; replaying its response requires all the read permissions of the original request',
     details: { header: 'Idempotency-Key' },
   });
 }
 
-/** The longest answer that is stored, in characters. */
-const keptMax = 1024 * 1024;
+/** The maximum length of a stored response, in characters. */
+const responseLengthMax = 1024 * 1024;
 
-interface StoredAnswer {
+interface IdempotencyRecordBody {
   readonly provisional?: string;
   readonly body?: string;
-  /** In the place of `body` where the namespace has encrypted attributes. */
+  /** Replaces `body` if the namespace has encrypted attributes. */
   readonly encrypted?: string;
   readonly oversize?: number;
-  /** What the first request could read, unless that was everything. */
+  /** The read rights of the original request. Absent if it could read everything. */
   readonly rights?: ReadRights;
 }
 
-function keptOf({ body, timestamp }: RememberedAnswer): KeptAnswer {
-  const { provisional, body: text = '', oversize } = body as StoredAnswer;
+function storedResponseOf({ body, timestamp }: IdempotencyRecord): StoredResponse {
+  const { provisional, body: text = '', oversize } = body as IdempotencyRecordBody;
   const commit = timestamp!;
   const rev = formatTimestamp(commit);
   if (oversize !== undefined) {
     throw themisError('LIMIT_EXCEEDED', {
-      message: `the request was carried out before (X-Themis-Token ${rev}); its answer of ${oversize} characters was too long to be kept`,
-      details: { limit: 'kept answer', max: keptMax, token: rev },
+      message: `the request was already executed (X-Themis-Commit-Token ${rev}); its response of ${oversize} characters was too long to store`,
+      details: { limit: 'stored response', max: responseLengthMax, token: rev },
     });
   }
   return { text: provisional === undefined ? text : text.replaceAll(provisional, rev), commit };

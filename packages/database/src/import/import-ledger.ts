@@ -1,3 +1,20 @@
+// The import ledger makes a bulk import with an idempotency key resumable and exactly-once.
+//
+// 1. The importer splits the input into batches of consecutive lines, and commits them in order.
+// 2. Each batch's transaction also writes an idempotency record, keyed by the batch's first line, with
+// its last line and its counts. That commit is the commit point of the batch.
+// 3. A retry follows the chain of records from line 1, adds up their counts, and resumes after the last
+// committed line.
+//
+// A crash loses only uncommitted batches, together with their records, so the retry writes exactly
+// those lines. If two requests with the same key race for a batch, the second gets a WRITE_CONFLICT.
+//
+// Invariants:
+// L1. A batch and its record commit atomically.
+// L2. A batch covers at least one line, so following the chain always makes progress.
+// L3. Batches commit in line order, each starting right after the previous one.
+
+import { assert } from '@themisdb/base';
 import { themisError, type ErrorBody } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
 
@@ -15,25 +32,17 @@ export interface LineError {
 }
 
 /** The outcome of the lines of one commit. */
-export interface CommittedPiece {
-  /** The last line of the piece; the next piece begins with the line after it. */
+export interface CommittedBatch {
+  /** The last line of the batch. The next batch starts on the following line. */
   readonly lastLine: number;
   readonly counts: ImportCounts;
   readonly errors: readonly LineError[];
 }
 
-/**
- * The number of errors stored with a piece. When an import is repeated, further errors are only
- * counted.
- */
+/** The maximum number of line errors stored per batch. A retried import only counts the others. */
 const errorsKeptMax = 100;
 
-/**
- * Makes an import with an idempotency key happen exactly once: each commit also stores which lines it
- * covers. The pieces form a chain in which each is found by its first line; a repeated import follows
- * the chain and continues after its end. Two requests with the same key cannot both commit a piece: the
- * second gets a WRITE_CONFLICT.
- */
+/** Reads and writes the idempotency records of one import. */
 export class ImportLedger {
   readonly #store: Store;
   readonly #key: string;
@@ -46,10 +55,10 @@ export class ImportLedger {
     this.#fingerprint = fingerprint;
   }
 
-  /** The pieces that earlier requests committed, in order. IDEMPOTENCY_MISMATCH. */
-  async *committed(): AsyncIterableIterator<CommittedPiece> {
+  /** Yields the batches that earlier requests committed, in order. @throws IDEMPOTENCY_MISMATCH */
+  async *committed(): AsyncIterableIterator<CommittedBatch> {
     for (let firstLine = 1; ;) {
-      const known = await this.#store.findAnswer(this.#name(firstLine));
+      const known = await this.#store.findIdempotencyRecord(this.#name(firstLine));
       if (known === undefined) return;
       if (known.fingerprint !== this.#fingerprint) {
         throw themisError('IDEMPOTENCY_MISMATCH', {
@@ -58,19 +67,24 @@ export class ImportLedger {
           details: { header: 'Idempotency-Key' },
         });
       }
-      const piece = JSON.parse(known.body as string) as CommittedPiece;
-      yield piece;
-      firstLine = piece.lastLine + 1;
+      const batch = JSON.parse(known.body as string) as CommittedBatch;
+      assert(batch.lastLine >= firstLine, 'L2: a recorded batch covers no line');
+      yield batch;
+      firstLine = batch.lastLine + 1;
     }
   }
 
-  remember(transaction: Transaction, firstLine: number, piece: CommittedPiece): void {
-    const kept = { ...piece, errors: piece.errors.slice(0, errorsKeptMax) };
+  /** Adds the batch's record to the transaction that writes the batch (L1). */
+  putRecord(transaction: Transaction, firstLine: number, batch: CommittedBatch): void {
+    const kept = { ...batch, errors: batch.errors.slice(0, errorsKeptMax) };
     // Error details may contain bigints, which JSON cannot represent.
     const body = JSON.stringify(kept, (_, value: unknown) =>
       typeof value === 'bigint' ? String(value) : value,
     );
-    transaction.rememberAnswer(this.#name(firstLine), { fingerprint: this.#fingerprint, body });
+    transaction.putIdempotencyRecord(this.#name(firstLine), {
+      fingerprint: this.#fingerprint,
+      body,
+    });
   }
 
   #name(firstLine: number): string {

@@ -5,7 +5,7 @@ import type { CollectionInfo, Store } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { Importer } from './importer.ts';
 
-/** A store whose commits end like this, one after the other. */
+/** Creates an importer whose successive commits have the given outcomes. */
 function importerOn(commits: readonly (Error | undefined)[]): Importer {
   let next = 0;
   const transaction = {
@@ -44,7 +44,7 @@ async function importLines(importer: Importer, count: number): Promise<unknown> 
 
 const full = themisError('NO_LEADER', { message: 'm', details: { a: 1 } });
 
-test('an import that fails in the middle says what is there, and cannot be run again', async () => {
+test('an import that fails midway reports the committed lines and is not retryable', async () => {
   const error = await importLines(importerOn([undefined, full]), 5000);
   expect(error).toMatchObject({
     code: 'NO_LEADER',
@@ -55,7 +55,7 @@ test('an import that fails in the middle says what is there, and cannot be run a
   });
 });
 
-test('one that fails before anything is there may be run again', async () => {
+test('an import that fails before its first commit is retryable', async () => {
   const error = (await importLines(importerOn([full]), 5000)) as ThemisError;
   expect(error).toBe(full);
   expect(error.retryable).toBe(true);

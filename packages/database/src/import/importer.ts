@@ -1,4 +1,5 @@
 import {
+  assert,
   hasCode,
   isObject,
   isThemisError,
@@ -24,13 +25,13 @@ import {
 } from '@themisdb/storage';
 import { mustBeAllowed } from '../access/permission.ts';
 import { refuseTransaction } from '../collections/collections.ts';
-import { mustCollection } from '../collections/must-collection.ts';
-import { answerName } from '../idempotency/idempotency.ts';
-import type { Session } from '../session.ts';
+import { mustCollection } from '../lookup/must-collection.ts';
+import { idempotencyRecordKey } from '../idempotency/idempotency.ts';
+import type { Session } from '../session/session.ts';
 import { withKey } from './import-key.ts';
 import {
   ImportLedger,
-  type CommittedPiece,
+  type CommittedBatch,
   type ImportCounts,
   type LineError,
 } from './import-ledger.ts';
@@ -41,7 +42,7 @@ export interface ImporterOptions {
   readonly store: Store;
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly collection: CollectionInfo;
-  /** Makes a transaction check what the caller may do. */
+  /** Wraps a transaction with the caller's permission checks. */
   readonly gate: Session['gate'];
   readonly onDuplicate: OnDuplicate;
   /** The attribute whose value becomes the `_key`. */
@@ -60,9 +61,15 @@ export type ImportOptions = Pick<
 >;
 
 /**
- * Begins an import into a collection. With an idempotency key it continues after the last line that an
- * earlier request committed. COLLECTION_NOT_FOUND, IDEMPOTENCY_MISMATCH; NOT_IMPLEMENTED inside a
- * transaction.
+ * Begins a bulk import into a collection. With an idempotency key, it resumes after the last line that
+ * an earlier request committed (see `import-ledger.ts`).
+ *
+ * @throws COLLECTION_NOT_FOUND, PERMISSION_DENIED or IDEMPOTENCY_MISMATCH.
+ * @throws NOT_IMPLEMENTED inside a transaction.
+ * @example
+ * const importer = await beginImport(session, 'users', { onDuplicate: 'error', errorsMax: 10 });
+ * importer.add({ line: 1, value: { _key: 'ada' } });
+ * const { created } = await importer.finish();
  */
 export async function beginImport(
   session: Session,
@@ -73,15 +80,16 @@ export async function beginImport(
   const { store, env, isAllowed } = session.database;
   const collection = mustCollection(session.catalog, session.namespace, collectionName);
   const { idempotency, principal } = session.caller;
-  // A repeated import may write nothing, and so pass no gate, but it gets the errors of the first.
-  if (principal.type !== 'anyone')
+  // Check up front: a retried import may write nothing, and so reach no other check, yet it returns the
+  // original's errors.
+  if (principal.type !== 'unrestricted')
     mustBeAllowed(session.caller, 'entity:write', isAllowed, collection.name);
   // Everything except the lines that affects the result of the import.
   const fingerprint = JSON.stringify([collection.id, options.onDuplicate, options.keyFrom ?? null]);
   const ledger =
     idempotency === undefined
       ? undefined
-      : new ImportLedger(store, answerName(session.caller, idempotency.key), fingerprint);
+      : new ImportLedger(store, idempotencyRecordKey(session.caller, idempotency.key), fingerprint);
   const importer = new Importer({
     ...options,
     store,
@@ -95,8 +103,8 @@ export async function beginImport(
 }
 
 /** The documents of one commit, with their line numbers, and the lines that failed before the write. */
-interface Piece {
-  /** The first line after the previous piece. */
+interface ImportBatch {
+  /** The first line after the previous batch. */
   readonly firstLine: number;
   readonly lines: readonly number[];
   readonly documents: readonly ValueObject[] | EncodedRows;
@@ -113,7 +121,7 @@ const documentsPerCommit = 2000;
 /** Larger batches of encoded rows are cheaper per row; this many take the main thread about 15 ms. */
 const rowsPerCommit = 8000;
 const bytesPerCommit: number = 2 * 1024 * 1024;
-const underWayMax = 3;
+const inFlightMax = 3;
 
 /**
  * Writes documents, one per line, in transactions of a few thousand. While one transaction commits, the
@@ -135,9 +143,9 @@ export class Importer implements NdjsonSink {
   #documents: ValueObject[] = [];
   #refused: Refused = { count: 0, errors: [] };
   #firstLine = 1;
-  #pieces: Piece[] = [];
+  #batches: ImportBatch[] = [];
   /** Writes in progress, oldest first. */
-  readonly #underWay: Promise<void>[] = [];
+  readonly #inFlight: Promise<void>[] = [];
   /** The last line of the last commit; all lines up to it were written or counted as failed. */
   #lastLine = 0;
   /** The last line that an earlier request committed. */
@@ -150,10 +158,10 @@ export class Importer implements NdjsonSink {
 
   /** Counts the lines that earlier requests with the same key committed, and skips them. */
   async skipCommitted(): Promise<void> {
-    for await (const piece of this.#options.ledger?.committed() ?? []) {
-      this.#count(piece);
-      this.#skipLine = piece.lastLine;
-      this.#firstLine = piece.lastLine + 1;
+    for await (const batch of this.#options.ledger?.committed() ?? []) {
+      this.#count(batch);
+      this.#skipLine = batch.lastLine;
+      this.#firstLine = batch.lastLine + 1;
     }
   }
 
@@ -178,14 +186,14 @@ export class Importer implements NdjsonSink {
    * single line; this ends the import.
    */
   async ready(): Promise<void> {
-    for (const piece of this.#pieces.splice(0)) await this.#start(piece);
+    for (const batch of this.#batches.splice(0)) await this.#start(batch);
   }
 
   /** Resolves when all lines are on disk. */
   async finish(): Promise<ImportCounts> {
     this.#cut();
     await this.ready();
-    for (const write of this.#underWay.splice(0)) await write;
+    for (const write of this.#inFlight.splice(0)) await write;
     const { count, errors } = this.#refused;
     this.#refused = { count: 0, errors: [] };
     this.#add({ lines: count, failed: count }, errors);
@@ -238,7 +246,7 @@ export class Importer implements NdjsonSink {
   #cut(): void {
     if (this.#lines.length === 0) return;
     const documents = this.#encoder === undefined ? this.#documents : this.#encoder.take();
-    this.#pieces.push({
+    this.#batches.push({
       firstLine: this.#firstLine,
       lines: this.#lines,
       documents,
@@ -250,40 +258,41 @@ export class Importer implements NdjsonSink {
     this.#refused = { count: 0, errors: [] };
   }
 
-  async #start(piece: Piece): Promise<void> {
-    const previous = this.#underWay.at(-1);
-    const own = this.#writeAfter(previous, piece);
+  async #start(batch: ImportBatch): Promise<void> {
+    const previous = this.#inFlight.at(-1);
+    const own = this.#writeAfter(previous, batch);
     // A failure is handled when this write is awaited.
     own.catch(() => undefined);
-    this.#underWay.push(own);
-    if (this.#underWay.length >= underWayMax) await this.#underWay.shift();
+    this.#inFlight.push(own);
+    if (this.#inFlight.length >= inFlightMax) await this.#inFlight.shift();
   }
 
-  async #writeAfter(previous: Promise<void> | undefined, piece: Piece): Promise<void> {
-    const ready = await this.#prepare(piece);
+  async #writeAfter(previous: Promise<void> | undefined, batch: ImportBatch): Promise<void> {
+    const ready = await this.#prepare(batch);
     try {
       await previous;
     } catch (error) {
       ready.transaction.rollback();
       throw error;
     }
-    await this.#commit(piece, ready);
+    await this.#commit(batch, ready);
   }
 
-  async #prepare(piece: Piece): Promise<Prepared> {
+  async #prepare(batch: ImportBatch): Promise<Prepared> {
     const { store } = this.#options;
-    const moment = store.refresh();
-    if (moment !== undefined) await moment;
+    const refreshing = store.refresh();
+    if (refreshing !== undefined) await refreshing;
     const transaction = store.begin({ isolation: 'snapshot' });
     try {
-      return { transaction, done: await this.#write(transaction, piece) };
+      return { transaction, done: await this.#write(transaction, batch) };
     } catch (error) {
       transaction.rollback();
       throw error;
     }
   }
 
-  async #commit(piece: Piece, ready: Prepared): Promise<void> {
+  async #commit(batch: ImportBatch, ready: Prepared): Promise<void> {
+    assert(batch.firstLine === this.#lastLine + 1, 'L3: import batches commit out of order');
     try {
       await ready.transaction.commit();
       this.#count(ready.done);
@@ -292,33 +301,33 @@ export class Importer implements NdjsonSink {
       // Most likely the previous commit wrote one of the same keys.
       const { store } = this.#options;
       const { result } = await runTransaction(store, { isolation: 'snapshot' }, (tx) =>
-        this.#write(tx, piece),
+        this.#write(tx, batch),
       );
       this.#count(result);
     }
   }
 
-  async #write(ungated: Transaction, piece: Piece): Promise<CommittedPiece> {
+  async #write(withoutAuthorization: Transaction, batch: ImportBatch): Promise<CommittedBatch> {
     const { onDuplicate, ledger, gate, collection } = this.#options;
-    const transaction = gate(ungated);
-    const results = await this.#insert(transaction, piece);
+    const transaction = gate(withoutAuthorization);
+    const results = await this.#insert(transaction, batch);
     const outcomes: Outcome[] = [];
-    for (let i = 0; i < piece.lines.length; i++) {
+    for (let i = 0; i < batch.lines.length; i++) {
       const result = results[i];
       if (result === undefined || !('error' in result)) outcomes.push('created');
       else if (onDuplicate === 'error' || !hasCode(result.error, 'KEY_EXISTS'))
         outcomes.push(result);
       else if (onDuplicate === 'ignore') outcomes.push('ignored');
-      else outcomes.push(await this.#overwrite(transaction, documentOf(piece, i)));
+      else outcomes.push(await this.#overwrite(transaction, documentOf(batch, i)));
     }
-    const done = this.#summary(piece, outcomes);
-    // An error may quote its line, which must not reach the disk unencrypted. A repetition still counts it.
+    const done = this.#summary(batch, outcomes);
+    // An error may quote its line, which must not be stored unencrypted. A retry still counts the failure.
     const errors = collection.encryption === undefined ? done.errors : [];
-    ledger?.remember(transaction, piece.firstLine, { ...done, errors });
+    ledger?.putRecord(transaction, batch.firstLine, { ...done, errors });
     return done;
   }
 
-  #insert(transaction: Transaction, { documents }: Piece): Promise<readonly InsertResult[]> {
+  #insert(transaction: Transaction, { documents }: ImportBatch): Promise<readonly InsertResult[]> {
     return isEncoded(documents)
       ? transaction.insertRows(documents)
       : transaction.insertMany(this.#options.collection, documents);
@@ -337,7 +346,7 @@ export class Importer implements NdjsonSink {
     }
   }
 
-  #summary({ lines, refused }: Piece, outcomes: readonly Outcome[]): CommittedPiece {
+  #summary({ lines, refused }: ImportBatch, outcomes: readonly Outcome[]): CommittedBatch {
     const counts = { lines: lines.length, created: 0, updated: 0, ignored: 0, failed: 0 };
     const errors = [...refused.errors];
     outcomes.forEach((outcome, i) => {
@@ -353,7 +362,7 @@ export class Importer implements NdjsonSink {
     return { lastLine: lines.at(-1)!, counts, errors };
   }
 
-  #count({ lastLine, counts, errors }: CommittedPiece): void {
+  #count({ lastLine, counts, errors }: CommittedBatch): void {
     this.#lastLine = lastLine;
     this.#add(counts, errors);
   }
@@ -377,18 +386,18 @@ export class Importer implements NdjsonSink {
 
 interface Prepared {
   readonly transaction: Transaction;
-  readonly done: CommittedPiece;
+  readonly done: CommittedBatch;
 }
 
 type InsertResult = object | { readonly error: unknown } | undefined;
 
 type Outcome = 'created' | 'updated' | 'ignored' | { readonly error: unknown };
 
-function isEncoded(documents: Piece['documents']): documents is EncodedRows {
+function isEncoded(documents: ImportBatch['documents']): documents is EncodedRows {
   return !Array.isArray(documents);
 }
 
-function documentOf({ documents }: Piece, i: number): ValueObject {
+function documentOf({ documents }: ImportBatch, i: number): ValueObject {
   return isEncoded(documents) ? documents.document(i) : documents[i]!;
 }
 

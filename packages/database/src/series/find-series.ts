@@ -10,9 +10,9 @@ export interface FoundSeries {
   readonly tags: Tags;
 }
 
-/** The series that have all the given tags, by their tags. */
+/** Returns the series that have all the given tags, sorted by their tags. */
 export async function findSeries(
-  { transaction, collection, pace }: SeriesReader,
+  { transaction, collection, slicer }: SeriesReader,
   wanted: SeriesPlaceBody['tags'] = {},
 ): Promise<readonly FoundSeries[]> {
   const tests = Object.entries(wanted).map(([name, value]) => ({
@@ -28,7 +28,7 @@ export async function findSeries(
       });
       if (isWanted) found.push(seriesOf(record));
     }
-    await pace.step();
+    await slicer.step();
   }
   return found.sort((a, b) => (a.key < b.key ? -1 : 1));
 }

@@ -13,24 +13,27 @@ import {
   type SeriesPutRequest,
 } from '@themisdb/protocol';
 import { pointTime, type PointRange, type SeriesWrite } from '@themisdb/storage';
-import type { Pace } from './pace.ts';
+import type { TimeSlicer } from './time-slicer.ts';
 
-/** Where something stands in a request, as the request counts. */
-export interface PointPlace {
+/** The position of a point in the request, for error messages. */
+export interface PointPosition {
   readonly series?: number;
   readonly point: number;
 }
 
-/** What a request wants written, and where in it each point stood. */
+/** The series that a request writes, with a mapping back to positions in the request. */
 export interface Writes {
   readonly series: readonly SeriesWrite[];
-  place(series: number, point: number): PointPlace;
-  /** The place of the tags. */
-  placeOfSeries(series: number): Partial<PointPlace>;
+  position(series: number, point: number): PointPosition;
+  /** The position of a series' tags in the request. */
+  positionOfSeries(series: number): Partial<PointPosition>;
 }
 
-/** INVALID_FIELD unless there is exactly one of `series` and `points`. */
-export async function writesOf({ series, points }: SeriesPutRequest, pace: Pace): Promise<Writes> {
+/** @throws INVALID_FIELD unless the request has exactly one of `series` and `points`. */
+export async function writesOf(
+  { series, points }: SeriesPutRequest,
+  slicer: TimeSlicer,
+): Promise<Writes> {
   if ((series === undefined) === (points === undefined))
     throw themisError('INVALID_FIELD', {
       message:
@@ -44,42 +47,42 @@ export async function writesOf({ series, points }: SeriesPutRequest, pace: Pace)
         times,
         values,
       })),
-      place: (at, point) => ({ series: at, point }),
-      placeOfSeries: (at) => ({ series: at }),
+      position: (at, point) => ({ series: at, point }),
+      positionOfSeries: (at) => ({ series: at }),
     };
   }
-  return writesOfPoints(points!, pace);
+  return writesOfPoints(points!, slicer);
 }
 
 async function writesOfPoints(
   points: NonNullable<SeriesPutRequest['points']>,
-  pace: Pace,
+  slicer: TimeSlicer,
 ): Promise<Writes> {
-  const groups = new Map<string, { write: SeriesWrite; places: number[] }>();
-  for (const [place, point] of points.entries()) {
-    const { tags, time, value } = mustBePoint(point as unknown as Value, place);
+  const groups = new Map<string, { write: SeriesWrite; positions: number[] }>();
+  for (const [position, point] of points.entries()) {
+    const { tags, time, value } = mustBePoint(point as unknown as Value, position);
     const name = JSON.stringify(tags);
     let group = groups.get(name);
     if (group === undefined) {
-      group = { write: { tags, times: [], values: [] }, places: [] };
+      group = { write: { tags, times: [], values: [] }, positions: [] };
       groups.set(name, group);
     }
     (group.write.times as Value[]).push(time);
     (group.write.values as Value[]).push(value);
-    group.places.push(place);
-    if (place % 1000 === 999) await pace.step();
+    group.positions.push(position);
+    if (position % 1000 === 999) await slicer.step();
   }
   const all = [...groups.values()];
   return {
     series: all.map(({ write }) => write),
-    place: (series, point) => ({ point: all[series]!.places[point]! }),
-    placeOfSeries: (series) => ({ point: all[series]!.places[0]! }),
+    position: (series, point) => ({ point: all[series]!.positions[point]! }),
+    positionOfSeries: (series) => ({ point: all[series]!.positions[0]! }),
   };
 }
 
 const shapeOfPoint = 'a point is {"tags": {"host": "a1"}, "time": 1765983600000, "value": 12.5}';
 
-/** INVALID_POINT. What time and value may be is checked by storage. */
+/** Checks the shape of a point; storage validates its time and value. @throws INVALID_POINT */
 function mustBePoint(
   given: Value,
   point: number,
@@ -89,10 +92,10 @@ function mustBePoint(
       message: `point ${point}: ${why}; ${shapeOfPoint}`,
       details: { point },
     });
-  if (!isObject(given)) throw refuse('it is no object');
+  if (!isObject(given)) throw refuse('it is not an object');
   for (const name of Object.keys(given)) {
     if (name === 'tags' || name === 'time' || name === 'value') continue;
-    throw refuse(`${JSON.stringify(name.slice(0, 60))} is no part of a point`);
+    throw refuse(`${JSON.stringify(name.slice(0, 60))} is not a field of a point`);
   }
   const { tags = objectFrom({}), time, value } = given;
   if (!isObject(tags)) throw refuse('"tags" must be an object');
@@ -101,30 +104,30 @@ function mustBePoint(
   return { tags, time, value };
 }
 
-/** INVALID_POINT for what is no time, INVALID_FIELD for a range that ends before it begins. */
+/** @throws INVALID_POINT for an invalid time, or INVALID_FIELD if the range ends before it begins. */
 export function rangeOf({ from, to }: SeriesPlaceBody): PointRange {
   const first = from === undefined ? undefined : pointTime(from);
   const end = to === undefined ? undefined : pointTime(to);
   if (first !== undefined && end !== undefined && end < first)
     throw invalid('to', `the range ends (${to}) before it begins (${from})`);
-  // The end of a range is not in it.
+  // The request's end is exclusive, but the end of a `PointRange` is inclusive.
   return { from: first, to: end === undefined ? undefined : end - 1 };
 }
 
-/** INVALID_FIELD. */
+/** @throws INVALID_FIELD for an unknown function or an invalid bucket size. */
 export function aggregateOf(request: SeriesAggregateRequest): Omit<AggregateRequest, 'bucketsMax'> {
   const { every, functions, fill = 'none' } = request;
   const unknown = functions.find((name) => !isSeriesFunction(name));
   if (unknown !== undefined)
     throw invalid(
       'functions',
-      `${JSON.stringify(unknown.slice(0, 40))} is no function; there are ${seriesFunctions.join(', ')}, and percentiles such as p99`,
+      `${JSON.stringify(unknown.slice(0, 40))} is not a known function; use ${seriesFunctions.join(', ')}, or a percentile such as p99`,
     );
   const size = every === undefined ? undefined : bucketSizeOf(every);
   if (every !== undefined && size === undefined)
     throw invalid(
       'every',
-      `${JSON.stringify(every)} is no size of a bucket; write an ISO 8601 duration such as "PT5M", "P1D" or "P1M"`,
+      `${JSON.stringify(every)} is not a valid bucket size; use an ISO 8601 duration such as "PT5M", "P1D" or "P1M"`,
     );
   const { from, to } = rangeOf(request);
   return {

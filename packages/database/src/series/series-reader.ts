@@ -7,37 +7,37 @@ import type {
   Transaction,
 } from '@themisdb/storage';
 import type { FoundSeries } from './find-series.ts';
-import type { Pace } from './pace.ts';
+import type { TimeSlicer } from './time-slicer.ts';
 
-/** Reads one collection of time series, at a pace that others can live with. */
+/** Reads one time series collection, yielding to the event loop between batches. */
 export class SeriesReader {
   readonly transaction: Transaction;
   readonly collection: CollectionInfo;
-  readonly pace: Pace;
+  readonly slicer: TimeSlicer;
 
-  constructor(transaction: Transaction, collection: CollectionInfo, pace: Pace) {
+  constructor(transaction: Transaction, collection: CollectionInfo, slicer: TimeSlicer) {
     this.transaction = transaction;
     this.collection = collection;
-    this.pace = pace;
+    this.slicer = slicer;
   }
 
   async *read(series: FoundSeries, range: PointRange): AsyncGenerator<Points, void> {
     for await (const points of this.transaction.readPoints(this.collection, series.uuid, range)) {
       yield points;
-      await this.pace.step();
+      await this.slicer.step();
     }
   }
 
-  /** The same, with what points add up to where that will do. */
+  /** Like `read`, but yields precomputed totals instead of points wherever `suffices` accepts them. */
   async *readTotals(
     series: FoundSeries,
     range: PointRange,
     suffices: (totals: PointTotals) => boolean,
   ): AsyncGenerator<PointsOrTotals, void> {
-    const { transaction, collection, pace } = this;
+    const { transaction, collection, slicer } = this;
     for await (const piece of transaction.readTotals(collection, series.uuid, range, suffices)) {
       yield piece;
-      await pace.step();
+      await slicer.step();
     }
   }
 }

@@ -3,26 +3,26 @@ import { SeriesAggregate, TooManyBuckets } from '@themisdb/models';
 import {
   errorToBody,
   themisError,
-  type SeriesAggregateAnswer,
+  type SeriesAggregateResponse,
   type SeriesAggregateRequest,
-  type SeriesPutAnswer,
+  type SeriesPutResponse,
   type SeriesPutRequest,
-  type SeriesQueryAnswer,
+  type SeriesQueryResponse,
   type SeriesQueryRequest,
 } from '@themisdb/protocol';
 import type { CollectionInfo, PointRange, PointTotals, Transaction } from '@themisdb/storage';
-import { mustCollection } from '../collections/must-collection.ts';
-import type { Session, Written } from '../session.ts';
+import { mustCollection } from '../lookup/must-collection.ts';
+import type { Session, Written } from '../session/session.ts';
 import { findSeries, type FoundSeries, type Tags } from './find-series.ts';
-import { Pace } from './pace.ts';
-import { aggregateOf, rangeOf, writesOf, type PointPlace, type Writes } from './requests.ts';
+import { TimeSlicer } from './time-slicer.ts';
+import { aggregateOf, rangeOf, writesOf, type PointPosition, type Writes } from './requests.ts';
 import { SeriesReader } from './series-reader.ts';
 
 const limitDefault = 1000;
-/** Points, or buckets times functions, in one answer. */
+/** The maximum number of points, or of buckets times functions, in one response. */
 const cellsMax = 1_000_000;
 
-/** Points of time series for a caller: written, read, and aggregated by buckets of time. */
+/** Writes, reads and aggregates time series points for a caller. */
 export class TimeSeries {
   readonly #session: Session;
 
@@ -30,15 +30,18 @@ export class TimeSeries {
     this.#session = session;
   }
 
-  /** INVALID_POINT: nothing is written then. Points that are too old are left out and named. */
-  async put(request: SeriesPutRequest): Promise<Written<SeriesPutAnswer>> {
-    const writes = await writesOf(request, this.#pace());
+  /**
+   * Writes points. Those older than the retention period are skipped and listed in the result. @throws
+   * INVALID_POINT, in which case nothing is written.
+   */
+  async put(request: SeriesPutRequest): Promise<Written<SeriesPutResponse>> {
+    const writes = await writesOf(request, this.#slicer());
     return this.#session.write(async (transaction) => {
       const collection = this.#collection(transaction, request.collection);
       const { written, tooOld } = await transaction
         .putPoints(collection, writes.series)
         .catch((cause: unknown) => {
-          throw placed(cause, writes);
+          throw withRequestPosition(cause, writes);
         });
       const error = errorToBody(
         themisError('POINT_TOO_OLD', {
@@ -46,37 +49,42 @@ export class TimeSeries {
         }),
       );
       const refused = tooOld.map(({ series, point }) => ({
-        ...writes.place(series, point),
+        ...writes.position(series, point),
         error,
       }));
       return () => ({ written, refused });
     });
   }
 
-  query(request: SeriesQueryRequest): Promise<SeriesQueryAnswer> {
+  /**
+   * Returns the points of each series that matches the tags. @throws LIMIT_EXCEEDED above a million
+   * points.
+   */
+  query(request: SeriesQueryRequest): Promise<SeriesQueryResponse> {
     const range = rangeOf(request);
     return this.#session.read(async (transaction) => {
       const reader = this.#reader(transaction, request.collection);
-      const series: SeriesQueryAnswer['series'][number][] = [];
+      const series: SeriesQueryResponse['series'][number][] = [];
       let cells = 0;
       for (const found of await findSeries(reader, request.tags)) {
         const { times, values, has_more } = await readPoints(reader, found, range, request);
         if (times.length === 0) continue;
         cells += times.length;
-        if (cells > cellsMax) throw tooMuch('points');
+        if (cells > cellsMax) throw resultTooLarge('points');
         series.push({ tags: found.tags, times, values, has_more });
       }
       return { series };
     });
   }
 
-  aggregate(request: SeriesAggregateRequest): Promise<SeriesAggregateAnswer> {
+  /** Aggregates the matching series into time buckets. @throws LIMIT_EXCEEDED above a million values. */
+  aggregate(request: SeriesAggregateRequest): Promise<SeriesAggregateResponse> {
     const wanted = aggregateOf(request);
     const range = rangeOf(request);
     const needsPrevious = wanted.functions.some((name) => name === 'rate' || name === 'increase');
     return this.#session.read(async (transaction) => {
       const reader = this.#reader(transaction, request.collection);
-      const series: SeriesAggregateAnswer['series'][number][] = [];
+      const series: SeriesAggregateResponse['series'][number][] = [];
       let bucketsMax = Math.floor(cellsMax / wanted.functions.length);
       try {
         for (const { tags, members } of groupsOf(
@@ -97,7 +105,7 @@ export class TimeSeries {
           if (times.length > 0) series.push({ tags, times, columns });
         }
       } catch (error) {
-        if (error instanceof TooManyBuckets) throw tooMuch('buckets');
+        if (error instanceof TooManyBuckets) throw resultTooLarge('buckets');
         throw error;
       }
       return { series };
@@ -105,12 +113,12 @@ export class TimeSeries {
   }
 
   #reader(transaction: Transaction, name: string): SeriesReader {
-    return new SeriesReader(transaction, this.#collection(transaction, name), this.#pace());
+    return new SeriesReader(transaction, this.#collection(transaction, name), this.#slicer());
   }
 
-  #pace(): Pace {
+  #slicer(): TimeSlicer {
     const { database, caller } = this.#session;
-    return new Pace(database.env, caller);
+    return new TimeSlicer(database.env, caller);
   }
 
   #collection({ catalog }: Transaction, name: string): CollectionInfo {
@@ -122,17 +130,17 @@ export class TimeSeries {
   }
 }
 
-/** The same error, naming the point as the request counts. */
-function placed(error: unknown, writes: Writes): unknown {
+/** Rewrites an INVALID_POINT error to give the point's position in the request. */
+function withRequestPosition(error: unknown, writes: Writes): unknown {
   if (!hasCode(error, 'INVALID_POINT')) return error;
   const { series, point } = error.details as { readonly series?: number; readonly point?: number };
   if (series === undefined) return error;
-  const place: Partial<PointPlace> =
-    point === undefined ? writes.placeOfSeries(series) : writes.place(series, point);
-  const where = Object.entries(place).map(([name, at]) => `${name} ${at}`);
+  const position: Partial<PointPosition> =
+    point === undefined ? writes.positionOfSeries(series) : writes.position(series, point);
+  const where = Object.entries(position).map(([name, at]) => `${name} ${at}`);
   return themisError('INVALID_POINT', {
     message: `${where.join(', ')}: ${error.message}`,
-    details: place,
+    details: position,
   });
 }
 
@@ -188,7 +196,10 @@ async function readPoints(
   };
 }
 
-/** The last value before a range, with which its first one is compared. */
+/**
+ * Returns the last value before the range, which `rate` and `increase` compare with the first value in
+ * it.
+ */
 async function valueBefore(
   reader: SeriesReader,
   series: FoundSeries,
@@ -200,13 +211,13 @@ async function valueBefore(
   return undefined;
 }
 
-function tooMuch(what: 'points' | 'buckets'): Error {
-  const way =
+function resultTooLarge(what: 'points' | 'buckets'): Error {
+  const advice =
     what === 'points'
       ? 'ask for fewer series, a shorter range or a smaller limit'
       : 'ask for fewer series, a shorter range or larger buckets';
   return themisError('LIMIT_EXCEEDED', {
-    message: `the answer would have more than ${cellsMax} ${what === 'points' ? 'points' : 'values'}: ${way}`,
-    details: { limit: 'answer' },
+    message: `the response would have more than ${cellsMax} ${what === 'points' ? 'points' : 'values'}: ${advice}`,
+    details: { limit: 'response' },
   });
 }

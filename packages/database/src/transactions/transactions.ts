@@ -1,8 +1,8 @@
 import type { Value } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import { formatTimestamp, type TransactionOptions } from '@themisdb/storage';
-import { replayed, type Session, type Written } from '../session.ts';
-import type { OpenTransaction } from './open-transactions.ts';
+import { replayed, type Session, type Written } from '../session/session.ts';
+import type { OpenTransaction } from '../session/open-transactions.ts';
 
 export interface BeginOptions extends Pick<TransactionOptions, 'isolation' | 'readOnly'> {
   /**
@@ -17,7 +17,10 @@ export interface BeginOptions extends Pick<TransactionOptions, 'isolation' | 're
   readonly retryOf?: string | undefined;
 }
 
-/** Opens a transaction that later requests of the caller join by its id. TOO_MANY_REQUESTS. */
+/**
+ * Opens a transaction that the caller's later requests join by its id. @throws TOO_MANY_REQUESTS if too
+ * many are open.
+ */
 export async function beginTransaction(
   { database, caller }: Session,
   { idleMs = Infinity, retryOf, ...options }: BeginOptions,
@@ -27,13 +30,15 @@ export async function beginTransaction(
   const restMs = Math.min(idleMs, limits.transactionIdleMs);
   await database.store.refresh();
   if (retryOf === undefined) return transactions.begin(caller, options, restMs);
-  return transactions.beginAgain(caller, retryOf, options, restMs);
+  return transactions.beginRetry(caller, retryOf, options, restMs);
 }
 
 /**
  * Commits an open transaction. `makeResult` makes the result, which must be JSON; it is stored under
  * the caller's idempotency key if the transaction wrote. With a key, a repetition gets the outcome of
- * the first request. TRANSACTION_NOT_FOUND, TRANSACTION_ENDED, WRITE_CONFLICT.
+ * the first request.
+ *
+ * @throws TRANSACTION_NOT_FOUND, TRANSACTION_ENDED or WRITE_CONFLICT.
  */
 export function commitTransaction<Result>(
   session: Session,
@@ -44,28 +49,30 @@ export function commitTransaction<Result>(
   return database.idempotency.once(
     caller,
     async (key) => {
-      // An open transaction has no answer yet, and its commit checks the key. Looking would ask every shard.
+      // Skip the lookup, which would query every shard: an open transaction has no record yet, and its
+      // commit checks the key.
       if (!database.transactions.isUncommitted(id)) await key?.find();
       caller.checkDeadline();
       const ended = key === undefined ? undefined : endedWithoutEffect(session, id);
       const open =
         ended ??
         (await database.transactions.commit(caller, id, (transaction, entry) => {
-          // A stored answer would make a reader a writer, which needs the leader and can conflict.
+          // A record would turn a read-only transaction into a writer, which needs the leader and can
+          // conflict.
           if (transaction.writes === 0) return;
           const rev = formatTimestamp(transaction.provisionalVersion);
-          key?.remember(transaction, stringifyJson(makeResult(entry, rev) as Value));
+          key?.putRecord(transaction, stringifyJson(makeResult(entry, rev) as Value));
         }));
       const commit = open.commitTimestamp!;
-      const isProven = open.transaction.writes > 0;
+      const isLeadershipConfirmed = open.transaction.writes > 0;
       const value = makeResult(open, formatTimestamp(commit));
-      return { value, commit, isProven, isReplayed: ended !== undefined };
+      return { value, commit, isLeadershipConfirmed, isReplayed: ended !== undefined };
     },
     ({ text, commit }) => replayed(parseJson(text) as Result, commit),
   );
 }
 
-/** Repeats the outcomes that leave no stored answer: a commit without writes, and WRITE_CONFLICT. */
+/** Replays the outcomes that leave no idempotency record: a commit without writes, and WRITE_CONFLICT. */
 function endedWithoutEffect(session: Session, id: string): OpenTransaction | undefined {
   const open = findTransaction(session, id);
   if (open.hasConflicted) {
@@ -76,7 +83,7 @@ function endedWithoutEffect(session: Session, id: string): OpenTransaction | und
   return open.state === 'committed' && open.transaction.writes === 0 ? open : undefined;
 }
 
-/** Rolls back an open transaction; doing so twice is not an error. TRANSACTION_NOT_FOUND. */
+/** Rolls back an open transaction. Doing so twice is not an error. @throws TRANSACTION_NOT_FOUND */
 export function rollbackTransaction(
   { database, caller }: Session,
   id: string,
@@ -84,7 +91,7 @@ export function rollbackTransaction(
   return database.transactions.rollback(caller, id);
 }
 
-/** An open transaction, or one that ended recently. TRANSACTION_NOT_FOUND. */
+/** Finds an open or recently ended transaction. @throws TRANSACTION_NOT_FOUND */
 export function findTransaction({ database, caller }: Session, id: string): OpenTransaction {
   return database.transactions.find(id, caller);
 }

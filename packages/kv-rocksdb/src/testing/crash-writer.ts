@@ -2,7 +2,7 @@ import { utf8Encode } from '@themisdb/base';
 import { openRocksDB } from '../rocksdb-engine.ts';
 
 /**
- * Writes numbered batches for ever, five under way at a time, and prints the number of each one that
+ * Writes numbered batches forever, five in flight at a time, and prints the number of each one that
  * resolved. Batch n puts `n` under `count`, and rows `n:a` and `n:b`; batch 50 is followed by a flush.
  */
 const engine = await openRocksDB({ path: process.argv[2]! });

@@ -2,9 +2,9 @@ import { compareBytes, equalBytes } from '@themisdb/base';
 
 export interface Point {
   readonly key: Uint8Array;
-  /** Undefined: known to be absent. */
+  /** Undefined if the key is known to be absent. */
   readonly value: Uint8Array | undefined;
-  /** The number of the last write known to be contained, as in a run. */
+  /** The sequence number of the last write that this entry reflects; see `Run`. */
   readonly validFrom: number;
   readonly bytes: number;
 }
@@ -20,20 +20,20 @@ const pointBytesExpected = 400;
 const droppedMax = 32;
 
 /**
- * Single keys by hash: a table with two places for each key and no order, so that looking, entering
- * and replacing cost next to nothing where keys are read at random from data larger than the cache.
- * A key takes the place of another one only at its second miss in that place.
+ * A two-way set-associative cache of single keys. Lookups, inserts and evictions are nearly free, which
+ * suits random reads of data larger than the cache. A key evicts another only on its second miss in that
+ * set.
  */
 export class PointMap {
   readonly #bytesMax: number;
   readonly #mask: number;
   readonly #points: (Point | undefined)[];
-  /** Hashes of the keys in `#points`, so that most other keys are told apart without comparing bytes. */
+  /** The hashes of the keys in `#points`, which rule out most mismatches without comparing bytes. */
   readonly #hashes: Uint32Array;
   readonly #wasUsed: Uint8Array;
-  /** Hash of the last key that missed in each pair of places. */
+  /** For each set, the hash of the last key that missed. */
   readonly #missed: Uint32Array;
-  /** Ranges deleted since; what they hold is swept out when the list is full. */
+  /** Recently deleted ranges. Their entries are swept out when this list is full. */
   #dropped: Dropped[] = [];
   #bytes = 0;
   #hand = 0;
@@ -54,18 +54,18 @@ export class PointMap {
   }
 
   find(key: Uint8Array, hash: number): Point | undefined {
-    const place = this.#placeOf(key, hash);
-    if (place < 0) return undefined;
-    const point = this.#points[place]!;
+    const slot = this.#slotOf(key, hash);
+    if (slot < 0) return undefined;
+    const point = this.#points[slot]!;
     if (this.#dropped.length > 0 && this.#isDropped(point)) {
-      this.#clearPlace(place);
+      this.#clearSlot(slot);
       return undefined;
     }
-    this.#wasUsed[place] = 1;
+    this.#wasUsed[slot] = 1;
     return point;
   }
 
-  /** Whether a key that just missed should enter now. */
+  /** Whether a key that just missed should be admitted. */
   isWanted(hash: number): boolean {
     const pair = (hash & this.#mask) >>> 1;
     const isSecond = this.#missed[pair] === hash;
@@ -76,67 +76,67 @@ export class PointMap {
   add(key: Uint8Array, hash: number, value: Uint8Array | undefined, validFrom: number): void {
     const bytes = key.length + (value?.length ?? 0) + bookkeepingBytes;
     if (bytes > this.#bytesMax / 16) return;
-    let place = this.#placeOf(key, hash);
-    if (place < 0) this.#evict((place = this.#victim(hash & this.#mask)));
-    else this.#clearPlace(place);
-    // Copies: keys share their buffers, and what comes from a native engine is costly to keep.
-    this.#points[place] = { key: key.slice(), value: value?.slice(), validFrom, bytes };
-    this.#hashes[place] = hash;
+    let slot = this.#slotOf(key, hash);
+    if (slot < 0) this.#evict((slot = this.#victim(hash & this.#mask)));
+    else this.#clearSlot(slot);
+    // Copy both: keys share their buffers, and native buffers are costly to retain.
+    this.#points[slot] = { key: key.slice(), value: value?.slice(), validFrom, bytes };
+    this.#hashes[slot] = hash;
     this.#bytes += bytes;
     while (this.#bytes > this.#bytesMax) this.#evict(this.#hand++ & this.#mask);
   }
 
   drop(key: Uint8Array, hash: number): void {
-    const place = this.#placeOf(key, hash);
-    if (place >= 0) this.#clearPlace(place);
+    const slot = this.#slotOf(key, hash);
+    if (slot >= 0) this.#clearSlot(slot);
   }
 
-  /** `number` is the deleting write's: what is valid from there on stays. */
+  /** Invalidates a range deleted by write `number`. Entries cached after that write stay valid. */
   dropRange(gte: Uint8Array, lt: Uint8Array, number: number): void {
     this.#dropped.push({ number, gte, lt });
     if (this.#dropped.length < droppedMax) return;
-    for (let place = 0; place <= this.#mask; place++) {
-      const point = this.#points[place];
-      if (point !== undefined && this.#isDropped(point)) this.#clearPlace(place);
+    for (let slot = 0; slot <= this.#mask; slot++) {
+      const point = this.#points[slot];
+      if (point !== undefined && this.#isDropped(point)) this.#clearSlot(slot);
     }
     this.#dropped = [];
   }
 
   clear(): void {
-    for (let place = 0; place <= this.#mask; place++) this.#clearPlace(place);
+    for (let slot = 0; slot <= this.#mask; slot++) this.#clearSlot(slot);
   }
 
-  #placeOf(key: Uint8Array, hash: number): number {
-    const place = hash & this.#mask;
-    if (this.#holds(place, key, hash)) return place;
-    return this.#holds(place ^ 1, key, hash) ? place ^ 1 : -1;
+  #slotOf(key: Uint8Array, hash: number): number {
+    const slot = hash & this.#mask;
+    if (this.#holds(slot, key, hash)) return slot;
+    return this.#holds(slot ^ 1, key, hash) ? slot ^ 1 : -1;
   }
 
-  #holds(place: number, key: Uint8Array, hash: number): boolean {
-    if (this.#hashes[place] !== hash) return false;
-    const point = this.#points[place];
+  #holds(slot: number, key: Uint8Array, hash: number): boolean {
+    if (this.#hashes[slot] !== hash) return false;
+    const point = this.#points[slot];
     return point !== undefined && equalBytes(point.key, key);
   }
 
-  /** The place of the pair that was not used since the last time somebody looked for one. */
-  #victim(place: number): number {
-    const other = place ^ 1;
-    if (this.#points[place] === undefined || this.#wasUsed[place] === 0) return place;
-    this.#wasUsed[place] = 0;
+  /** Picks the slot to evict from a set: the one not used since the previous eviction. */
+  #victim(slot: number): number {
+    const other = slot ^ 1;
+    if (this.#points[slot] === undefined || this.#wasUsed[slot] === 0) return slot;
+    this.#wasUsed[slot] = 0;
     if (this.#points[other] === undefined || this.#wasUsed[other] === 0) return other;
     this.#wasUsed[other] = 0;
-    return place;
+    return slot;
   }
 
-  #evict(place: number): void {
-    if (this.#points[place] !== undefined) this.evictions++;
-    this.#clearPlace(place);
+  #evict(slot: number): void {
+    if (this.#points[slot] !== undefined) this.evictions++;
+    this.#clearSlot(slot);
   }
 
-  #clearPlace(place: number): void {
-    this.#bytes -= this.#points[place]?.bytes ?? 0;
-    this.#points[place] = undefined;
-    this.#wasUsed[place] = 0;
+  #clearSlot(slot: number): void {
+    this.#bytes -= this.#points[slot]?.bytes ?? 0;
+    this.#points[slot] = undefined;
+    this.#wasUsed[slot] = 0;
   }
 
   #isDropped({ key, validFrom }: Point): boolean {
@@ -147,7 +147,7 @@ export class PointMap {
   }
 }
 
-/** FNV-1a of the first `length` bytes with a last mix, 32 bits. */
+/** A 32-bit FNV-1a hash of the first `length` bytes, with a final mixing step. */
 export function hashKey(key: Uint8Array, length: number = key.length): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < length; i++) hash = Math.imul(hash ^ key[i]!, 0x01000193);

@@ -65,7 +65,7 @@ test('a region that is often written is left alone', async () => {
   expect(await isCached(engine, key(3999))).toBe(false);
 });
 
-test('what is written while a region is read is seen afterwards', async () => {
+test('a write during prewarming is visible afterwards', async () => {
   const written: number[] = [];
   const engine: KvEngine = await open(10_000_000, async () => {
     if (written.length === 12) return;

@@ -5,7 +5,7 @@ import { contentBytes } from './run.ts';
 import { successor } from './scan-filler.ts';
 
 export interface PrewarmerOptions {
-  /** The cached engine: what is scanned enters the cache. */
+  /** The cached engine. Scanning it fills the cache. */
   readonly engine: Pick<KvEngine, 'scan' | 'approximateSize'>;
   readonly prefixBytes: number;
   readonly freeBytes: () => number;
@@ -13,30 +13,30 @@ export interface PrewarmerOptions {
 }
 
 interface Region {
-  /** Entries that were missed, less what writes have taken off. */
+  /** The number of missed entries, minus a penalty for each write. */
   misses: number;
-  /** The region is looked at when it has so many. */
+  /** The miss count at which the region is next considered for prewarming. */
   missesDue: number;
 }
 
 const missesMin = 1024;
-/** A region is read once it has had a miss for every so many of its bytes. */
+/** A region is prewarmed once it has one miss per this many bytes of its size. */
 const bytesPerMiss = 32 * 1024;
-/** A write throws a whole run out of the cache, so it outweighs many misses. */
+/** A write invalidates a whole run, so it outweighs many misses. */
 const missesPerWrite = 64;
 const regionsMax = 4096;
-/** A step keeps the event loop for about a millisecond. */
+/** One step blocks the event loop for about a millisecond. */
 const stepEntriesMax = 256;
 const stepBytes = 256 * 1024;
 
 /**
- * Reads a region into the cache as a whole, in the background, if it is often missed, seldom written, and fits into what is
- * free. A region is all keys with one prefix, such as a collection or an index. Read key by key, a million entities would
- * need two million misses to get there, each of which waits for another thread.
+ * Loads a region into the cache in the background if it is often missed, seldom written, and fits in the
+ * free space. A region is the set of keys with one prefix, such as a collection or an index. Without
+ * prewarming, caching a million entities would take two million misses, each waiting for another thread.
  */
 export class Prewarmer {
   readonly #options: PrewarmerOptions;
-  /** By the hash of their prefix. Two that collide are merely judged together. */
+  /** Keyed by the hash of the prefix. Regions that collide merely share their counters. */
   readonly #regions = new Map<number, Region>();
   #isBusy = false;
 
@@ -44,7 +44,7 @@ export class Prewarmer {
     this.#options = options;
   }
 
-  /** So many entries near `key` had to be fetched from the engine below. */
+  /** Records that `entries` entries near `key` had to be read from the underlying engine. */
   missed(key: Uint8Array, entries: number): void {
     const { prefixBytes } = this.#options;
     if (this.#isBusy || key.length < prefixBytes) return;
@@ -74,7 +74,7 @@ export class Prewarmer {
     const { engine, freeBytes } = this.#options;
     const range = { gte: prefix, lt: prefixEnd(prefix) };
     this.#isBusy = true;
-    // Attempts that do not help become rarer.
+    // Back off exponentially, in case prewarming does not help.
     region.missesDue *= 2;
     try {
       const bytes = await engine.approximateSize(range);
@@ -82,14 +82,17 @@ export class Prewarmer {
       await this.#read(range, region);
       region.misses = 0;
     } catch (error) {
-      // The engine was closed, or has damage that is reported to whoever asks for those keys.
+      // The engine is closed or corrupt. Foreground reads of these keys will report that.
       if (!isThemisError(error)) throw error;
     } finally {
       this.#isBusy = false;
     }
   }
 
-  /** Each step is a scan of its own, because the cache refuses what a scan read before many writes. */
+  /**
+   * Reads a region with one scan per step, because the cache rejects the results of a scan that many
+   * writes have overtaken.
+   */
   async #read({ gte, lt }: KvRange, region: Region): Promise<void> {
     const { engine, freeBytes, pause } = this.#options;
     for (let from = gte, limit = 4; region.misses > 0 && freeBytes() > stepBytes;) {

@@ -13,7 +13,7 @@ describe.each([1_000, 4_000, 20_000, 10_000_000])('%i bytes', (bytesMax) => {
   });
 });
 
-/** Takes and answers calls some turns later, so that reads and writes really overlap. */
+/** Delays calls and their results by a few turns, so that reads and writes really overlap. */
 function slow(engine: KvEngine): KvEngine {
   const prng = new Prng(1);
   let lastWrite: Promise<void> = Promise.resolve();
@@ -77,7 +77,7 @@ async function count(engine: KvEngine, options?: ScanOptions): Promise<number> {
   return entries;
 }
 
-test('what was scanned once is answered without the engine, either way', async () => {
+test('a scanned range is served from the cache in both directions', async () => {
   const { engine, below } = await filled();
   expect(await count(engine, { batchEntries: 64 })).toBe(1000);
   const before = below.stats();
@@ -141,7 +141,7 @@ test('the cache stays within its bytes, and a large scan does not empty it', asy
   expect(below.stats().scans).toBe(before);
 });
 
-test('a long scan within the cache pauses for others', async () => {
+test('a long scan within the cache yields to the event loop', async () => {
   const below = makeMemoryEngine();
   let pauses = 0;
   const pause = async (): Promise<void> => void pauses++;
@@ -158,7 +158,7 @@ test('a long scan within the cache pauses for others', async () => {
   expect(pauses).toBe(4);
 });
 
-test('absent keys are remembered, and counted like those that have to make room', async () => {
+test('absent keys are cached, and negative hits and evictions are counted', async () => {
   const engine = withReadCache(makeMemoryEngine(), { bytesMax: 20_000 });
   for (let n = 0; n < 100; n++) {
     const key = utf8Encode(`absent ${n}`);

@@ -19,29 +19,32 @@ import { ScanFiller } from './scan-filler.ts';
 import { WriteLog } from './write-log.ts';
 
 export interface ReadCacheOptions {
-  /** Keys, values and bookkeeping held at most. */
+  /** The memory limit for keys, values and bookkeeping. */
   readonly bytesMax: number;
   /**
-   * Awaited now and then in a scan that never leaves the cache, so that other work of the process
-   * gets its turn. Without it such a scan waits for nothing.
+   * Awaited periodically during a fully cached scan, to yield to the event loop. Without it, such a scan
+   * never yields.
    */
   readonly pause?: (() => Promise<void>) | undefined;
-  /** Keys that share so many leading bytes may be read ahead together; see `Prewarmer`. Default: none are. */
+  /** The length of the key prefix that defines a region for the `Prewarmer`. Default: no prewarming. */
   readonly regionPrefixBytes?: number | undefined;
 }
 
 /**
- * An engine that remembers what it read from `engine`, as runs: pieces of the key space with all
- * that is in them. Gets (of absent keys too) and scans are answered from runs where they can. All
- * reads and writes must go through the one cached engine.
+ * Wraps an engine in a read cache. The cache holds runs, which are key ranges with all their entries, so
+ * it can serve scans and lookups of absent keys too. All reads and writes must go through the returned
+ * engine.
  *
- * How it stays true, with writes numbered in call order:
- * 1. A write throws out every run it touches when it is called, before the engine sees it.
- * 2. What was read enters only if no write later than the last one resolved when the read began has
- *    touched it. So each run holds in every state from its `validFrom` to now.
- * 3. A snapshot may use a run if it contains write `validFrom`, or if no write between has touched it.
- * 4. A multiGet or scan that mixes runs with the engine reads the engine on a snapshot taken in the
- *    same turn in which it first looked at the runs. So nobody sees part of a batch.
+ * Writes are numbered in call order. These rules keep the cache coherent:
+ * 1. A write invalidates every run that it touches when it is called, before the engine sees it.
+ * 2. A read result is admitted only if no write has touched it since the last write that had resolved
+ * when the read began. Each run is therefore valid from its `validFrom` until now.
+ * 3. A snapshot may use a run if it includes write `validFrom`, or if no write in between touched the run.
+ * 4. A multiGet or scan that combines runs with engine reads uses a snapshot taken in the same event
+ * loop turn as its first cache lookup, so it never sees a partial batch.
+ *
+ * @example
+ * const engine = withReadCache(makeMemoryEngine(), { bytesMax: 64 * 2 ** 20 });
  */
 export function withReadCache(engine: KvEngine, options: ReadCacheOptions): KvEngine {
   return new CachedEngine(engine, options);
@@ -68,10 +71,10 @@ class CachedSnapshot implements KvSnapshot, View {
 const unknown = Symbol('unknown');
 /** The share of the memory that is kept for single keys. */
 const pointsShare = 0.4;
-/** Runs with fewer entries are not worth ending a native scan for. */
+/** A cached run needs this many entries to justify interrupting a native scan. */
 const resumeEntriesMin = 32;
 const resumeRunsTried = 4;
-/** Longer scans fill the cache well enough by themselves. */
+/** Longer scans fill the cache well enough without prewarming. */
 const lookUpEntriesMax = 256;
 const pauseEntries = 4096;
 
@@ -84,7 +87,7 @@ class CachedEngine implements KvEngine {
   readonly #log = new WriteLog();
   #writesCalled = 0;
   #writesResolved = 0;
-  /** After close or failure the engine below answers everything, mostly with an error. */
+  /** After a close or failure, every call goes to the underlying engine, which usually throws. */
   #isOff = false;
   #gets = 0;
   #scans = 0;
@@ -262,7 +265,7 @@ class CachedEngine implements KvEngine {
     };
   }
 
-  /** The value, undefined for an absent key, `unknown` when the engine below must be asked. */
+  /** Returns the cached value, undefined for an absent key, or `unknown` on a cache miss. */
   #lookUp(key: Uint8Array, hash: number, view: View): Uint8Array | undefined | typeof unknown {
     const point = this.#points.find(key, hash);
     if (point !== undefined && this.#holds(point.validFrom, key, view)) return point.value;
@@ -298,7 +301,7 @@ class CachedEngine implements KvEngine {
     }
   }
 
-  /** Scans the engine below up to `resume`, or to the end. */
+  /** Scans the underlying engine up to `resume`, or to the end. */
   async *#scanBelow(
     rest: Remainder,
     resume: Uint8Array | undefined,
@@ -335,7 +338,7 @@ class CachedEngine implements KvEngine {
     else rest.lo = resume;
   }
 
-  /** The next place after a gap from which the cache knows enough entries in a row. */
+  /** Finds the first key after a gap from which enough consecutive entries are cached. */
   #resumePoint(rest: Remainder, view: View): Uint8Array | undefined {
     const runs = this.#runs.near(rest.lo, rest.hi, resumeRunsTried, rest.reverse);
     const run = runs.find(

@@ -2,10 +2,10 @@ import { compareBytes } from '@themisdb/base';
 import type { KvEntry, KvRange, KvSnapshot } from '../engine.ts';
 import type { Run } from './run.ts';
 
-/** A state to read: the live one, or a snapshot of the engine below. */
+/** The state being read: the live one, or a snapshot of the underlying engine. */
 export interface View {
   readonly snapshot: KvSnapshot | undefined;
-  /** Number of the last write surely contained. */
+  /** The number of the last write that the view is known to include. */
   readonly since: number;
 }
 
@@ -40,12 +40,12 @@ export class Remainder {
     return this.hi !== undefined && compareBytes(this.lo, this.hi) >= 0;
   }
 
-  /** Nothing is left. */
+  /** Marks the whole range as scanned. */
   finish(): void {
     this.#isFinished = true;
   }
 
-  /** Up to `count` entries from runs without a gap; fewer where the cache knows no further. */
+  /** Takes up to `count` entries from contiguous runs, stopping at the first gap in the cache. */
   take(runs: RunSource, count: number): KvEntry[] {
     const out: KvEntry[] = [];
     const most = Math.min(count, this.left);

@@ -3,9 +3,8 @@ import { SortedMap } from '../sorted-map.ts';
 import type { Run } from './run.ts';
 
 /**
- * The runs in the cache, which never overlap, by key. When they outgrow `bytesMax`, the oldest not
- * asked for since the last look go first (SIEVE, Zhang et al., NSDI 2024): cheap, and one large scan
- * does not push out what is in use.
+ * The cached runs, ordered by key and never overlapping. Above `bytesMax`, runs are evicted with SIEVE
+ * (Zhang et al., NSDI 2024), which is cheap and keeps one large scan from evicting the working set.
  */
 export class RunMap {
   readonly #bytesMax: number;
@@ -32,7 +31,7 @@ export class RunMap {
     return this.#newest === undefined;
   }
 
-  /** The run that knows about `key`. */
+  /** Returns the run whose range contains `key`. */
   covering(key: Uint8Array): Run | undefined {
     const run = this.#runs.floor(key);
     if (run === undefined || !run.contains(key)) return undefined;
@@ -40,7 +39,7 @@ export class RunMap {
     return run;
   }
 
-  /** The run that knows what is directly below `bound`, or at the end of the key space. */
+  /** Returns the run that covers the keys directly below `bound`, or the end of the key space. */
   coveringBelow(bound: Uint8Array | undefined): Run | undefined {
     const run = this.#runs.below(bound);
     if (run === undefined) return undefined;
@@ -61,7 +60,7 @@ export class RunMap {
     return this.#runs.read(gte, lt, count, reverse).map(({ value }) => value);
   }
 
-  /** Takes the place of whatever it overlaps. */
+  /** Adds a run, dropping any runs that it overlaps. */
   add(run: Run): void {
     if (run.bytes > this.#bytesMax / 4) return;
     this.dropRange(run.from, run.to);

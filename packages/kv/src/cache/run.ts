@@ -4,23 +4,23 @@ import type { KvEntry } from '../engine.ts';
 const bookkeepingBytes = 300;
 
 /**
- * A piece of the key space whose content is known: in [from, to) there are these entries and no
- * others. Keys and values lie one after the other in one block, so that a run costs the garbage
- * collector one object, not two for each entry; views are made when entries are handed out.
+ * A cached key range: [from, to) contains exactly these entries. Keys and values are packed into one
+ * block, so the garbage collector sees one object per run instead of two per entry. Views are created on
+ * access.
  */
 export class Run {
   readonly from: Uint8Array;
-  /** Undefined: to the end of the key space. */
+  /** Undefined if the run extends to the end of the key space. */
   readonly to: Uint8Array | undefined;
   readonly count: number;
-  /** Number of the last write known to be contained; none since has touched the run. */
+  /** The number of the last write that the run reflects. No later write has touched it. */
   readonly validFrom: number;
   readonly bytes: number;
   readonly #block: Uint8Array;
-  /** For each entry, where its key and where its value ends. */
+  /** For each entry, the end offsets of its key and its value. */
   readonly #ends: Uint32Array;
 
-  // The eviction queue's.
+  // State of the eviction queue.
   isVisited = false;
   newer: Run | undefined = undefined;
   older: Run | undefined = undefined;

@@ -1,10 +1,10 @@
 import type { KvEntry } from '../engine.ts';
 import { contentBytes } from './run.ts';
 
-/** Bytes of content in a run: what one write throws out of the cache. */
+/** The target size of a run, which is also how much one write invalidates. */
 const runBytes = 16_384;
 
-/** Tells the cache that [from, to) holds exactly `entries`, which ascend. */
+/** Tells the cache that [from, to) contains exactly `entries`, in ascending order. */
 export type Admit = (
   from: Uint8Array,
   to: Uint8Array | undefined,
@@ -12,16 +12,16 @@ export type Admit = (
 ) => void;
 
 /**
- * Turns the batches of a scan of [lo, hi) into runs without a gap between them. Holds back the latest
- * batch, since only the next one, or the end, tells how far what it knows reaches. Gives no more than
- * `bytesMax`: the next scan of the same range then finds its first part, where a cache filled in
- * rotation would have lost it.
+ * Converts the batches of a scan of [lo, hi) into contiguous runs. It holds back the latest batch,
+ * because only the next batch or the end of the scan reveals where its run ends. It admits at most
+ * `bytesMax`, so a repeated large scan still finds its beginning in the cache instead of having evicted
+ * it.
  */
 export class ScanFiller {
   readonly #reverse: boolean;
   readonly #admit: Admit;
   readonly #bytesMax: number;
-  /** The far end of what is not admitted yet. */
+  /** The far bound of the range that has not been admitted yet. */
   readonly #end: Uint8Array | undefined;
   #begin: Uint8Array | undefined;
   #held: readonly KvEntry[] = [];
@@ -44,18 +44,18 @@ export class ScanFiller {
     this.#held = batch;
   }
 
-  /** The scan saw everything there is. */
+  /** Call this when the scan has reached the end of its range. */
   finish(): void {
     this.#flush(this.#end);
   }
 
-  /** The scan stopped behind the last entry it gave. */
+  /** Call this when the scan stopped early, after the last entry it returned. */
   stop(): void {
     const last = this.#held.at(-1)?.key;
     if (last !== undefined) this.#flush(this.#reverse ? last : successor(last));
   }
 
-  /** Up to the next batch, which begins with `key`. */
+  /** Admits the held batch, up to the next batch, which starts at `key`. */
   #release(key: Uint8Array): void {
     if (this.#held.length > 0) this.#flush(this.#reverse ? successor(key) : key);
   }

@@ -4,15 +4,15 @@ import { putCount, putKey } from '../puts.ts';
 
 const length = 1024;
 
-/** The latest written keys and ranges, to tell whether what was read a while ago still holds. */
+/** The most recently written keys and ranges, used to check whether an earlier read is still valid. */
 export class WriteLog {
   readonly #numbers: number[] = [];
   readonly #gte: Uint8Array[] = [];
-  /** Undefined: a single key. */
+  /** The end of each range, or undefined for a single key. */
   readonly #lt: (Uint8Array | undefined)[] = [];
   #next = 0;
-  /** Writes up to this number are forgotten. */
-  #horizon = 0;
+  /** Writes up to this number have been dropped from the log. */
+  #droppedUpTo = 0;
 
   add(number: number, batch: KvBatch): void {
     for (const operation of batch) {
@@ -22,17 +22,17 @@ export class WriteLog {
     }
   }
 
-  /** When there are more than fit, only the last ones are kept; the others would be forgotten at once. */
+  /** Records only the last puts if they do not all fit, since the others would be overwritten at once. */
   #addPuts(number: number, puts: KvPuts): void {
     const count = putCount(puts);
     const first = Math.max(0, count - length);
     for (let i = first; i < count; i++) this.#addOne(number, putKey(puts, i), undefined);
-    if (first > 0) this.#horizon = number;
+    if (first > 0) this.#droppedUpTo = number;
   }
 
   #addOne(number: number, gte: Uint8Array, lt: Uint8Array | undefined): void {
     const at = this.#next++ % length;
-    this.#horizon = this.#numbers[at] ?? this.#horizon;
+    this.#droppedUpTo = this.#numbers[at] ?? this.#droppedUpTo;
     this.#numbers[at] = number;
     this.#gte[at] = gte;
     this.#lt[at] = lt;
@@ -40,7 +40,7 @@ export class WriteLog {
 
   /** Whether a write after number `since` touched [from, to), or may have. */
   touchedSince(since: number, from: Uint8Array, to: Uint8Array | undefined): boolean {
-    if (since < this.#horizon) return true;
+    if (since < this.#droppedUpTo) return true;
     for (let i = this.#next - 1; i >= 0 && i >= this.#next - length; i--) {
       const at = i % length;
       if (this.#numbers[at]! <= since) return false;
@@ -50,7 +50,7 @@ export class WriteLog {
   }
 
   keyTouchedSince(since: number, key: Uint8Array): boolean {
-    if (since < this.#horizon) return true;
+    if (since < this.#droppedUpTo) return true;
     for (let i = this.#next - 1; i >= 0 && i >= this.#next - length; i--) {
       const at = i % length;
       if (this.#numbers[at]! <= since) return false;

@@ -19,14 +19,14 @@ export async function callServer<T>(
     // A connection that failed on several addresses of one host has a code but no message.
     const { message, code } = cause as NodeJS.ErrnoException;
     throw themisError('METADATA_UNAVAILABLE', {
-      message: `the metadata store, ${server}, cannot be used: ${message || code}; check that it runs and lets this node in, then try again`,
+      message: `the metadata store, ${server}, cannot be used: ${message || code}; check that it is running and accepts this node, then try again`,
       details: { server },
       cause,
     });
   }
 }
 
-/** Rejects, and aborts the signal, when the call takes longer. */
+/** Runs a call with a timeout. When it expires, the signal is aborted and the promise rejects. */
 export function within<T>(
   timeoutMs: number,
   call: (signal: AbortSignal) => Promise<T>,
@@ -34,7 +34,7 @@ export function within<T>(
   return new Promise((resolve, reject) => {
     const expiry = new AbortController();
     const timer = setTimeout(() => {
-      reject(new Error(`no answer within ${timeoutMs} ms`));
+      reject(new Error(`no response within ${timeoutMs} ms`));
       expiry.abort();
     }, timeoutMs);
     void call(expiry.signal)

@@ -4,7 +4,7 @@ import * as https from 'node:https';
 import { text } from 'node:stream/consumers';
 import type { EtcdAddress } from './etcd-url.ts';
 
-/** The token has expired, or etcd has forgotten it in a restart. The request had no effect. */
+/** The access token has expired or was lost in an etcd restart. The request had no effect. */
 class StaleToken extends Error {}
 
 const staleToken = /invalid auth token|revision (of auth store|in header) is old/;
@@ -21,7 +21,7 @@ export class EtcdGateway {
     this.#address = address;
   }
 
-  /** Logs in first where that is needed. */
+  /** Calls a gRPC method, authenticating first if necessary. */
   async call<T>(method: string, body: object, signal: AbortSignal): Promise<T> {
     const { login } = this.#address;
     if (login === undefined) return this.#post(method, body, signal);
@@ -35,7 +35,7 @@ export class EtcdGateway {
     return this.#post(method, body, signal, token);
   }
 
-  /** Ends all connections. The next call opens new ones, with the certificates as they are then. */
+  /** Closes all connections. The next call reconnects and reloads the certificates. */
   disconnect(): void {
     this.#agent?.destroy();
     this.#agent = undefined;
@@ -49,24 +49,24 @@ export class EtcdGateway {
       method: 'POST',
       agent: this.#agent,
       signal,
-      // A member without a leader then refuses at once.
+      // This header makes a member without a leader fail immediately.
       headers: { 'grpc-metadata-hasleader': 'true', ...(token && { authorization: token }) },
     });
     // An error after the head of the response also fails the reading of its body.
     request.on('error', () => undefined).end(JSON.stringify(body));
     const [response] = (await once(request, 'response')) as [http.IncomingMessage];
-    return parseAnswer(response.statusCode, await text(response)) as T;
+    return parseResponse(response.statusCode, await text(response)) as T;
   }
 }
 
-function parseAnswer(status: number | undefined, body: string): object {
-  const answer = (body.startsWith('{') ? JSON.parse(body) : {}) as {
+function parseResponse(status: number | undefined, body: string): object {
+  const response = (body.startsWith('{') ? JSON.parse(body) : {}) as {
     header?: object;
     message?: string;
   };
   // Without this check, the `{}` of some other server would look like an absent key.
-  if (status === 200 && answer.header !== undefined) return answer;
+  if (status === 200 && response.header !== undefined) return response;
   const message =
-    answer.message ?? `unexpected answer ${status} ${JSON.stringify(body.slice(0, 120))}`;
+    response.message ?? `unexpected response ${status} ${JSON.stringify(body.slice(0, 120))}`;
   throw staleToken.test(message) ? new StaleToken(message) : new Error(message);
 }

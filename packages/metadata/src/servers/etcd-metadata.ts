@@ -4,18 +4,18 @@ import { EtcdGateway } from './etcd-gateway.ts';
 import type { EtcdAddress } from './etcd-url.ts';
 
 /** The gateway leaves out fields that are empty or false. */
-interface RangeAnswer {
+interface RangeResponse {
   readonly kvs?: readonly { readonly value?: string; readonly mod_revision: string }[];
 }
 
-interface TxnAnswer {
+interface TxnResponse {
   readonly header: { readonly revision: string };
   readonly succeeded?: boolean;
 }
 
 interface Reading {
   readonly entry: MetadataEntry | undefined;
-  /** The member that answered. */
+  /** The member that responded. */
   readonly member: EtcdGateway;
 }
 
@@ -39,8 +39,8 @@ export class EtcdMetadata implements MetadataStore {
 
   put(key: string, value: string, expected: string | undefined): Promise<string | undefined> {
     return callServer(this.description, this.#timeoutMs, async (signal) => {
-      // A write is sent only once, because a repetition would be refused for the write's own success. So a read,
-      // which may be repeated, finds a member that works.
+      // A write is never retried, because a retry would be refused if the first attempt had succeeded.
+      // A read can be retried, so it is used to find a healthy member first.
       const { entry, member } = await this.#read(key);
       if (entry?.revision !== expected) return undefined;
       const transaction = {
@@ -49,8 +49,8 @@ export class EtcdMetadata implements MetadataStore {
         ],
         success: [{ request_put: { key: base64(key), value: base64(value) } }],
       };
-      const answer = await member.call<TxnAnswer>('kv/txn', transaction, signal);
-      return answer.succeeded === true ? answer.header.revision : undefined;
+      const response = await member.call<TxnResponse>('kv/txn', transaction, signal);
+      return response.succeeded === true ? response.header.revision : undefined;
     });
   }
 
@@ -59,7 +59,10 @@ export class EtcdMetadata implements MetadataStore {
     for (const member of this.#members) member.disconnect();
   }
 
-  /** Asks the members in turn, each for an equal share of the time, beginning with the last one that answered. */
+  /**
+   * Tries the members in turn, starting with the last one that responded. Each gets an equal share of
+   * the timeout.
+   */
   async #read(key: string): Promise<Reading> {
     const count = this.#members.length;
     const first = this.#preferred;
@@ -68,11 +71,11 @@ export class EtcdMetadata implements MetadataStore {
       const index = (first + attempt) % count;
       const member = this.#members[index]!;
       try {
-        const answer = await within(Math.ceil(this.#timeoutMs / count), (signal) =>
-          member.call<RangeAnswer>('kv/range', { key: base64(key) }, signal),
+        const response = await within(Math.ceil(this.#timeoutMs / count), (signal) =>
+          member.call<RangeResponse>('kv/range', { key: base64(key) }, signal),
         );
         this.#preferred = index;
-        return { entry: entryOf(answer), member };
+        return { entry: entryOf(response), member };
       } catch (error) {
         member.disconnect();
         if (attempt === count - 1) throw error;
@@ -81,7 +84,7 @@ export class EtcdMetadata implements MetadataStore {
   }
 }
 
-function entryOf({ kvs: [found] = [] }: RangeAnswer): MetadataEntry | undefined {
+function entryOf({ kvs: [found] = [] }: RangeResponse): MetadataEntry | undefined {
   if (found === undefined) return undefined;
   return {
     value: Buffer.from(found.value ?? '', 'base64').toString(),

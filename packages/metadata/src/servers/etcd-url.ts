@@ -14,7 +14,10 @@ const form = /^etcd(s?):\/\/(?:([^:/?#]+):([^/?#]*)@)?([^@/?#]+)\/?(?:\?([^@]*))
 const endpointForm = /^(\[[\da-f:.]+\]|[\w.-]+)(?::(\d+))?$/i;
 const defaultPort = '2379';
 
-/** Throws CONFIG_INVALID. The standard `URL` does not take a list of hosts. */
+/**
+ * Parses by hand, because `URL` does not accept a list of hosts. @throws CONFIG_INVALID if the URL is
+ * malformed.
+ */
 export function parseEtcdUrl(url: string): EtcdAddress {
   const [, secure, name, password = '', hosts, query = ''] = form.exec(url) ?? [];
   if (hosts === undefined) {

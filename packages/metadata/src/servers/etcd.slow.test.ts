@@ -28,7 +28,7 @@ function write(name: string, text: string): string {
   return join(folder, name);
 }
 
-test('a member that hangs is passed over, and a minority answers no read', async ({ skip }) => {
+test('a hanging member is skipped, and a minority serves no reads', async ({ skip }) => {
   const { members } = (await start(3)) ?? skip();
   const store = open(`etcd://${members.map(({ endpoint }) => endpoint).join(',')}`, 3000);
   const patience = { timeout: 120_000 };
@@ -69,13 +69,13 @@ test('a user logs in, and again when etcd has dropped the token', async ({ skip 
     body: object,
     token?: string,
   ): Promise<{ token?: string }> => {
-    const answer = await fetch(`http://${endpoint}/v3/auth/${method}`, {
+    const response = await fetch(`http://${endpoint}/v3/auth/${method}`, {
       method: 'POST',
       body: JSON.stringify(body),
       headers: token === undefined ? {} : { authorization: token },
     });
-    expect(answer.status).toBe(200);
-    return (await answer.json()) as { token?: string };
+    expect(response.status).toBe(200);
+    return (await response.json()) as { token?: string };
   };
   const root = { name: 'root', password: 'p/w' };
   await auth('user/add', { ...root, options: {} });

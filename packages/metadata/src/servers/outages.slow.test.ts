@@ -46,7 +46,7 @@ test.for([
   ['etcd', startTestEtcd],
   ['PostgreSQL', startTestPostgres],
 ] as const)(
-  '%s is cut off and crashes under load, and every answer was true',
+  '%s is cut off and crashes under load, and every response was correct',
   async ([, start], { skip }) => {
     const server = (await start()) ?? skip();
     const open = (): MetadataStore => openMetadata(server.url, { timeoutMs: 1000 });

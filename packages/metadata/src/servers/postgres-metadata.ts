@@ -4,7 +4,8 @@ import type { MetadataEntry, MetadataStore } from '../contract.ts';
 import { badUrl, callServer, escapeHint } from './errors.ts';
 
 const sql = {
-  // Without the lock, nodes that create the table at the same time fail on the catalogue's unique indexes.
+  // Without the lock, nodes that create the table concurrently violate the unique indexes of
+  // PostgreSQL's catalog.
   create: `SELECT pg_advisory_xact_lock(hashtext('themis_metadata'));
     CREATE TABLE IF NOT EXISTS themis_metadata (key text PRIMARY KEY, value text NOT NULL, revision text NOT NULL)`,
   select: `SELECT standby, value, revision
@@ -23,7 +24,10 @@ interface Row {
   readonly revision: string | null;
 }
 
-/** Each call is one statement on one row. Revisions are random, so none comes again after a restore. */
+/**
+ * A metadata store in a PostgreSQL table. Each call is one statement on one row. Revisions are random,
+ * so they are not reused after a restore.
+ */
 export class PostgresMetadata implements MetadataStore {
   readonly description: string;
   readonly #url: string;
@@ -81,7 +85,7 @@ export class PostgresMetadata implements MetadataStore {
       fallback_application_name: 'themisdb',
       max: 2,
       allowExitOnIdle: true,
-      // These limits free the pool of connections that have fallen silent.
+      // These timeouts evict unresponsive connections from the pool.
       connectionTimeoutMillis: this.#timeoutMs,
       query_timeout: this.#timeoutMs,
     });
@@ -92,7 +96,7 @@ export class PostgresMetadata implements MetadataStore {
 
 function endpointOf(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  // An @ after the host means that a part of the password was taken for it.
+  // An @ after the host means that part of the password was parsed as the host.
   if (
     !url?.hostname ||
     url.hostname.includes(',') ||

@@ -51,7 +51,7 @@ test.each([
 test.each([
   ['etcd://me:secret@127.0.0.1:1,127.0.0.1:2', 'etcd at 127.0.0.1:1,127.0.0.1:2'],
   ['postgres://me:secret@127.0.0.1:1/db', 'PostgreSQL at 127.0.0.1:1'],
-])('the error names the server when nobody listens at %s', async (url, server) => {
+])('the error names the server when the connection is refused at %s', async (url, server) => {
   const store = openMetadata(url, patient);
   onTestFinished(() => store.close());
   await expect(store.put('key', 'value', undefined)).rejects.toMatchObject({
@@ -66,5 +66,5 @@ test('some other HTTP server is not taken for an empty etcd', async () => {
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const store = openMetadata(`etcd://127.0.0.1:${(server.address() as AddressInfo).port}`, patient);
-  await expect(store.get('key')).rejects.toThrow('unexpected answer 200');
+  await expect(store.get('key')).rejects.toThrow('unexpected response 200');
 });

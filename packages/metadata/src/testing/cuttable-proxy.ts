@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
-/** A TCP proxy that can swallow all answers. Requests still arrive, so a write may succeed unnoticed. */
+/** A TCP proxy that can drop all responses. Requests still arrive, so a write may succeed unnoticed. */
 export class CuttableProxy {
   readonly #server = createServer({ noDelay: true });
   readonly #sockets = new Set<Socket>();

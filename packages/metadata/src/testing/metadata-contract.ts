@@ -3,8 +3,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { MetadataStore } from '../contract.ts';
 
 /**
- * Tests what `MetadataStore` promises. `open` is called once, and its store is closed at the end; the store need not
- * be empty. If `open` gives none, because its server is not installed, the tests are skipped.
+ * Declares the contract tests of `MetadataStore`. `open` is called once, and its store, which need not
+ * be empty, is closed at the end. The tests are skipped if `open` returns no store because its server is
+ * not installed.
  */
 export function runMetadataContract(
   name: string,

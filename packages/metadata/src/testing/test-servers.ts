@@ -15,7 +15,7 @@ export interface MetadataServer {
   restart(): Promise<void>;
   /** Leaves the server running and empty. */
   wipe(): Promise<void>;
-  /** From now on no answer reaches the clients, until `heal`. */
+  /** Drops all responses to clients until `heal`. */
   cut(): void;
   heal(): void;
   /** Stops the server and removes its folder. */
@@ -27,7 +27,7 @@ type Controls = Pick<MetadataServer, 'url' | 'stop' | 'restart' | 'wipe'>;
 /** A single member need not wait a second before it elects itself. */
 const quickElection = { 'heartbeat-interval': '20', 'election-timeout': '100' };
 
-/** Undefined, with the reason printed, where etcd is not installed. */
+/** Starts etcd. If it is not installed, prints a notice and returns undefined. */
 export function startTestEtcd(): Promise<MetadataServer | undefined> {
   return startServer(async (folder) => {
     const member = (await startEtcd(folder, 1, { flags: quickElection }))?.members[0];
@@ -47,7 +47,7 @@ export function startTestEtcd(): Promise<MetadataServer | undefined> {
   });
 }
 
-/** Undefined, with the reason printed, where PostgreSQL is not installed. */
+/** Starts PostgreSQL. If it is not installed, prints a notice and returns undefined. */
 export function startTestPostgres(): Promise<MetadataServer | undefined> {
   return startServer(async (folder) => {
     // Only the process crashes here, and recovery would otherwise sync a thousand files.

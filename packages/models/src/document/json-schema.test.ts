@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { hasCode, type Value } from '@themisdb/base';
 import { compileSchema } from './json-schema.ts';
 
-/** Each case: schema, values that follow it, values that do not with the pointer of the fault. */
+/** Each case: schema, valid values, and invalid values with the pointer to the violation. */
 const cases: [string, Value, Value[], [Value, string][]][] = [
   [
     'type',
@@ -194,10 +194,10 @@ const cases: [string, Value, Value[], [Value, string][]][] = [
 
 describe.each(cases)('%s', (_, schema, good, bad) => {
   const validate = compileSchema(schema);
-  test('accepts what follows it', () => {
+  test('accepts valid values', () => {
     expect(good.map((value) => validate(value, ''))).toEqual(good.map(() => undefined));
   });
-  test('names the place of what does not', () => {
+  test('reports the pointer of each violation', () => {
     expect(bad.map(([value]) => validate(value, '')?.pointer)).toEqual(bad.map(([, at]) => at));
   });
 });

@@ -166,8 +166,8 @@ const annotations: ReadonlySet<string> = new Set([
 type SimpleKeyword = (value: Value, at: string) => Validate;
 
 /** A keyword that tests one value against a constant. */
-function rule(keyword: string, holds: (value: Value) => boolean, demand: string): Validate {
-  return (value, pointer) => (holds(value) ? undefined : violation(pointer, keyword, demand));
+function rule(keyword: string, holds: (value: Value) => boolean, requirement: string): Validate {
+  return (value, pointer) => (holds(value) ? undefined : violation(pointer, keyword, requirement));
 }
 
 function number(value: Value, at: string): Numeric {
@@ -214,8 +214,8 @@ function typeKeyword(value: Value, at: string): Validate {
           `unknown type ${JSON.stringify(name)}; allowed: ${Object.keys(typeTests).join(', ')}`,
         ),
   );
-  const demand = `must be ${names.join(' or ')}`;
-  return rule('type', (v) => tests.some((holds) => holds(v)), demand);
+  const requirement = `must be ${names.join(' or ')}`;
+  return rule('type', (v) => tests.some((holds) => holds(v)), requirement);
 }
 
 function pattern(value: Value, at: string): (text: string) => boolean {

@@ -10,7 +10,7 @@ export function schemaRules(collection: CollectionInfo, schema: SchemaSpec): Col
   const validate = compileDocumentSchema(schema.rule);
   return {
     prepare(document, { operation, before }) {
-      if (isJudged(schema.level, operation, before, validate)) {
+      if (shouldValidate(schema.level, operation, before, validate)) {
         const found = validate(document);
         if (found !== undefined) throw schemaViolation(collection, schema, found);
       }
@@ -22,7 +22,7 @@ export function schemaRules(collection: CollectionInfo, schema: SchemaSpec): Col
 /** Returns the first violation, or undefined if the document is valid. */
 export type ValidateDocument = (document: ValueObject) => Violation | undefined;
 
-/** A JSON Schema for documents: it does not apply to their system attributes. Errors: INVALID_SCHEMA. */
+/** Compiles a JSON Schema for documents, which ignores their system attributes. @throws INVALID_SCHEMA */
 export function compileDocumentSchema(rule: Value): ValidateDocument {
   const validate = compileSchema(rule);
   return (document) => validate(withoutSystem(document), '');
@@ -32,7 +32,7 @@ export function compileDocumentSchema(rule: Value): ValidateDocument {
  * Whether a write is validated at `level`. The levels are ArangoDB's ("Schema validation" in its
  * manual).
  */
-function isJudged(
+function shouldValidate(
   level: SchemaSpec['level'],
   operation: 'insert' | 'replace' | 'update',
   before: ValueObject | undefined,

@@ -1,12 +1,12 @@
-import type { Meter } from '../meter.ts';
+import type { Meter } from '../contract/meter.ts';
 import { mayEnter, type Arc, type Ball } from './arc.ts';
 import { between, chord } from './vector.ts';
 
 type Node = Arc | (Ball & { readonly left: Node; readonly right: Node });
 
 /**
- * A bounding volume hierarchy over arcs. Those that follow each other in a line are near each other, so halving the
- * list makes a good tree without sorting.
+ * A bounding volume hierarchy over arcs. Consecutive arcs of a line are close together, so halving the
+ * list gives a good tree without sorting.
  */
 export class ArcTree {
   readonly arcs: readonly Arc[];
@@ -18,7 +18,7 @@ export class ArcTree {
     this.#root = nodeOf(arcs, 0, arcs.length);
   }
 
-  /** All arcs that meet `arc`, and some that only come near it. */
+  /** Returns all arcs that intersect `arc`, and possibly some that only come close. */
   near(arc: Arc, meter: Pick<Meter, 'work'>): Arc[] {
     const found: Arc[] = [];
     const open = [this.#root];

@@ -8,18 +8,18 @@ export interface Ball {
   readonly radius: number;
 }
 
-/** The shorter piece of the great circle through two points, with a ball that encloses it. */
+/** The shorter great-circle arc between two points, with its bounding ball. */
 export interface Arc extends Ball {
   readonly start: Vector;
   readonly end: Vector;
-  /** Points to the left and has length 1; it is zero if the arc is a single point. */
+  /** The unit normal, pointing to the left. It is zero if the arc is a single point. */
   readonly normal: Vector;
 }
 
 const zero: Vector = [0, 0, 0];
 
 export function arcOf(start: Vector, end: Vector = start): Arc {
-  // The product of the ends themselves would lose most digits for a short arc.
+  // The cross product of the endpoints themselves would lose most of its precision for a short arc.
   const normal = normalized(cross(start, minus(end, start))) ?? zero;
   return { start, end, normal, centre: between(start, end, 0.5), radius: chord(start, end) / 2 };
 }
@@ -54,8 +54,8 @@ export function mayEnter(arc: Arc, { centre, radius }: Ball): boolean {
 }
 
 /**
- * Whether `way` changes sides of the border that `edge` belongs to. A vertex on the way counts as being to its right,
- * so that the two edges at it give the right parity.
+ * Whether `way` crosses the boundary at `edge`. A vertex exactly on `way` counts as lying to its right,
+ * so that the vertex's two edges give the correct parity.
  */
 export function passes(way: Arc, edge: Arc): boolean {
   const from = dot(way.normal, edge.start);

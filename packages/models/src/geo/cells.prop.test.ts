@@ -1,6 +1,6 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { finished, unmetered } from '../meter.ts';
+import { runToCompletion, unmetered } from '../contract/meter.ts';
 import {
   numberAt,
   numbersOf,
@@ -15,7 +15,7 @@ import { intersects } from './relate.ts';
 import { loopOf } from './ring-loop.ts';
 import { angle, earthRadius } from './vector.ts';
 
-/** What lies near a point, or touches a shape, stands within the ranges that are read for it. */
+/** Every location near a point, or touching a shape, lies in the index ranges that the search reads. */
 test.each([1, 2, 3])('no place is missed (seed %i)', (seed) => {
   const prng = new Prng(seed);
   const shapes = Array.from({ length: 150 }, () => {
@@ -33,7 +33,7 @@ test.each([1, 2, 3])('no place is missed (seed %i)', (seed) => {
         found++;
         expect(isIn(numbers, around)).toBe(true);
       }
-      if (finished(intersects(shape, target, unmetered))) {
+      if (runToCompletion(intersects(shape, target, unmetered))) {
         found++;
         expect(isIn(numbers, touching)).toBe(true);
       }

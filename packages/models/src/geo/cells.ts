@@ -18,9 +18,9 @@ const { cellid } = s2;
 const levelMax = 24;
 const unusedBits = 12n;
 
-/** The most cells that cover a line or polygon of an entity. */
+/** The maximum number of cells in the covering of an indexed line or polygon. */
 const coveringCells = 8;
-/** The most cells that cover the region of a search. */
+/** The maximum number of cells in the covering of a search region. */
 const regionCells = 16;
 /** A MultiPoint with more points than this is covered as a whole. */
 const pointsMax = 32;
@@ -52,7 +52,7 @@ export function numberAt(point: Vector): number {
   return numberOf(cellOf(point));
 }
 
-/** About the area that a range has for each of its numbers. */
+/** The approximate area that one cell number represents. */
 export const squareMetresPerNumber: number =
   (4 * Math.PI * earthRadius ** 2) / (6 * 2 * 4 ** levelMax);
 

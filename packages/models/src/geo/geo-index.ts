@@ -1,14 +1,14 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { parseAttributePath, valueAt, type IndexInfo } from '@themisdb/storage';
-import type { PlannedIndexKind } from '../index-planner.ts';
+import type { PlannedIndexKind } from '../contract/index-planner.ts';
 import { numbersOf } from './cells.ts';
 import { geoPlanner } from './geo-planner.ts';
 import { NotAShape, shapeOf, tryShape } from './geo-shape.ts';
 
 /**
  * A geo index over one attribute with GeoJSON or `[longitude, latitude]`, or over two with latitude and
- * longitude. Entities without a place are indexed under null, so that none is missing.
+ * longitude. Entities without a location are indexed under null, so that the index covers every entity.
  */
 export const geoIndex: PlannedIndexKind = {
   type: 'geo',
@@ -31,25 +31,25 @@ export const geoIndex: PlannedIndexKind = {
     return { fields, ...plain, params: objectFrom({ geoJson }) };
   },
   tuplesOf: (index) => (document) => {
-    const shape = tryShape(placeOf(index, document));
+    const shape = tryShape(locationOf(index, document));
     return shape === undefined ? [[null]] : numbersOf(shape).map((number) => [number]);
   },
   check: (index) => (document) => {
-    const place = placeOf(index, document);
+    const place = locationOf(index, document);
     try {
       if (place !== null) shapeOf(place);
     } catch (error) {
       if (!(error instanceof NotAShape)) throw error;
       throw themisError('INVALID_FIELD', {
-        message: `geo index "${index.name}" needs a place or null in ${index.fields.join(' and ')}: ${error.message}`,
+        message: `geo index "${index.name}" needs a location or null in ${index.fields.join(' and ')}: ${error.message}`,
         details: { index: index.name, fields: index.fields },
       });
     }
   },
 };
 
-/** What a document gives as its place; null if it has none. */
-function placeOf({ paths }: IndexInfo, document: Value): Value {
+/** Returns the location of a document, or null if it has none. */
+function locationOf({ paths }: IndexInfo, document: Value): Value {
   const values = paths.map(({ steps }) => valueAt(document, steps));
   if (values.includes(null)) return null;
   return values.length === 1 ? values[0]! : [values[1]!, values[0]!];

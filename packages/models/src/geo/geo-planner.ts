@@ -1,10 +1,10 @@
 import type { Expression } from '@themisdb/aql';
-import type { IndexPlan, IndexPlanner, IndexScope } from '../index-planner.ts';
+import type { IndexPlan, IndexPlanner, IndexScope } from '../contract/index-planner.ts';
 import { geoScan } from './geo-scan.ts';
 
-/** `GEO_DISTANCE(shape, d.location)` and its other names, on a sphere. */
+/** `GEO_DISTANCE(shape, d.location)` and its aliases, on a sphere. */
 const distances: ReadonlySet<string> = new Set(['GEO_DISTANCE', 'ST_DISTANCE', 'PROXIMITY']);
-/** True only where the two shapes have a point in common. */
+/** Predicates that can be true only if the two shapes intersect. */
 const touching: ReadonlySet<string> = new Set([
   'GEO_CONTAINS',
   'GEO_INTERSECTS',
@@ -15,7 +15,7 @@ const touching: ReadonlySet<string> = new Set([
   'ST_EQUALS',
 ]);
 
-/** The inputs of its plans are described at `geoScan`. */
+/** Plans geo index scans. `geoScan` describes the inputs of the plans. */
 export const geoPlanner: IndexPlanner = {
   forFilter(condition, scope) {
     if (condition.type === 'Binary') {
@@ -37,7 +37,7 @@ export const geoPlanner: IndexPlanner = {
     const text = `nearest to ${scope.show(nearest)} first`;
     if (filtered === undefined) return { inputs: { nearest }, share: 1, text };
     const { shape, metres } = filtered.inputs;
-    // Around another point, or within a shape, reading the region and sorting it is the better way.
+    // If the filter uses another centre or a shape, it is cheaper to read its region and sort the rows.
     if (metres === undefined || scope.show(shape!) !== scope.show(nearest)) return undefined;
     return { inputs: { nearest, metres }, share: filtered.share, text: `${filtered.text} ${text}` };
   },
@@ -45,7 +45,10 @@ export const geoPlanner: IndexPlanner = {
   read: geoScan,
 };
 
-/** The distance of a row without a place is null, which is less than any number. */
+/**
+ * Plans a maximum-distance filter. A row without a location matches, because its distance is null, which
+ * is less than any number.
+ */
 function nearerThan(
   distance: Expression,
   metres: Expression,
@@ -69,13 +72,16 @@ function circle(
 const shareDefault = 0.01;
 const earthArea = 5.1e14;
 
-/** Places are not spread evenly: a hundred times as many as the area says. */
+/**
+ * Estimates the selectivity of a radius. Locations cluster, so assume a hundred times the uniform
+ * density.
+ */
 function shareWithin(metres: Expression): number {
   if (metres.type !== 'Number') return shareDefault;
   return Math.min(1, (100 * Math.PI * Number(metres.value) ** 2) / earthArea);
 }
 
-/** The place from which an expression measures the distance to the row. */
+/** Returns the centre of a distance expression on the indexed attribute. */
 function centreOf(node: Expression, scope: IndexScope): Expression | undefined {
   if (node.type !== 'FunctionCall') return undefined;
   const { name, arguments: given } = node;
@@ -90,7 +96,10 @@ function otherShape([a, b]: readonly Expression[], scope: IndexScope): Expressio
   return scope.areFields([b]) && scope.isKnown(a) ? a : undefined;
 }
 
-/** The same for `DISTANCE(d.latitude, d.longitude, latitude, longitude)`, in either order. */
+/**
+ * Like `otherShape`, for `DISTANCE(d.latitude, d.longitude, latitude, longitude)` in either argument
+ * order.
+ */
 function otherPoint(given: readonly Expression[], scope: IndexScope): Expression | undefined {
   const pairs = [given.slice(0, 2), given.slice(2)];
   const own = pairs.findIndex((pair) => scope.areFields(pair));

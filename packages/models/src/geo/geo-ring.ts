@@ -1,4 +1,4 @@
-import { mapInSteps, type Meter, type Steps } from '../meter.ts';
+import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
 import { ArcTree } from './arc-tree.ts';
 import { arcOf, crosses, type Arc } from './arc.ts';
 import { s2 } from './s2.ts';
@@ -8,7 +8,7 @@ import { cross, dot, minus, type Vector } from './vector.ts';
 export interface GeoRing {
   readonly vertices: readonly Vector[];
   readonly edges: ArcTree;
-  /** On the unit sphere. */
+  /** The area on the unit sphere. */
   readonly area: number;
   readonly isMostOfEarth: boolean;
   readonly enclosesOrigin: boolean;
@@ -28,7 +28,7 @@ export function* ringOf(vertices: readonly Vector[], meter: Meter): Steps<GeoRin
     meter,
   );
   const triangles = yield* mapInSteps(arcs, triangleArea, 20, meter);
-  // The triangles add up to the area of the ring, less that of the sphere if the origin is inside.
+  // The triangles sum to the ring's area, minus the sphere's area if the origin is inside.
   const sum = triangles.reduce((a, b) => a + b);
   const enclosesOrigin = sum < -areaError;
   const area = enclosesOrigin ? sum + 4 * Math.PI : Math.abs(sum);
@@ -49,12 +49,15 @@ function triangleArea({ start, end }: Arc): number {
   );
 }
 
-/** The ring turned so that it encloses less than half of the earth. */
+/** Orients the ring so that it encloses less than half of the earth. */
 export function* enclosingLess(given: GeoRing, meter: Meter): Steps<GeoRing> {
   return given.isMostOfEarth ? yield* ringOf(given.vertices.toReversed(), meter) : given;
 }
 
-/** Real borders need a third of it. Where most edges are near each other, the check ends early. */
+/**
+ * The work budget per edge of the self-intersection check. Real borders need a third of it; if most
+ * edges are close together, the check stops early.
+ */
 const checkUnitsPerEdge = 200;
 
 export function* crossesItself({ edges }: GeoRing, meter: Meter): Steps<boolean> {

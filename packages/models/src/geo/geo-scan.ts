@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { IndexEntry, IndexInfo, IndexRange, StoredRecord } from '@themisdb/storage';
-import type { IndexSource } from '../index-planner.ts';
+import type { IndexSource } from '../contract/index-planner.ts';
 import {
   numberAt,
   positionOf,
@@ -15,9 +15,10 @@ import { centroid, distance } from './measure.ts';
 import { angle, earthRadius, type Vector } from './vector.ts';
 
 /**
- * Records by rising distance from `nearest`, or else those that touch `shape`. With `metres`, those within that distance
- * of it; with `withNull`, also those without a place. Some that lie just outside are among them. Where the place asked
- * for is none, conditions have to decide about every record.
+ * Scans a geo index. Yields records by increasing distance from `nearest`, or else those that intersect
+ * `shape`. `metres` limits the distance, and `withNull` adds records without a location. The result may
+ * include false positives. If the requested location is invalid, it includes every record, and the
+ * query's filters decide.
  */
 export async function* geoScan(
   { nearest, shape, metres, withNull }: Readonly<Record<string, Value>>,
@@ -28,7 +29,7 @@ export async function* geoScan(
   if (place !== undefined && nearest !== undefined)
     return yield* nearestFirst(place, isBound ? metres : undefined, source);
   if (place === undefined || (metres !== undefined && !isBound)) return yield* source.all();
-  if (withNull === true) yield* withoutPlace(source);
+  if (withNull === true) yield* withoutLocation(source);
   if (!isBound) return yield* recordsIn(rangesTouching(place).map(indexRangeOf), source);
   for await (const found of candidatesAround(centroid(place), metres, source))
     yield await source.recordsOf(found.map(({ entry }) => entry));
@@ -36,8 +37,8 @@ export async function* geoScan(
 
 type Records = AsyncGenerator<readonly StoredRecord[], void>;
 
-/** Their distance is null, which comes before every number. */
-function withoutPlace(source: IndexSource): Records {
+/** Yields the records without a location. Their distance is null, which sorts before every number. */
+function withoutLocation(source: IndexSource): Records {
   return recordsIn([{ equal: [null] }], source);
 }
 
@@ -57,7 +58,7 @@ async function* recordsIn(ranges: readonly IndexRange[], source: IndexSource): R
   }
 }
 
-/** Entries of several short ranges are given together, so that their records are read together. */
+/** Entries from several short ranges are batched, so that their records are fetched together. */
 const entriesAtOnce = 200;
 
 async function* entriesIn(
@@ -78,11 +79,11 @@ async function* entriesIn(
 
 interface Candidate {
   readonly entry: IndexEntry;
-  /** The distance as far as the index knows it. */
+  /** The approximate distance, computed from the index entry. */
   readonly metres: number;
 }
 
-/** How far the distance of a candidate may be from the true one. */
+/** The maximum error of a candidate's approximate distance. */
 const errorMetres = 1;
 
 async function* candidatesAround(
@@ -102,19 +103,19 @@ async function* candidatesAround(
 }
 
 const halfWayRound = Math.PI * earthRadius;
-/** How many times as wide the next circle is. */
+/** The factor by which the search radius grows in each round. */
 const growth = 2;
-/** Looked for where conditions decide how many have to be read. */
+/** The number of records to aim for when filters make the required number unknown. */
 const wantedDefault = 20;
 
-/** Circles around the centre, each given from where the one before ended. */
+/** Yields records nearest first, by scanning rings of increasing radius around the centre. */
 async function* nearestFirst(
   centre: GeoShape,
   metresMax: number | undefined,
   source: IndexSource,
 ): Records {
   const wanted = source.limit ?? wantedDefault;
-  yield* withoutPlace(source);
+  yield* withoutLocation(source);
   const end = Math.min(halfWayRound, metresMax ?? halfWayRound);
   let inner = -1;
   let outer = Math.min(end, await radiusOf(wanted, centroid(centre), source));
@@ -132,7 +133,7 @@ async function* nearestFirst(
         const metres = place === undefined ? NaN : distance(centre, place);
         if (metres > inner && metres <= outer) held.push({ record, metres });
       }
-      // A record is given when none that is still unread can be nearer.
+      // Yield a record only when no unread record can be nearer.
       const certain = (ring[at]?.metres ?? Infinity) - errorMetres;
       const ready = held
         .filter(({ metres }) => metres < certain)
@@ -146,7 +147,10 @@ async function* nearestFirst(
   }
 }
 
-/** A circle that probably has as many entities as wanted, judging by the entries before and after its centre. */
+/**
+ * Estimates the radius that contains `wanted` entities, from the index entries on both sides of the
+ * centre.
+ */
 async function radiusOf(wanted: number, centre: Vector, source: IndexSource): Promise<number> {
   const own = numberAt(centre);
   const limit = Math.max(4, Math.min(wanted, entriesAtOnce));

@@ -1,5 +1,11 @@
 import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
-import { finished, mapInSteps, unmetered, type Meter, type Steps } from '../meter.ts';
+import {
+  runToCompletion,
+  mapInSteps,
+  unmetered,
+  type Meter,
+  type Steps,
+} from '../contract/meter.ts';
 import { crossesItself, enclosingLess, ringOf, type GeoRing } from './geo-ring.ts';
 import { fromDegrees, samePoint, type Vector } from './vector.ts';
 
@@ -36,10 +42,10 @@ const known = new WeakMap<object, GeoShape>();
  * `NotAShape`.
  */
 export function shapeOf(value: Value): GeoShape {
-  if (isCompound(value)) return finished(shapeInSteps(value, unmetered));
+  if (isCompound(value)) return runToCompletion(shapeInSteps(value, unmetered));
   if (typeof value !== 'object' || value === null)
     throw new NotAShape('expected GeoJSON, or [longitude, latitude]');
-  // A point is read faster than it is cached.
+  // Parsing a point is cheaper than caching it.
   return {
     ...nothing,
     type: 'Point',
@@ -52,7 +58,7 @@ export function isCompound(value: Value): value is ValueObject & { readonly type
   return isObject(value) && value['type'] !== 'Point';
 }
 
-/** `shapeOf` with pauses, for values that are compound. */
+/** Like `shapeOf` for compound values, but yields between time slices. */
 export function* shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape> {
   let shape = known.get(value);
   if (shape !== undefined) return shape;
@@ -61,10 +67,10 @@ export function* shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape>
   return shape;
 }
 
-/** An index reads a shape without a pause, in about 5 µs a position. */
+/** Limits the size of a shape, because an index parses it without yielding, at about 5 µs per position. */
 const positionsMax = 100_000;
 
-/** Accounts for reading a shape, or refuses it as too large. */
+/** Charges the meter for parsing a shape, or rejects the shape as too large. */
 function admit(coordinates: Value, meter: Meter): void {
   let count = 0;
   const visit = (value: Value): void => {

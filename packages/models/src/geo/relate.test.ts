@@ -1,6 +1,6 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { finished, unmetered } from '../meter.ts';
+import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { shapeOf, type GeoShape } from './geo-shape.ts';
 import { contains, intersects, isInside } from './relate.ts';
 import { loopOf } from './ring-loop.ts';
@@ -28,7 +28,7 @@ test.each([
   ['lines that end in one point', line('0 0, 1 1'), line('2 0, 1 1')],
   ['lines of 10 cm that cross', line('7 50, 7.000001 50.000001'), line('7 50.000001, 7.000001 50')],
 ])('%s: they intersect', (_, a, b) => {
-  expect(finished(intersects(a, b, unmetered))).toBe(true);
+  expect(runToCompletion(intersects(a, b, unmetered))).toBe(true);
 });
 
 const hole = '3 3, 6 3, 6 6, 3 6, 3 3';
@@ -38,7 +38,7 @@ test.each([
   ['a line over a bay', polygon('0 0, 1 0, 1 1, 2 0, 9 0, 0 9, 0 0'), line('0 0, 9 0')],
   ['a line that leaves at a corner', polygon('0 -1, 5 0, 0 1, 0 -1'), line('1 0, 6 0')],
 ])('a polygon does not contain %s', (_, a, b) => {
-  expect(finished(contains(a, b, unmetered))).toBe(false);
+  expect(runToCompletion(contains(a, b, unmetered))).toBe(false);
 });
 
 test('points are inside where S2 says so', () => {
@@ -65,7 +65,9 @@ test('long borders are not compared edge by edge', () => {
   const [outer, inner] = [1, 0.99].map((radius) => shape('Polygon', [star(count, () => radius)]));
   let units = 0;
   expect(
-    finished(contains(outer!, inner!, { ...unmetered, work: (more) => (units += more) < 0 })),
+    runToCompletion(
+      contains(outer!, inner!, { ...unmetered, work: (more) => (units += more) < 0 }),
+    ),
   ).toBe(true);
   expect(units).toBeLessThan(count * 300);
 });

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 import { ArcTree } from './arc-tree.ts';
 import { arcOf, crosses, isOn, meets, middle, passes, tolerance, type Arc } from './arc.ts';
 import { origin, type GeoRing } from './geo-ring.ts';
@@ -30,7 +30,7 @@ export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean
   return !(yield* some(holes, isWithinB, meter));
 }
 
-/** A point of each piece into which the vertices of a border cut an edge. */
+/** Returns one sample point from each segment into which the border's vertices divide an edge. */
 function samplesOf(edge: Arc, border: readonly Arc[]): readonly Vector[] {
   const cuts = border
     .map(({ start }) => start)
@@ -54,7 +54,10 @@ export function* intersects(a: GeoShape, b: GeoShape, meter: Meter): Steps<boole
   );
 }
 
-/** Unless outlines meet, each part of a shape is on the side where its first point is. */
+/**
+ * Whether any part of `shape` lies in `area`. The outlines must not intersect, so testing the first
+ * point of each part is enough.
+ */
 function* hasPartIn(shape: GeoShape, area: GeoShape, meter: Meter): Steps<boolean> {
   if (area.polygons.length === 0) return false;
   const parts = [...shape.lines, ...shape.polygons.flatMap(ringsOf).map((ring) => ring.vertices)];

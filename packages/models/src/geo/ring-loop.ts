@@ -3,10 +3,10 @@ import { s2 } from './s2.ts';
 
 type Loop = InstanceType<typeof s2.Loop>;
 
-// Not a member of the ring: the types of s2js do not compile in a project without those of GeoJSON.
+// Kept outside `GeoRing`, because the s2js types do not compile in a project without the GeoJSON types.
 const loops = new WeakMap<GeoRing, Loop>();
 
-/** The ring as S2 has it. Made on first use, without a pause. */
+/** Returns the ring as an S2 loop, which is built on first use, without yielding. */
 export function loopOf(ring: GeoRing): Loop {
   let loop = loops.get(ring);
   if (loop === undefined) {

@@ -58,7 +58,7 @@ export function chord(a: Vector, b: Vector): number {
   return Math.sqrt((a[0] - b[0]) ** 2 + (a[1] - b[1]) ** 2 + (a[2] - b[2]) ** 2);
 }
 
-/** The point at a share of the straight way from `a` to `b`. */
+/** Interpolates linearly from `a` to `b`; `share` is between 0 and 1. */
 export function between(a: Vector, b: Vector, share: number): Vector {
   return [a[0] + (b[0] - a[0]) * share, a[1] + (b[1] - a[1]) * share, a[2] + (b[2] - a[2]) * share];
 }

@@ -2,9 +2,8 @@ import { splitEntityId, themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, CollectionRules, EdgeDefinition } from '@themisdb/storage';
 
 /**
- * The rule for edges of named graphs: both ends are in collections that a graph connects by them. Where several
- * graphs have the same edge collection, one that has a place for the edge is enough. Edges from before the graph stay
- * as they are.
+ * Checks that an edge connects collections that a named graph allows. If several graphs share the edge
+ * collection, one matching edge definition is enough. Edges that predate the graph are not checked.
  */
 export function edgeRules(
   { name, namespace, type }: CollectionInfo,
@@ -18,7 +17,7 @@ export function edgeRules(
   if (definitions.length === 0) return undefined;
   const isEnd = (id: unknown, collections: readonly string[]): boolean => {
     const collection = typeof id === 'string' ? splitEntityId(id)?.collection : undefined;
-    // What names no entity at all is refused by storage.
+    // Storage rejects malformed entity ids.
     return collection === undefined || collections.includes(collection);
   };
   return {
@@ -29,7 +28,7 @@ export function edgeRules(
         return edge;
       const allowed = definitions.map(({ graph, definition }) => `${graph}: ${shown(definition)}`);
       throw themisError('INVALID_EDGE', {
-        message: `an edge from ${String(_from)} to ${String(_to)} has no place in a graph of "${name}" (${allowed.join('; ')}); make a graph that connects these collections, too`,
+        message: `an edge from ${String(_from)} to ${String(_to)} is not allowed by any graph of "${name}" (${allowed.join('; ')}); create a graph that connects these collections`,
         details: { attribute: '_from', graphs: definitions.map(({ graph }) => graph) },
       });
     },

@@ -50,12 +50,12 @@ function checkColumn(collection: CollectionInfo, column: ColumnSpec, value: Valu
     return;
   }
   const type = columnTypes[column.type];
-  if (!type.holds(value)) throw columnError(collection, column, `must be ${type.demand}`);
+  if (!type.holds(value)) throw columnError(collection, column, `must be ${type.requirement}`);
 }
 
-function columnError(collection: CollectionInfo, column: ColumnSpec, demand: string): Error {
+function columnError(collection: CollectionInfo, column: ColumnSpec, requirement: string): Error {
   return themisError('SCHEMA_VIOLATION', {
-    message: `column ${column.name} (${column.type}) of ${collection.name} ${demand}`,
+    message: `column ${column.name} (${column.type}) of ${collection.name} ${requirement}`,
     details: { collection: collection.name, pointer: `/${column.name}`, keyword: column.type },
   });
 }

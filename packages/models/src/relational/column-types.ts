@@ -5,7 +5,7 @@ import { formatChecks } from '../document/formats.ts';
 interface ColumnTypeRule {
   readonly holds: (value: Value) => boolean;
   /** Describes the allowed values in error messages. */
-  readonly demand: string;
+  readonly requirement: string;
 }
 
 const isText =
@@ -14,20 +14,20 @@ const isText =
     typeof value === 'string' && holds(value);
 
 export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
-  string: { holds: (v) => typeof v === 'string', demand: 'a string' },
+  string: { holds: (v) => typeof v === 'string', requirement: 'a string' },
   int: {
     holds: (v) => typeof v === 'bigint' || Number.isSafeInteger(v),
-    demand: 'a whole number of 64 bits',
+    requirement: 'a whole number of 64 bits',
   },
-  float: { holds: isNumber, demand: 'a number' },
-  bool: { holds: (v) => typeof v === 'boolean', demand: 'true or false' },
+  float: { holds: isNumber, requirement: 'a number' },
+  bool: { holds: (v) => typeof v === 'boolean', requirement: 'true or false' },
   timestamp: {
     holds: isText(formatChecks['date-time']!),
-    demand: 'a string of the form 2026-01-31T12:00:00Z (RFC 3339)',
+    requirement: 'a string of the form 2026-01-31T12:00:00Z (RFC 3339)',
   },
-  date: { holds: isText(formatChecks['date']!), demand: 'a string of the form 2026-01-31' },
-  uuid: { holds: isText(formatChecks['uuid']!), demand: 'a UUID as a string' },
-  json: { holds: () => true, demand: 'any value' },
-  array: { holds: isArray, demand: 'an array' },
-  object: { holds: isObject, demand: 'an object' },
+  date: { holds: isText(formatChecks['date']!), requirement: 'a string of the form 2026-01-31' },
+  uuid: { holds: isText(formatChecks['uuid']!), requirement: 'a UUID as a string' },
+  json: { holds: () => true, requirement: 'any value' },
+  array: { holds: isArray, requirement: 'an array' },
+  object: { holds: isObject, requirement: 'an object' },
 };

@@ -112,7 +112,7 @@ async function releaseTarget(
   }
 }
 
-/** A cascade through cycles may have removed it already. */
+/** Removes an entity, unless a cyclic cascade has already removed it. */
 async function removeIfPresent(
   transaction: Transaction,
   collection: CollectionInfo,

@@ -40,7 +40,7 @@ export function checkCollectionSpec(
   }
   if (model === 'relational') checkRelational(namespace, spec, catalog);
   else if (spec.columns !== undefined || spec.foreignKeys !== undefined) {
-    throw invalid('columns', 'columns and foreignKeys belong to the model relational');
+    throw invalid('columns', 'columns and foreignKeys require the model relational');
   }
   checkVector(spec);
   if (model === 'timeseries' && (spec.schema !== undefined || spec.type === 'edge')) {
@@ -54,14 +54,14 @@ export function checkCollectionSpec(
 function checkEncryption(spec: CollectionSpec): void {
   const names = Object.keys(spec.encryption!.fields);
   if (names.length === 0)
-    throw invalid('encryption', 'fields names no attribute; * stands for all');
+    throw invalid('encryption', 'fields must name at least one attribute, or * for all');
   if (spec.model === 'timeseries')
     throw invalid('encryption', 'points and tags of time series cannot be encrypted');
   const odd = names.find((name) => name !== otherAttributes && !isEncryptable(name, spec));
   if (odd !== undefined)
     throw invalid(
       'encryption',
-      `${JSON.stringify(odd.slice(0, 80))} cannot be encrypted: give the name of a whole attribute, no part of one, and none of _key, _from, _to`,
+      `${JSON.stringify(odd.slice(0, 80))} cannot be encrypted: only top-level attributes other than _key, _from and _to can be`,
     );
   for (const [name, searches] of Object.entries(spec.encryption!.fields)) {
     if (searches.includes('prefix') && searches.includes('range'))
@@ -90,13 +90,13 @@ function checkRetention(retention: string, model: string): void {
   if (!isRetention(retention))
     throw invalid(
       'retention',
-      `${JSON.stringify(retention.slice(0, 40))} is no duration above zero; write an ISO 8601 duration such as "P90D"`,
+      `${JSON.stringify(retention.slice(0, 40))} is not a positive duration; write an ISO 8601 duration such as "P90D"`,
     );
 }
 
 function checkVector({ model, type, vector }: CollectionSpec): void {
   if (model !== 'vector') {
-    if (vector !== undefined) throw invalid('vector', '"vector" belongs to the model vector');
+    if (vector !== undefined) throw invalid('vector', '"vector" requires the model vector');
     return;
   }
   if (type === 'edge') throw invalid('type', 'a collection of model vector holds documents');
@@ -148,7 +148,7 @@ function checkColumn(column: ColumnSpec): void {
   if (preset !== null && !columnTypes[column.type].holds(preset)) {
     throw invalid(
       'columns',
-      `the default of column ${column.name} must be ${columnTypes[column.type].demand}`,
+      `the default of column ${column.name} must be ${columnTypes[column.type].requirement}`,
     );
   }
 }

@@ -75,7 +75,7 @@ describe('declared columns', () => {
     ],
   };
 
-  test('fill defaults, keep every column, refuse what does not fit', async () => {
+  test('fill defaults, keep every column, and reject invalid values', async () => {
     await withStore(async (store) => {
       const table = await make(store, people);
       await write(store, (t) => t.insert(table, doc({ _key: 'a', name: 'Ada' })));
@@ -103,7 +103,7 @@ describe('declared columns', () => {
   });
 });
 
-test('schema levels judge inserts and updates as they say', async () => {
+test('each schema level validates the inserts and updates that it should', async () => {
   await withStore(async (store) => {
     const rule = doc({ required: ['a'], properties: doc({ a: doc({ type: 'number' }) }) });
     const loose = await make(store, { name: 'loose' });
@@ -164,7 +164,7 @@ describe('foreign keys', () => {
   const removeTeam = (store: Store, team: CollectionInfo): Promise<unknown> =>
     write(store, (t) => t.remove(team, uuidOfKey(team.uuidNamespace, 'red')));
 
-  test('restrict: nothing points to nothing, nothing referenced goes', async () => {
+  test('restrict rejects dangling references and the removal of referenced rows', async () => {
     await withStore(async (store) => {
       const [team, member] = await setUp(store, 'restrict');
       await rejects(
@@ -180,7 +180,7 @@ describe('foreign keys', () => {
     });
   });
 
-  test('cascade removes, set null forgets', async () => {
+  test('cascade removes referencing rows, and set null clears their column', async () => {
     await withStore(async (store) => {
       const [team, member] = await setUp(store, 'cascade');
       await removeTeam(store, team);
@@ -194,7 +194,7 @@ describe('foreign keys', () => {
     });
   });
 
-  test('a unique column can be referred to, and not changed under those who refer', async () => {
+  test('a unique column can be referenced, and cannot change while it is', async () => {
     await withStore(async (store) => {
       const [team] = await setUp(store, 'restrict', 'code');
       const change = write(store, (t) =>
@@ -310,12 +310,12 @@ test('edges of a named graph join the collections that it names', async () => {
     const edgeDefinitions = [{ collection: 'livesIn', from: ['people'], to: ['cities'] }];
     await store.createGraph('default', { name: 'map', edgeDefinitions });
     await insert('ada', 'people/ada', 'cities/rome');
-    const wrong = /from cities\/rome to people\/ada has no place .*map: from people to cities/;
+    const wrong = /from cities\/rome to people\/ada is not allowed .*map: from people to cities/;
     await rejects(insert('new', 'cities/rome', 'people/ada'), 'INVALID_EDGE', wrong);
     const update = (key: string, patch: ValueObject): Promise<unknown> =>
       write(store, (t) => t.update(livesIn, uuidOfKey(livesIn.uuidNamespace, key), patch));
     await rejects(update('ada', doc({ _to: 'people/eve' })), 'INVALID_EDGE', /people\/eve/);
-    // What was there before the graph can still be changed.
+    // Edges that predate the graph can still be updated.
     await update('old', doc({ since: 1990 }));
     // Another graph may connect other collections by the same edges.
     const reversed = [{ collection: 'livesIn', from: ['cities'], to: ['people'] }];

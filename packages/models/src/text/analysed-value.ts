@@ -1,33 +1,34 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 import type { Analyzer } from './analyzer.ts';
 
-/** An attribute of a document as a search sees it. */
+/** The tokenized form of a document attribute. */
 export interface AnalysedValue {
-  /** How many tokens there are. */
+  /** The number of tokens. */
   readonly length: number;
   /** The positions of each term, ascending. */
   readonly positions: ReadonlyMap<string, readonly number[]>;
-  /** Numbers, booleans and null, which analyzers leave alone. */
+  /** Numbers, booleans and null, which are not analyzed. */
   readonly scalars: readonly Value[];
 }
 
-/** Between two texts of an array: no phrase reaches from one into the next. */
+/** The position gap between the strings of an array, which keeps a phrase from spanning two of them. */
 const positionGap = 100;
 
-const rememberedUnitsMax = 100_000;
-let remembered:
+const memoizedUnitsMax = 100_000;
+let lastAnalysis:
   | { readonly value: string; readonly analyzer: Analyzer; readonly analysed: AnalysedValue }
   | undefined;
 
-/** Analyses a text, or all texts of an array. Attributes of objects are not looked at. */
+/** Analyzes a string, or all strings of an array. Objects are ignored. */
 export function* analyseValue(
   value: Value,
   analyzer: Analyzer,
   meter: Meter,
 ): Steps<AnalysedValue> {
-  // Several conditions, and then the score, ask for the same attribute of the same document.
-  if (remembered?.value === value && remembered.analyzer === analyzer) return remembered.analysed;
+  // Cache the last result: several conditions and the score usually analyze the same attribute in a row.
+  if (lastAnalysis?.value === value && lastAnalysis.analyzer === analyzer)
+    return lastAnalysis.analysed;
   const positions = new Map<string, number[]>();
   let length = 0;
   for (const { term, position } of eachWord(value, analyzer)) {
@@ -40,8 +41,8 @@ export function* analyseValue(
   }
   const scalars = [...partsOf(value)].filter((part) => typeof part !== 'string');
   const analysed: AnalysedValue = { length, positions, scalars };
-  if (typeof value === 'string' && value.length <= rememberedUnitsMax) {
-    remembered = { value, analyzer, analysed };
+  if (typeof value === 'string' && value.length <= memoizedUnitsMax) {
+    lastAnalysis = { value, analyzer, analysed };
   }
   return analysed;
 }
@@ -51,7 +52,7 @@ export interface Word {
   readonly position: number;
 }
 
-/** The words of a text, or of all texts of an array, by rising position. */
+/** Yields the words of a string, or of all strings of an array, in position order. */
 export function* eachWord(value: Value, analyzer: Analyzer): Generator<Word, void> {
   let next = 0;
   for (const part of partsOf(value)) {
@@ -64,7 +65,7 @@ export function* eachWord(value: Value, analyzer: Analyzer): Generator<Word, voi
   }
 }
 
-/** The texts and plain values in a value, however deep its arrays are. */
+/** Flattens nested arrays into their strings and scalars. */
 function* partsOf(value: Value): Generator<Value, void> {
   if (isArray(value)) for (const element of value) yield* partsOf(element);
   else if (typeof value !== 'object' || value === null) yield value;

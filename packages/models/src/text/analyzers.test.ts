@@ -139,7 +139,7 @@ test('a word ends after 255 characters', () => {
   expect(terms('a'.repeat(600), 'text_zh').map((term) => term.length)).toEqual([255, 255, 90]);
 });
 
-test('tokens say where they stand', () => {
+test('tokens have positions and offsets', () => {
   const stems = {
     type: 'pipeline',
     properties: {

@@ -1,13 +1,14 @@
 import { isObject, type Value } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
+import { LRUCache } from 'lru-cache';
 import { wholeText, type Analyzer } from './analyzer.ts';
 import { invalidAnalyzer } from './options.ts';
 import { tokenizerOf } from './tokenizers.ts';
 
-/** As in ArangoDB: words in lower case, without accents, as stems. */
+/** The locales of the built-in text analyzers, which lowercase, remove accents and stem, as in ArangoDB. */
 const textLocales = ['de', 'en', 'es', 'fi', 'fr', 'it', 'nl', 'no', 'pt', 'ru', 'sv', 'zh'];
 
-/** The analyzer of attributes with texts, where nothing else is said. */
+/** The default analyzer for full-text search. */
 export const defaultTextAnalyzer = 'text_en';
 
 const identity: Analyzer = { definition: 'identity', tokens: (text) => wholeText(text) };
@@ -27,13 +28,17 @@ function textDefinition(locale: string): Value {
 /** Names of the analyzers that need no definition. */
 export const analyzerNames: readonly string[] = [...builtIn.keys()];
 
-/** Each remembers some megabytes of words. */
+/** The number of custom analyzers to cache. Each memoizes a few megabytes of words. */
 const definedMax = 32;
-const defined = new Map<string, Analyzer>();
+const defined = new LRUCache<string, Analyzer>({ max: definedMax });
 
 /**
- * The analyzer with a name such as "text_de", or of a definition such as
- * `{type: "ngram", properties: {min: 3, max: 3}}`. INVALID_ANALYZER.
+ * Returns the analyzer for a built-in name or a definition.
+ *
+ * @throws INVALID_ANALYZER
+ * @example
+ * analyzerOf('text_de');
+ * analyzerOf({ type: 'ngram', properties: { min: 3, max: 3 } });
  */
 export function analyzerOf(definition: Value): Analyzer {
   if (typeof definition === 'string') {
@@ -50,7 +55,6 @@ export function analyzerOf(definition: Value): Analyzer {
   let analyzer = defined.get(key);
   if (analyzer === undefined) {
     analyzer = { definition, tokens: tokenizerOf(definition) };
-    if (defined.size >= definedMax) defined.clear();
     defined.set(key, analyzer);
   }
   return analyzer;

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 
 /**
  * Whether two words are at most `max` edits apart: insertions, deletions, replacements and, with

@@ -1,16 +1,19 @@
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 import type { Analyzer, Token } from './analyzer.ts';
 import type { Pattern, PatternLeaf, PhrasePart } from './pattern.ts';
 import type { TermTest } from './term-test.ts';
 
-/** A piece of a text, in UTF-16 units. */
+/** A range of a text, in UTF-16 units. */
 export interface TextRange {
   readonly start: number;
   readonly end: number;
 }
 
-/** Where what a search looks for stands in a text, in order and without overlaps. A phrase is a place for each word, unless it is joined. */
-export function* placesOf(
+/**
+ * Finds the ranges of a text that match a search, sorted and without overlaps. A phrase yields one range
+ * per word, unless phrases are joined.
+ */
+export function* matchRangesOf(
   text: string,
   pattern: Pattern,
   {
@@ -26,7 +29,7 @@ export function* placesOf(
     if (meter.work(20)) yield;
   }
   meter.charge(4 * text.length);
-  // For each start, the end of the longest place.
+  // For each start offset, the end of the longest match.
   const ends = new Int32Array(text.length);
   const add = (start: number, end: number): void => {
     if (end > ends[start]!) ends[start] = end;
@@ -84,8 +87,8 @@ function* accepted(test: TermTest, tokens: readonly Token[], meter: Meter): Step
   const out: Token[] = [];
   for (const token of tokens) {
     if (meter.work(1)) yield;
-    const answer = test.accepts(token.term, meter);
-    if (answer === true || (answer !== false && (yield* answer))) out.push(token);
+    const result = test.accepts(token.term, meter);
+    if (result === true || (result !== false && (yield* result))) out.push(token);
   }
   return out;
 }
@@ -106,11 +109,14 @@ function* merged(ends: Int32Array, meter: Meter): Steps<TextRange[]> {
 export interface Marks {
   readonly before: string;
   readonly after: string;
-  /** Only the part of about so many characters that has the most marks; undefined for all of the text. */
+  /**
+   * The approximate length of the excerpt with the most matches, in characters. Undefined returns the
+   * whole text.
+   */
   readonly length: number | undefined;
 }
 
-/** The text with a mark around each place. */
+/** Returns the text with highlight markers around each range. */
 export function* marked(
   text: string,
   places: readonly TextRange[],
@@ -141,7 +147,7 @@ function excerptOf(text: string, places: readonly TextRange[], length: number): 
   }
   const first = places[best.from]?.start ?? 0;
   const last = places[best.to - 1]?.end ?? 0;
-  // What is left is shared out between both sides, up to the next spaces.
+  // Divide the remaining length between both sides, and cut at spaces.
   const before = Math.max(0, (length - (last - first)) >> 1);
   const wanted = Math.max(0, Math.min(first - before, text.length - length));
   const space = wanted === 0 ? -1 : text.indexOf(' ', wanted - 1);

@@ -7,7 +7,7 @@ import { stringifyJson } from '@themisdb/protocol';
  */
 export class MinHash {
   readonly #count: number;
-  /** Ascending, each once. */
+  /** Sorted in ascending order, without duplicates. */
   readonly #smallest: string[] = [];
 
   constructor(count: number) {
@@ -34,7 +34,7 @@ export class MinHash {
   }
 }
 
-/** 64 bits in hexadecimal, from two multiplications a character that mix each other in the end. */
+/** Returns a 64-bit hash in hexadecimal, from two multiplicative hashes that are mixed at the end. */
 function hashOf(text: string): string {
   let [a, b] = [0x9e37_79b9, 0x85eb_ca6b];
   for (let i = 0; i < text.length; i++) {

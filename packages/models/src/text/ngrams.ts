@@ -4,15 +4,15 @@ import { characterLength } from './wildcard.ts';
 export interface NgramOptions {
   readonly min: number;
   readonly max: number;
-  /** The whole text is a token as well, where it is not one already. */
+  /** Also emits the whole text as a token, unless it already is one. */
   readonly preserveOriginal: boolean;
-  /** Stands before n-grams that begin the text. */
+  /** Prepended to n-grams at the start of the text. */
   readonly startMarker: string;
-  /** Stands after n-grams that end it. */
+  /** Appended to n-grams at the end of the text. */
   readonly endMarker: string;
 }
 
-/** All pieces of `min` to `max` characters, at the position where they begin. */
+/** Yields all n-grams of `min` to `max` characters, each at the position where it starts. */
 export function* ngramsOf(text: string, options: NgramOptions): Generator<Token, void> {
   const { min, max, startMarker, endMarker } = options;
   const ends = characterEnds(text, max);
@@ -36,7 +36,7 @@ export function* ngramsOf(text: string, options: NgramOptions): Generator<Token,
   }
 }
 
-/** A text that is one n-gram from its start to its end has a token with each marker. */
+/** An n-gram that spans the whole text is emitted once with each marker. */
 function* wholeWithMarkers(
   text: string,
   { startMarker, endMarker }: NgramOptions,
@@ -46,7 +46,7 @@ function* wholeWithMarkers(
   if (endMarker !== '') yield { ...whole, term: text + endMarker };
 }
 
-/** The first pieces of a word, each from its start. */
+/** Yields the edge n-grams (prefixes) of a word. */
 export function* edgeNgramsOf(
   word: string,
   { min, max, preserveOriginal }: Pick<NgramOptions, 'min' | 'max' | 'preserveOriginal'>,
@@ -57,7 +57,7 @@ export function* edgeNgramsOf(
   if (preserveOriginal && !isThere) yield word;
 }
 
-/** Where the first characters end, `count` at most. */
+/** Returns the end offsets of up to `count` leading characters. */
 function characterEnds(text: string, count: number): number[] {
   const ends: number[] = [];
   for (let at = 0; at < text.length && ends.length < count;) {

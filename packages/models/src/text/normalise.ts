@@ -10,7 +10,7 @@ export interface Normalisation {
 }
 
 const ascii = /^[\0-\x7f]*$/;
-// Not the vowel signs of Indian scripts, which are letters to their readers.
+// Excludes the vowel signs of Indic scripts, which function as letters.
 const accents = new RegExp(String.raw`[\p{Mn}&&\p{sc=Inherited}]`, 'gv');
 const umlauts: ReadonlyMap<string, string> = new Map([
   ['ä', 'ae'],
@@ -47,7 +47,7 @@ function caseConverter({ letterCase, locale }: Normalisation): (text: string) =>
     : (text) => text.toLocaleUpperCase(language);
 }
 
-/** "de" of "de_AT.utf-8". */
+/** Extracts the language from a locale, such as "de" from "de_AT.utf-8". */
 export function languageOf(locale: string): string {
   return /^[a-z]*/i.exec(locale)![0].toLowerCase();
 }

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 import type { AnalysedValue } from './analysed-value.ts';
 import type { Pattern, PatternLeaf, PhrasePart } from './pattern.ts';
 import type { TermTest } from './term-test.ts';
@@ -14,7 +14,7 @@ export function* occurrencesOf(
   return out;
 }
 
-/** Whether a text matches in which the leaves occur so often. */
+/** Whether a text matches the pattern, given the frequency of each leaf in it. */
 export function isMatch({ leaves, needed }: Pattern, occurrences: readonly number[]): boolean {
   let found = 0;
   for (let i = 0; i < leaves.length; i++) {
@@ -71,10 +71,7 @@ function* positionLists(
   return found;
 }
 
-/**
- * Where the parts of a phrase stand as far from each other as they should: positions of the first one.
- * `positions` are those of each part.
- */
+/** Returns the positions at which a phrase starts, given the positions of each of its parts. */
 export function phraseStarts(
   parts: readonly PhrasePart[],
   positions: readonly (readonly number[])[],
@@ -88,14 +85,14 @@ export function phraseStarts(
 }
 
 /**
- * Whether a share of the terms stands in a text in their order, others between them: n-gram similarity
- * (Kondrak, "N-gram similarity and distance", 2005). `positions` are those of each term.
+ * Whether at least `share` of the terms occur in order, possibly with gaps: n-gram similarity (Kondrak,
+ * "N-gram similarity and distance", 2005). `positions` has the positions of each term.
  */
 export function hasSequence(positions: readonly (readonly number[])[], share: number): boolean {
   // The smallest position at which an ordered choice of i + 1 terms can end.
   const ends: number[] = [];
   for (const list of positions) {
-    // From the last to the first, so that a term counts once.
+    // Iterate backwards, so that each term counts only once.
     for (let i = list.length - 1; i >= 0; i--) {
       const position = list[i]!;
       const at = firstNotBelow(ends, position);

@@ -5,7 +5,7 @@ export function invalidAnalyzer(message: string): Error {
   return themisError('INVALID_ANALYZER', { message });
 }
 
-/** The properties of an analyzer's definition, each read once and checked. INVALID_ANALYZER. */
+/** Reads and validates the properties of an analyzer definition. Its methods throw INVALID_ANALYZER. */
 export class AnalyzerOptions {
   readonly #type: string;
   readonly #given: ValueObject;
@@ -50,12 +50,12 @@ export class AnalyzerOptions {
     return this.#missing(name, value, otherwise, 'an array of strings');
   }
 
-  /** A property with properties or analyzers of its own. */
+  /** Returns a property unvalidated, for nested properties or analyzers. */
   raw(name: string): Value | undefined {
     return this.#value(name);
   }
 
-  /** Called last: what nobody has asked for is a mistake. */
+  /** Rejects any property that was not read. Call this last. */
   end(): void {
     const unknown = Object.keys(this.#given).find((name) => !this.#known.has(name));
     if (unknown === undefined) return;

@@ -11,29 +11,29 @@ import type { Analyzer } from './analyzer.ts';
 import { checkLength, searchWords } from './search-words.ts';
 import { exactly, like, startingWith, withinEdits, type TermTest } from './term-test.ts';
 
-/** Things to look for, and how many of them must be there. Each scores for itself. */
+/** A search pattern: a list of leaves, of which `needed` must match. Each leaf is scored separately. */
 export interface Pattern {
   readonly leaves: readonly PatternLeaf[];
   readonly needed: number;
 }
 
-/** What occurs in a text so many times, or not at all. */
-export type PatternLeaf = Wanted & {
-  /** Nothing matches where this occurs, and it scores nothing. */
+/** A unit of a search, such as a term or phrase, that has a frequency in each text. */
+export type PatternLeaf = LeafMatcher & {
+  /** A text that contains this leaf does not match. The leaf does not contribute to the score. */
   readonly isExcluded?: true;
 };
 
-export type Wanted =
+export type LeafMatcher =
   | { readonly type: 'terms'; readonly test: TermTest }
   | { readonly type: 'phrase'; readonly parts: readonly PhrasePart[] }
-  /** A share of the terms, in their order. */
+  /** At least `share` of the terms, in order. */
   | { readonly type: 'sequence'; readonly terms: readonly string[]; readonly share: number }
   /** A number, a boolean or null. */
   | { readonly type: 'scalar'; accepts(value: Value): boolean };
 
 export interface PhrasePart {
   readonly test: TermTest;
-  /** How far it is from the first part, in words. */
+  /** The distance from the first part, in words. */
   readonly offset: number;
 }
 
@@ -47,20 +47,21 @@ interface KnownPattern {
   readonly pattern: Pattern;
 }
 
-/** Patterns that were asked for last: a scan asks for the same ones with every document. */
+/** Recently compiled patterns, because a scan requests the same ones for every document. */
 const recent: KnownPattern[] = [];
 const recentMax = 8;
 
 /**
- * What a search looks for in one attribute. `value` is plain, so that it can be sent to other shards: an
- * object with one of the names in `readers`, and perhaps MIN, such as `{TERMS: ["a", "b"], MIN: 2}`.
+ * Compiles the search pattern for one attribute.
  *
- * Errors: AQL_INVALID_ARGUMENT_TYPE, LIMIT_EXCEEDED.
+ * @param value Plain data, so that it can be sent to other shards: an object with one of the keys of
+ * `readers` and an optional MIN, such as `{TERMS: ["a", "b"], MIN: 2}`.
+ * @throws AQL_INVALID_ARGUMENT_TYPE or LIMIT_EXCEEDED.
  */
 export function patternOf(value: Value, analyzer: Analyzer): Pattern {
   const [kind] = isObject(value) ? Object.keys(value) : [];
   if (kind === undefined || !isObject(value) || !Object.hasOwn(readers, kind))
-    throw invalidPattern('a search needs to know what to look for');
+    throw invalidPattern('a search pattern is missing');
   const given = value[kind]!;
   const min = value['MIN'];
   const known = recent.find(
@@ -92,7 +93,7 @@ const readers: Readonly<Record<string, Reader>> = {
   TERMS(given, { min }) {
     const terms = [...new Set(listOf(given))];
     const needed = countOf(min, terms.length);
-    // One of a long list is one thing to look for.
+    // A long list of alternatives becomes a single leaf.
     const leaves = terms.length > leavesMax && needed === 1 ? anyOf(terms) : terms.map(leafOfTerm);
     return { leaves, needed };
   },
@@ -165,8 +166,9 @@ export function termsOf(text: string, analyzer: Analyzer): string[] {
 function editsOf(given: readonly Value[]): TermTest {
   const [target, distance, swaps = true, maxTerms = 0, prefix = ''] = given;
   if (typeof swaps !== 'boolean')
-    throw invalidPattern('whether a swap of neighbours counts as one edit must be true or false');
-  // ArangoDB's bounds. It looks at the `maxTerms` most frequent terms, we at all of them.
+    throw invalidPattern('the transpositions argument must be true or false');
+  // These are ArangoDB's limits. ArangoDB considers only the `maxTerms` most frequent terms; we
+  // consider all.
   const max = swaps ? 3 : 4;
   if (typeof distance !== 'number' || !(distance >= 0 && distance <= max))
     throw invalidPattern(`the number of edits must lie between 0 and ${max}`);
@@ -258,12 +260,12 @@ function objectToken(value: Value): TermTest {
 
 function listOf(value: Value | undefined): readonly Value[] {
   if (isArray(value)) return value;
-  throw invalidPattern('what to look for must be an array');
+  throw invalidPattern('the search terms must be an array');
 }
 
 function textOf(value: Value | undefined): string {
   if (typeof value === 'string') return value;
-  throw invalidPattern('what to look for must be a string');
+  throw invalidPattern('the search term must be a string');
 }
 
 function shareOf(value: Value | undefined): number {
@@ -271,12 +273,12 @@ function shareOf(value: Value | undefined): number {
   throw invalidPattern('the threshold must be greater than 0 and at most 1');
 }
 
-/** How many must match: one if nothing is said. */
+/** Parses the minimum number of leaves that must match. Default 1. */
 function countOf(value: Value | undefined, all: number): number {
   if (value === undefined || value === null || value === 'any') return 1;
   if (value === 'all') return all;
   if (isNumber(value) && value >= 0) return Math.ceil(Number(value));
-  throw invalidPattern('how many must match is "all", "any" or a number that is not negative');
+  throw invalidPattern('the minimum match count must be "all", "any" or a non-negative number');
 }
 
 function invalidPattern(what: string): Error {

@@ -1,12 +1,12 @@
 import type { Value } from '@themisdb/base';
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 import { analyseValue } from './analysed-value.ts';
 import { analyzerOf } from './analyzers.ts';
 import { isMatch, occurrencesOf } from './occurrences.ts';
 import { patternOf, type PatternLeaf } from './pattern.ts';
 import type { Scorer, Scoring } from './score.ts';
 
-/** One attribute of a document, and what is searched for in it. */
+/** One attribute of a document, with the pattern to search for in it. */
 export interface SearchedText {
   readonly text: Value;
   /** See `patternOf`. */
@@ -18,8 +18,8 @@ export interface SearchedText {
 }
 
 /**
- * The score of one text, and whether it matches. An index computes the very same from its postings: both add up the
- * scores of the leaves in their order.
+ * Scores one text and reports whether it matches. The index computes an identical score from its
+ * postings, because both sum the leaves in the same order.
  */
 export function* scoreText(
   { text, pattern, analyzer, boost, counts }: SearchedText,
@@ -39,8 +39,9 @@ export function* scoreText(
 }
 
 /**
- * The scorers of the leaves of a pattern; undefined for those that do not score. `counts` are the documents that have
- * words in the attribute, the number of these words, and for each leaf the documents that have it.
+ * Returns a scorer per leaf, or undefined for a leaf that does not score. `counts` holds the number of
+ * documents with words in the attribute, their total word count, and then each leaf's document
+ * frequency.
  */
 export function scorersOf(
   leaves: readonly PatternLeaf[],
@@ -54,7 +55,7 @@ export function scorersOf(
   );
 }
 
-/** What one document adds to the counts of a collection: see `scorersOf`. */
+/** Returns one document's contribution to the collection's statistics; see `scorersOf`. */
 export function* countsOf(
   text: Value,
   pattern: Value,

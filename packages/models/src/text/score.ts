@@ -1,26 +1,32 @@
-/** What a score needs to know of all documents. Counts are exact, so that every replica scores alike. */
+/**
+ * The collection statistics that scoring needs. They are exact, so every replica computes the same
+ * scores.
+ */
 export interface WordCounts {
   /** Documents that have words in the attribute. */
   readonly documents: number;
-  /** The words of all of them. */
+  /** The total number of words in those documents. */
   readonly words: number;
-  /** Documents in which what is searched for occurs. */
+  /** The document frequency: the number of documents that contain the leaf. */
   readonly matches: number;
 }
 
 export interface Bm25Options {
-  /** How much each further occurrence adds; 0 makes no difference between one and many. */
+  /** Term frequency saturation. With 0, one occurrence scores the same as many. */
   readonly k: number;
-  /** How much longer texts lose, 0 to 1. */
+  /** The strength of length normalization, from 0 to 1. */
   readonly b: number;
 }
 
-/** Scores something that occurs so often in a text of so many words: more for more, and less for longer texts. */
+/**
+ * Computes a score from a term frequency and a text length. It rises with the frequency and falls with
+ * the length.
+ */
 export interface Scorer {
   scoreOf(occurrences: number, length: number): number;
 }
 
-/** Makes the scorer of one thing that is searched for. */
+/** Creates the scorer for one pattern leaf. */
 export type Scoring = (counts: WordCounts) => Scorer;
 
 /**
@@ -40,7 +46,10 @@ export function bm25({ k, b }: Bm25Options = { k: 1.2, b: 0.75 }): Scoring {
   };
 }
 
-/** TF-IDF with the root of the occurrences, as in ArangoDB; `normalize` divides by the root of the length. */
+/**
+ * TF-IDF with the square root of the frequency, as in ArangoDB. `normalize` divides by the square root
+ * of the length.
+ */
 export function tfidf(normalize: boolean): Scoring {
   return ({ documents, matches }) => {
     const idf = 1 + Math.log((documents + 1) / (matches + 1));

@@ -3,12 +3,12 @@ import type { Analyzer } from './analyzer.ts';
 import type { PatternLeaf } from './pattern.ts';
 import { exactly, startingWith } from './term-test.ts';
 
-/** What people type into a search box: a word, a phrase in quotes, either with a minus before it. */
+/** Matches one item of search box syntax: a word or a quoted phrase, optionally preceded by a minus. */
 const wanted = /(?<=^|\s)(-?)"([^"]*)"?|(?<=^|\s)(-?)(\S+)/g;
 
 /**
- * The words of a search such as `solar "flat roof" panel* -wind`: a phrase stands in quotes, a star stands for any
- * end of a word, and a minus is before what must not occur. LIMIT_EXCEEDED when it is no search any more.
+ * Parses search box syntax such as `solar "flat roof" panel* -wind`: quotes mark a phrase, a trailing
+ * star a prefix, and a minus an exclusion. @throws LIMIT_EXCEEDED if the search is too long.
  */
 export function searchWords(text: string, analyzer: Analyzer): readonly PatternLeaf[] {
   checkLength(text);
@@ -45,7 +45,7 @@ export function searchWords(text: string, analyzer: Analyzer): readonly PatternL
 
 const unitsMax = 65_536;
 
-/** Nobody searches for a book. LIMIT_EXCEEDED. */
+/** @throws LIMIT_EXCEEDED if the search text is too long. */
 export function checkLength(text: string): void {
   if (text.length <= unitsMax) return;
   throw themisError('LIMIT_EXCEEDED', {

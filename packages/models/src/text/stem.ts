@@ -30,7 +30,7 @@ const algorithms: ReadonlyMap<string, string> = new Map([
 /** Languages that have a stemmer. */
 export const stemmedLanguages: readonly string[] = [...algorithms.keys()];
 
-/** Longer ones are no words; some stemmers take time that grows with the square of the length. */
+/** Longer words are not stemmed, because some stemmers take quadratic time. */
 const wordUnitsMax = 255;
 
 export type Stemmer = (word: string) => string;

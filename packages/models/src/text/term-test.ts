@@ -1,14 +1,14 @@
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 import { codePointsOf, isWithinEdits } from './edit-distance.ts';
 import { likeParts, matchLikeParts } from './wildcard.ts';
 
-/** Which terms a search accepts. */
+/** A predicate on index terms. */
 export interface TermTest {
-  /** All of them, where they are known. */
+  /** The accepted terms, if they can be listed. */
   readonly terms: readonly string[] | undefined;
-  /** What each of them begins with. */
+  /** A prefix shared by all accepted terms. */
   readonly prefix: string;
-  /** Steps where it can take long. */
+  /** Returns `Steps` instead of a boolean if the test may take long. */
   accepts(term: string, meter: Meter): boolean | Steps<boolean>;
 }
 
@@ -35,7 +35,7 @@ export interface EditRange {
   readonly target: string;
   readonly max: number;
   readonly transpositions: boolean;
-  /** Must be there as it is; `target` is what follows it. */
+  /** A prefix that must match exactly. `target` is the rest of the word. */
   readonly prefix: string;
 }
 

@@ -4,11 +4,11 @@ import { MinHash } from './minhash.ts';
 import { edgeNgramsOf, ngramsOf } from './ngrams.ts';
 import { normaliserOf, type LetterCase } from './normalise.ts';
 import { AnalyzerOptions, invalidAnalyzer } from './options.ts';
-import { remembering } from './remembering.ts';
+import { memoize } from './memoize.ts';
 import { stemmedLanguages, stemmerOf, type Stemmer } from './stem.ts';
 import { segmentsOf, wordsOf } from './words.ts';
 
-/** A type of analyzer: makes the tokenizer that some properties ask for. INVALID_ANALYZER. */
+/** Creates the tokenizer of one analyzer type from its properties. @throws INVALID_ANALYZER */
 type Maker = (options: AnalyzerOptions) => Tokenizer;
 
 const letterCases: readonly LetterCase[] = ['lower', 'upper', 'none'];
@@ -26,7 +26,7 @@ const makers: Readonly<Record<string, Maker>> = {
     return (text) => parts(text, delimiters);
   },
   stem(options) {
-    const stem = remembering(mustStem(options.text('locale')));
+    const stem = memoize(mustStem(options.text('locale')));
     return (text) => wholeText(text, stem(text));
   },
   norm(options) {
@@ -47,7 +47,7 @@ const makers: Readonly<Record<string, Maker>> = {
       startMarker: options.text('startMarker', ''),
       endMarker: options.text('endMarker', ''),
     };
-    // Characters are always Unicode's: there is no way to cut one in two.
+    // Accepted but ignored: n-grams never split a Unicode character.
     options.oneOf('streamType', ['utf8', 'binary'], 'utf8');
     return (text) => ngramsOf(text, ngrams);
   },
@@ -84,22 +84,22 @@ const makers: Readonly<Record<string, Maker>> = {
   },
 };
 
-/** What to use in place of the other types of ArangoDB. */
+/** Suggested replacements for the ArangoDB analyzer types that are not supported. */
 const alternatives: ReadonlyMap<string, string> = new Map([
   ...['geojson', 'geo_s2', 'geopoint'].map(
-    (type) => [type, 'places are found by an index of type "geo"'] as const,
+    (type) => [type, 'for locations, use an index of type "geo"'] as const,
   ),
   ['wildcard', 'LIKE searches the words of any analyzer'],
   ['aql', 'store the computed value in an attribute, and index that'],
 ]);
 
-/** The tokenizer of `{type, properties}`. INVALID_ANALYZER. */
+/** Creates the tokenizer for a `{type, properties}` definition. @throws INVALID_ANALYZER */
 export function tokenizerOf(definition: Value): Tokenizer {
   const { type, properties, features, ...others } = isObject(definition) ? definition : {};
   if (typeof type !== 'string' || Object.keys(others).length > 0) {
     throw invalidAnalyzer('An analyzer is defined by an object with "type" and "properties".');
   }
-  // Frequency, norm, position and offset are always there.
+  // `features` is ignored, because frequency, norm, position and offset are always available.
   if (features !== undefined && !isArray(features)) {
     throw invalidAnalyzer('The "features" of an analyzer must be an array.');
   }
@@ -137,7 +137,7 @@ function textTokenizer(options: AnalyzerOptions): Tokenizer {
     expandUmlauts: expandsUmlauts(options),
   });
   const stopwords = new Set(options.texts('stopwords', []));
-  // A language without a stemmer, such as Chinese, has none to apply.
+  // Languages without a stemmer, such as Chinese, skip stemming.
   const stem = options.flag('stemming', true) ? stemmerOf(locale) : undefined;
   const edge = options.raw('edgeNgram');
   const whole = words(normalise, stopwords, stem);
@@ -163,7 +163,7 @@ function words(
   stem: Stemmer = (word) => word,
   split = wordsOf,
 ): Tokenizer {
-  const termOf = remembering((written) => {
+  const termOf = memoize((written) => {
     const word = normalise(written).replaceAll(/[\u2018\u2019]/g, "'");
     return stopwords.has(word) ? omitted : stem(word);
   });
@@ -177,10 +177,10 @@ function words(
   return split === wordsOf ? Object.assign(tokens, { termOf }) : tokens;
 }
 
-/** No word has it. */
+/** Marks a dropped word. No real term is empty. */
 const omitted = '';
 
-/** Parts between a delimiter, which means nothing within double quotes (RFC 4180). */
+/** Splits at a delimiter, except inside double quotes (RFC 4180). */
 function* quotedParts(text: string, delimiter: string): Generator<Token, void> {
   const quoted = /"((?:[^"]|"")*)"/y;
   for (let position = 0, start = 0; start <= text.length; position++) {
@@ -211,7 +211,7 @@ function* parts(text: string, delimiters: readonly string[]): Generator<Token, v
   }
 }
 
-/** All hashes stand at one position. */
+/** Yields the MinHash signature as tokens that all share one position. */
 function* signatureOf(text: string, tokenizer: Tokenizer, count: number): Generator<Token, void> {
   const minHash = new MinHash(count);
   for (const { term } of tokenizer(text)) minHash.add(term);
@@ -226,11 +226,11 @@ function textOfHex(hex: string): string {
   throw invalidAnalyzer(`The stopword "${hex.slice(0, 50)}" is not hexadecimal.`);
 }
 
-/** The tokens that the second stage makes of those of the first. */
+/** Runs the second tokenizer on each token of the first. */
 function* chained(text: string, first: Tokenizer, second: Tokenizer): Generator<Token, void> {
   let [from, last, next] = [0, -1, 0];
   for (const outer of first(text)) {
-    // Tokens at one position stay together; everything else follows what was there before.
+    // Tokens that shared a position still do; any other token continues after the previous output.
     if (outer.position !== last) from = next;
     last = outer.position;
     const isCopy = outer.term.length === outer.end - outer.start;

@@ -1,4 +1,4 @@
-import type { Meter, Steps } from '../meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 
 /** A part of a LIKE pattern. */
 export type LikePart = string | typeof oneCharacter | typeof anyCharacters;

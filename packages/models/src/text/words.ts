@@ -6,7 +6,7 @@ const anyWord = new RegExp(
 const joinedLetters = new RegExp(String.raw`^${letter}['\u2018\u2019.\u00b7]${letter}`, 'v');
 const joinedDigits = /^\p{N}['\u2018\u2019.,;]\p{N}/u;
 
-/** Where a word stands in a text, in UTF-16 units. */
+/** The range of a word in a text, in UTF-16 units. */
 export interface WordRange {
   readonly start: number;
   readonly end: number;
@@ -28,7 +28,7 @@ const isAsciiWord = Uint8Array.from(
   (_, unit) => +/\w/.test(String.fromCharCode(unit)),
 );
 
-/** The first word from an offset on. */
+/** Finds the first word at or after an offset. */
 export function nextWord(text: string, from: number): WordRange | undefined {
   const { length } = text;
   // Plain ASCII words need no regular expression.
@@ -80,7 +80,7 @@ export function* segmentsOf(text: string, others: RegExp): Generator<WordRange, 
 
 /** Whether the character at `at` belongs to the word around it. */
 function isJoined(text: string, at: number): boolean {
-  // Nearly always one of them is a space.
+  // Fast path: one of the two characters is nearly always a space.
   if (at + 1 >= text.length || text.charCodeAt(at) === 32 || text.charCodeAt(at + 1) === 32)
     return false;
   const around = text.slice(at - 1, at + 2);

@@ -11,7 +11,7 @@ import { expect, test } from 'vitest';
 import { SeriesAggregate, type AggregateRequest } from './aggregate.ts';
 import type { SeriesFunction } from './functions.ts';
 
-// Aggregates of random series, beside the plainest way to compute them.
+// Compares aggregates of random series with a naive implementation.
 
 const minute = 60_000;
 const start = Date.UTC(2026, 0, 5);
@@ -88,7 +88,7 @@ function bucketOf(time: number): number {
   return Math.floor(time / (5 * minute)) * 5 * minute;
 }
 
-test.each([1, 2, 3])('points added up before give the same buckets, seed %i', (seed) => {
+test.each([1, 2, 3])('precomputed totals give the same buckets, seed %i', (seed) => {
   const prng = new Prng(seed);
   const series = Array.from({ length: 2 }, () =>
     randomSeries(prng).map(([time, value]) => [time, Math.round(value)] as const),
@@ -156,7 +156,7 @@ test('totals do not suffice for percentiles, spreads, smaller buckets and rises 
   expect(suffices('stddev', 15)).toBe(false);
 });
 
-test('decimals add up as on paper', () => {
+test('decimals are summed without accumulating rounding errors', () => {
   const points: Series = Array.from({ length: 10 }, (_, i) => [start + i, 0.1]);
   expect(aggregate([points], { functions: ['sum', 'avg'] }).columns).toEqual({
     sum: [1],
@@ -164,7 +164,7 @@ test('decimals add up as on paper', () => {
   });
 });
 
-test('gaps are filled in a straight line, and ends by nothing', () => {
+test('linear fill interpolates gaps and does not extrapolate', () => {
   const points: Series = [
     [start + 5 * minute, 10],
     [start + 20 * minute, 40],

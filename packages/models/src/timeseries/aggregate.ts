@@ -15,14 +15,14 @@ import { percentile, percentileOf, type SeriesFunction } from './functions.ts';
 export type Fill = 'none' | 'null' | 'previous' | 'linear' | number;
 
 export interface AggregateRequest {
-  /** Undefined: all points in one bucket, which starts at `from` or the first point. */
+  /** If undefined, all points go into one bucket, which starts at `from` or at the first point. */
   readonly size: BucketSize | undefined;
   readonly functions: readonly SeriesFunction[];
   readonly fill: Fill;
-  /** The range asked for, as far as it has ends; `to` is the first time after it. */
+  /** The requested time range, if bounded. `to` is exclusive. */
   readonly from: number | undefined;
   readonly to: number | undefined;
-  /** No answer has more buckets. */
+  /** The maximum number of buckets in the result. */
   readonly bucketsMax: number;
 }
 
@@ -39,9 +39,9 @@ interface Bucket {
   readonly start: number;
   readonly end: number;
   readonly totals: PointTotals;
-  /** There was a point to compare with. */
+  /** Whether any point of the bucket had a predecessor to compare with. */
   hasIncrease: boolean;
-  /** Only where a function asks for them. */
+  /** Tracked only if a requested function needs it. */
   readonly spread: Spread | undefined;
   readonly values: number[] | undefined;
 }
@@ -54,12 +54,11 @@ interface Spread {
 }
 
 /**
- * Aggregates the points of a group of series by buckets of time. Give it the series one after the other, each in
- * order of time.
+ * Aggregates a group of series into time buckets. Add the series one after another, each in time order.
  *
- * An increase is the sum of the steps up from one point of a series to its next; where a value is less than the one
- * before, the counter began again at 0, and the value itself is the step. A step counts in the bucket of its
- * later point. A rate is the increase a second of the whole bucket.
+ * `increase` sums the differences between consecutive points of a series. A decrease is treated as a
+ * counter reset, so the new value itself is added. Each difference belongs to the bucket of its later
+ * point. `rate` is the increase per second over the whole bucket.
  */
 export class SeriesAggregate {
   readonly #request: AggregateRequest;
@@ -78,7 +77,10 @@ export class SeriesAggregate {
     this.#needsIncrease = functions.includes('increase') || functions.includes('rate');
   }
 
-  /** Whether the functions can do with what these points add up to. */
+  /**
+   * Whether these precomputed totals are enough for the requested functions, so that the points need not
+   * be read.
+   */
   suffices({ firstTime, lastTime, increase }: PointTotals): boolean {
     if (this.#keepsValues || this.#keepsSpread) return false;
     if (this.#needsIncrease && Number.isNaN(increase)) return false;
@@ -86,7 +88,7 @@ export class SeriesAggregate {
     return size === undefined || lastTime < nextBucket(bucketStart(firstTime, size), size);
   }
 
-  /** The next points are those of another series; `previous` is its last value before them, if known. */
+  /** Starts the next series. `previous` is its last value before the range, if known. */
   beginSeries(previous?: number): void {
     this.#previous = previous;
   }
@@ -142,7 +144,7 @@ export class SeriesAggregate {
     return bucket;
   }
 
-  /** TooManyBuckets. */
+  /** @throws TooManyBuckets if filling the gaps would exceed `bucketsMax`. */
   result(): AggregateColumns {
     const found = [...this.#buckets.values()].sort((a, b) => a.start - b.start);
     const { functions, fill } = this.#request;
@@ -155,7 +157,10 @@ export class SeriesAggregate {
     return { times: rows.map(startShown), columns };
   }
 
-  /** From the first bucket of the range to the last; where the range is open, from the first one with points. */
+  /**
+   * Adds empty buckets for the gaps in the range. An open range starts or ends at a bucket that has
+   * points.
+   */
   #withGaps(found: readonly Bucket[]): readonly Bucket[] {
     const { size, from, to, bucketsMax } = this.#request;
     const start = size && from !== undefined ? bucketStart(from, size) : found[0]?.start;
@@ -219,12 +224,12 @@ function valueOf(bucket: Bucket, name: SeriesFunction): number | null {
   }
 }
 
-/** Sums too large for a number stay infinite. */
+/** Returns the compensated sum. A sum that overflowed stays infinite. */
 function totalOf({ sum, lost }: PointTotals): number {
   return Number.isFinite(sum) ? sum + lost : sum;
 }
 
-/** Without a size, from the first point to the last. */
+/** The duration of a bucket in seconds. Without a bucket size, it spans the first to the last point. */
 function secondsOf({ start, end, totals }: Bucket): number {
   const from = Number.isFinite(start) ? start : totals.firstTime;
   const to = Number.isFinite(end) ? end : totals.lastTime;

@@ -9,10 +9,13 @@ import {
 /** Buckets of a fixed length are counted from a Monday at midnight, so that weeks begin on Mondays. */
 const monday: number = daysFromCivil({ year: 2000, month: 1, day: 3 }) * millisPerDay;
 
-/** Time cut into buckets of one size: a whole number of months, or a length in milliseconds. */
+/** The size of a time bucket, in whole months or in milliseconds. */
 export type BucketSize = { readonly months: number } | { readonly millis: number };
 
-/** From an ISO 8601 duration or a number of milliseconds; undefined for what is no size of a bucket. */
+/**
+ * Parses an ISO 8601 duration or a number of milliseconds. Returns undefined if it is not a valid bucket
+ * size.
+ */
 export function bucketSizeOf(given: string | number): BucketSize | undefined {
   if (typeof given === 'number') return given >= 1 ? { millis: Math.trunc(given) } : undefined;
   const duration = tryParseDuration(given);

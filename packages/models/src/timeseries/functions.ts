@@ -1,4 +1,4 @@
-/** What can be computed of the points of a bucket. */
+/** The aggregate functions for time buckets. */
 export const seriesFunctions = [
   'avg',
   'min',
@@ -20,7 +20,7 @@ export function isSeriesFunction(name: string): name is SeriesFunction {
   return (seriesFunctions as readonly string[]).includes(name) || percentileOf(name) !== undefined;
 }
 
-/** The share, from 0 to 1, that a percentile names. */
+/** Parses a percentile name such as `p99` into a fraction from 0 to 1. */
 export function percentileOf(name: string): number | undefined {
   if (name === 'median') return 0.5;
   const match = /^p(\d{1,2}(?:\.\d{1,3})?|100)$/.exec(name);

@@ -1,11 +1,11 @@
 import { kernelCode } from './kernel-code.ts';
 
-/** Memory is taken in blocks of this size. */
+/** Memory is allocated in blocks of this size. */
 export const blockBytes: number = 256 * 1024;
 const pageBytes = 65_536;
-/** How many rows the kernel compares in one call. */
+/** The maximum number of rows that the kernel compares in one call. */
 export const rowsMax = 1024;
-/** The longest row. */
+/** The maximum size of a row. */
 const targetBytes = 16_384;
 const targetAt = 0;
 const rowsAt = targetBytes;
@@ -20,8 +20,9 @@ type Compare = (
 ) => void;
 
 /**
- * The memory of all vector indexes of the process, at most 4 GiB, and the code that works on it. The first block is for the
- * call under way: a target, the addresses of rows to compare it with, and the results.
+ * The WebAssembly memory (at most 4 GiB) shared by all vector indexes of the process, and the kernel
+ * that operates on it. The first block is scratch space for the current call: the target, the row
+ * addresses and the results.
  */
 export class Arena {
   readonly #memory = new WebAssembly.Memory({ initial: blockBytes / pageBytes, maximum: 65_536 });
@@ -31,9 +32,9 @@ export class Arena {
     this.#free.push(...blocks);
   });
   bytes!: Int8Array;
-  /** Where to put the addresses of rows. */
+  /** The kernel's input: the addresses of the rows to compare. */
   rows!: Uint32Array;
-  /** Where their products with the target are afterwards. */
+  /** The kernel's output: the dot product of each row with the target. */
   products!: Int32Array;
 
   constructor() {
@@ -41,11 +42,11 @@ export class Arena {
     const imports = { arena: { memory: this.#memory } };
     const { exports } = new WebAssembly.Instance(new WebAssembly.Module(code), imports);
     this.#compare = exports['compare'] as Compare;
-    this.#look();
+    this.#refreshViews();
   }
 
-  /** The address of a free block; undefined when there is no memory left. */
-  tryTake(): number | undefined {
+  /** Allocates a block and returns its address, or undefined if memory is exhausted. */
+  tryAllocate(): number | undefined {
     const free = this.#free.pop();
     if (free !== undefined) return free;
     const address = this.#memory.buffer.byteLength;
@@ -55,16 +56,18 @@ export class Arena {
       if (error instanceof RangeError) return undefined;
       throw error;
     }
-    this.#look();
+    this.#refreshViews();
     return address;
   }
 
-  /** Frees blocks when their owner has been collected. */
-  giveAfter(owner: object, blocks: readonly number[]): void {
+  /** Frees the blocks after their owner has been garbage collected. */
+  freeWhenCollected(owner: object, blocks: readonly number[]): void {
     this.#owners.register(owner, blocks);
   }
 
-  /** Puts a target where it stays until the next call. Returns its address. */
+  /**
+   * Copies a target into the scratch space, where it stays until the next call, and returns its address.
+   */
   setTarget(code: Int8Array): number {
     this.bytes.set(code, targetAt);
     return targetAt;
@@ -75,8 +78,8 @@ export class Arena {
     if (count > 0) this.#compare(target, rowBytes, rowsAt, count, productsAt);
   }
 
-  /** Growing moves the memory, and leaves the views of it empty. */
-  #look(): void {
+  /** Recreates the typed array views, which growing the memory detaches. */
+  #refreshViews(): void {
     const { buffer } = this.#memory;
     this.bytes = new Int8Array(buffer);
     this.rows = new Uint32Array(buffer, rowsAt, rowsMax);
@@ -86,7 +89,7 @@ export class Arena {
 
 let shared: Arena | undefined;
 
-/** Made when the first vector comes. */
+/** Returns the process-wide arena, creating it on first use. */
 export function sharedArena(): Arena {
   return (shared ??= new Arena());
 }

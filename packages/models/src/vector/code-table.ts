@@ -2,15 +2,15 @@ import type { Prng } from '@themisdb/base';
 import { blockBytes, sharedArena, type Arena } from './arena.ts';
 import type { Metric } from './metric.ts';
 
-/** A vector in the short form: 8 bits a number, times a scale of its own. */
+/** A scalar-quantized vector: 8 bits per component, with a per-vector scale. */
 export interface Code {
   readonly numbers: Int8Array;
   readonly scale: number;
-  /** The square of its length, as far as the short form keeps it. */
+  /** The squared norm of the quantized vector. */
   readonly square: number;
 }
 
-/** What vectors are compared with. */
+/** A query vector that is ready for comparison. */
 export interface Target {
   readonly address: number;
   readonly scale: number;
@@ -20,16 +20,16 @@ export interface Target {
 const greatest = 127;
 
 /**
- * Vectors in the short form, one after the other. Comparing them gives estimates, which are good enough to find candidates:
- * the true values are computed from the records.
+ * An append-only table of quantized vectors. Their scores are approximate and serve to find candidates;
+ * exact scores are computed from the records.
  */
 export class CodeTable {
   count = 0;
-  /** There was no memory for a vector: the table is not complete. */
+  /** Set when memory ran out, which leaves the table incomplete. */
   isFull = false;
   readonly #dimension: number;
   readonly #metric: Metric;
-  /** A multiple of 16, as the kernel wants it. */
+  /** A multiple of 16, as the kernel requires. */
   readonly #rowBytes: number;
   #arena: Arena | undefined;
   readonly #blocks: number[] = [];
@@ -38,7 +38,10 @@ export class CodeTable {
   #squares = new Float32Array(64);
   #largestScale = 0;
   #largestSquare = 0;
-  /** For distances, which do not change when everything is moved: the first vector, so that the numbers are small. */
+  /**
+   * For l2, which is translation invariant: the first vector, subtracted from all vectors to keep the
+   * components small.
+   */
   #origin: readonly number[] | undefined;
 
   constructor(dimension: number, metric: Metric) {
@@ -56,7 +59,7 @@ export class CodeTable {
     this.#arena ??= this.#openArena();
     const perBlock = Math.floor(blockBytes / this.#rowBytes);
     if (this.count === this.#blocks.length * perBlock) {
-      const block = this.#arena.tryTake();
+      const block = this.#arena.tryAllocate();
       this.isFull = block === undefined;
       if (block === undefined) return;
       this.#blocks.push(block);
@@ -73,10 +76,13 @@ export class CodeTable {
     this.count++;
   }
 
-  /** The blocks go back once nobody, not even a search under way, uses this table any more. */
+  /**
+   * Opens the arena. The table's blocks are freed when it is garbage collected, so searches in flight
+   * stay safe.
+   */
   #openArena(): Arena {
     const arena = sharedArena();
-    arena.giveAfter(this, this.#blocks);
+    arena.freeWhenCollected(this, this.#blocks);
     return arena;
   }
 
@@ -93,17 +99,20 @@ export class CodeTable {
       numbers[i] = code;
       squares += code * code;
     }
-    // For cosine all vectors have length 1.
+    // For cosine, vectors are normalized to length 1.
     const scale = this.#metric.name === 'cosine' ? 1 / Math.sqrt(squares) : largest / greatest;
     return { numbers, scale, square: squares * scale * scale };
   }
 
-  /** Makes a code the target of comparisons, until somebody else's turn: load it again after each pause. */
+  /**
+   * Loads a query vector into the shared scratch space. Load it again after every yield, because another
+   * search may overwrite it.
+   */
   load({ numbers, scale, square }: Code): Target {
     return { address: this.#arena?.setTarget(numbers) ?? 0, scale, square };
   }
 
-  /** A vector at some distance from one of the table, in a random direction. */
+  /** Returns a stored vector displaced by `distance` in a random direction. */
   moved(position: number, distance: number, random: Prng): Code {
     const address = this.#addresses[position]!;
     const numbers = this.#arena!.bytes.subarray(address, address + this.#dimension);
@@ -125,7 +134,7 @@ export class CodeTable {
     );
   }
 
-  /** A vector of the table as target. */
+  /** Returns a stored vector as a comparison target. */
   targetAt(position: number): Target {
     return {
       address: this.#addresses[position]!,
@@ -151,8 +160,8 @@ export class CodeTable {
   }
 
   /**
-   * How far scores against a target are from the true ones at most. Each number is off by up to half a unit of its scale,
-   * to either side as it happens, so the sum is normally distributed: five standard deviations.
+   * Bounds the quantization error of scores against a target. Each component has a random error of up to
+   * half a step, so the total is about normally distributed; the bound is five standard deviations.
    */
   errorOf({ scale, square }: Code): number {
     const variance = (scale ** 2 * this.#largestSquare + this.#largestScale ** 2 * square) / 12;

@@ -1,5 +1,5 @@
-;; The inner products that comparing vectors comes down to, sixteen numbers at a time. `kernel.test.ts` makes
-;; `kernel-code.ts` of this file.
+;; Inner products of quantized vectors, with SIMD, sixteen components at a time. `kernel.test.ts` compiles
+;; this file to `kernel-code.ts`.
 (module
   (import "arena" "memory" (memory 1 65536))
 

@@ -1,7 +1,7 @@
-/** Measures of two vectors of the same length, in double precision. */
+/** A distance or similarity of two vectors of the same dimension, in double precision. */
 export type Measure = (a: readonly number[], b: readonly number[]) => number;
 
-/** The cosine of the angle between them; NaN where one has no length. */
+/** The cosine similarity, or NaN if either vector is zero. */
 export function cosine(a: readonly number[], b: readonly number[]): number {
   let product = 0;
   let squaresA = 0;
@@ -20,7 +20,7 @@ export function innerProduct(a: readonly number[], b: readonly number[]): number
   return product;
 }
 
-/** The sum of the differences. */
+/** The Manhattan distance. */
 export function l1Distance(a: readonly number[], b: readonly number[]): number {
   let total = 0;
   for (let i = 0; i < a.length; i++) total += Math.abs(a[i]! - b[i]!);

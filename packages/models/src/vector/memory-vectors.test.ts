@@ -26,7 +26,7 @@ function randomVector(): readonly number[] {
   return prng.pick(centres).map((each) => each + normal() / 2);
 }
 
-/** All that an index looks at of a record. */
+/** A minimal record with only the members that the index uses. */
 function recordOf(vector: Value): StoredRecord {
   return { read: () => vector } as unknown as StoredRecord;
 }
@@ -49,7 +49,7 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
     return slots.sort((a, b) => scores[b]! - scores[a]!);
   }
 
-  /** What is found until `wanted` are there, in the order of exact scores. */
+  /** Reads hits until it has `wanted`, and sorts them by exact score. */
   function search(target: readonly number[], recall: number, wanted: number): number[] {
     const query = objectFrom({ vector: target, options: objectFrom({ recall }) });
     const searching = index.search({ query, wanted }, visible as never);
@@ -76,12 +76,12 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
     vectors.forEach((vector, slot) => index.put(slot, recordOf(vector)));
   });
 
-  test('are all found before the graph is there', () => {
+  test('are all found before the HNSW graph is built', () => {
     expect(index.waiting).toBe(count);
     expect(recallOf(0.95)).toBe(1);
   });
 
-  test('are found with the recall that is asked for, by the graph', () => {
+  test('are found by HNSW with the requested recall', () => {
     while (index.work());
     expect(index.waiting).toBe(0);
     expect(recallOf(0.95)).toBeGreaterThan(0.93);
@@ -102,7 +102,7 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
       };
       const searching = index.search({ query: target, wanted: 10 }, among as never);
       const hits: SlotHit[] = [];
-      // Scores are estimates: a reader goes on until no later hit can be among the ten.
+      // Scores are estimates: a reader continues until no later hit can be among the ten.
       for (const list of searching.hits()) {
         hits.push(...list);
         if (hits.length >= 10 && hits.at(-1)!.score < hits[9]!.score - searching.error!) break;
@@ -112,7 +112,7 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
     },
   );
 
-  test('are found right after they were put, and everything by who reads on', () => {
+  test('are found right after insertion, and a reader that continues gets every vector', () => {
     // Three times as long as the others, it is the nearest to itself by the inner product as well.
     const target = randomVector().map((each) => 3 * each);
     vectors.push(target);

@@ -3,7 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type {
   IndexInfo,
   IndexSearch,
-  ResidentIndex,
+  InMemoryIndex,
   SearchRequest,
   SlotHit,
   SlotSet,
@@ -11,57 +11,58 @@ import type {
 } from '@themisdb/storage';
 import { rowsMax } from './arena.ts';
 import { CodeTable, type Code } from './code-table.ts';
-import { VectorGraph, type Found } from './graph.ts';
+import { Hnsw, type ScoredVector } from './hnsw.ts';
 import { metricOf, type Metric } from './metric.ts';
 import { Ranking } from './ranking.ts';
 import { RecallTable } from './recall-table.ts';
 import { searchOptionsOf } from './search-options.ts';
 import { targetOf } from './vector-value.ts';
 
-/** When a graph is worth it. */
-export interface GraphCosts {
-  /** Fewer vectors are compared one by one in less time than a graph takes. */
+/** The cost model for choosing between an HNSW search and a brute-force scan. */
+export interface HnswCosts {
+  /** Below this number of vectors, a brute-force scan is faster than HNSW. */
   readonly graphMin: number;
-  /** In the time that each unit of width adds to a search of the graph, so many vectors are compared one by one. */
+  /** The number of brute-force comparisons that cost as much as one unit of HNSW beam width. */
   readonly comparedPerWidth: number;
 }
 
-export const measuredCosts: GraphCosts = { graphMin: 5_000, comparedPerWidth: 40 };
-/** Linked in about 2 ms. */
+export const measuredCosts: HnswCosts = { graphMin: 5_000, comparedPerWidth: 40 };
+/** The number of HNSW inserts that take about 2 ms. */
 const linksAtOnce = 8;
-/** A search of the graph cannot pause, so it gives up after so many vectors. */
+/** An HNSW search cannot yield, so it gives up after visiting this many vectors. */
 const visitsMax = 30_000;
 const visitsPerWidth = 32;
-/** How many numbers are compared in about 2 ms. */
+/** The number of vector components that can be compared in about 2 ms. */
 const sliceNumbers = 8_000_000;
-/** How many hits come first where nobody says how many are wanted. */
+/** The size of the first batch of hits if the query has no limit. */
 const wantedDefault = 100;
-/** Filled and read without a pause in between. */
+/** Shared scratch space, which must be filled and read without yielding. */
 const batch = new Int32Array(rowsMax);
 const scores = new Float64Array(rowsMax);
 
 /**
- * The vectors of an index in the memory of a replica: short codes of all, and a graph that leads to the near ones. What is not in
- * the graph yet is compared one by one, and so is everything when the reader wants more than the graph gave.
+ * A replica's in-memory vector index: quantized vectors and an HNSW graph over them. Vectors that are
+ * not yet in the graph are scanned by brute force, as are all vectors once the reader has exhausted the
+ * graph's results.
  */
-export class MemoryVectors implements ResidentIndex {
-  /** Comparing vectors one by one is fast enough: nobody has to wait for the graph. */
+export class MemoryVectors implements InMemoryIndex {
+  /** Writers never wait for the graph, because scanning the unlinked vectors is fast enough. */
   readonly waitingMax: number = Infinity;
   readonly #index: IndexInfo;
-  readonly #costs: GraphCosts;
+  readonly #costs: HnswCosts;
   readonly #metric: Metric;
   readonly #codes: CodeTable;
-  readonly #graph: VectorGraph;
+  readonly #graph: Hnsw;
   readonly #recalls: RecallTable;
-  /** The slot of each vector; not every slot has one. */
+  /** The slot of each vector. Slots without a vector do not appear. */
   #slots = new Int32Array(64);
 
-  constructor(index: IndexInfo, costs: GraphCosts = measuredCosts) {
+  constructor(index: IndexInfo, costs: HnswCosts = measuredCosts) {
     this.#costs = costs;
     this.#index = index;
     this.#metric = metricOf(index);
     this.#codes = new CodeTable(Number(index.params['dimension']), this.#metric);
-    this.#graph = new VectorGraph(this.#codes);
+    this.#graph = new Hnsw(this.#codes);
     this.#recalls = new RecallTable(this.#codes, this.#graph, (code, count) =>
       this.#nearestTo(code, count),
     );
@@ -109,7 +110,10 @@ export class MemoryVectors implements ResidentIndex {
     };
   }
 
-  /** What `check` let pass is a vector, or null. Older records may hold anything until the build has refused them. */
+  /**
+   * Extracts a record's vector. New records were validated by `check`, but older ones may hold anything
+   * until the index build rejects them.
+   */
   #vectorIn(record: StoredRecord): readonly number[] | undefined {
     const value = record.read(this.#index.paths[0]!);
     if (!isArray(value) || value.length !== this.#index.params['dimension']) return undefined;
@@ -117,16 +121,19 @@ export class MemoryVectors implements ResidentIndex {
     return value.every(isNumber) ? value.map(Number) : undefined;
   }
 
-  /** First what the graph finds; for readers who want more, what wider searches find, and then all the others. */
+  /**
+   * Yields the graph's results, then those of wider searches if the reader continues, and finally all
+   * remaining vectors.
+   */
   *#hits(
     code: Code,
     { wanted, recall }: { readonly wanted: number; readonly recall: number },
     visible: SlotSet,
   ): Generator<readonly SlotHit[], void> {
     const isVisible = (position: number): boolean => visible.has(this.#slots[position]!);
-    const toHits = (found: readonly Found[]): SlotHit[] =>
+    const toHits = (found: readonly ScoredVector[]): SlotHit[] =>
       found.map(({ position, score }) => ({ slot: this.#slots[position]!, score }));
-    // The last of the list waits until it is certain that nothing better follows: so it has a few more than wanted.
+    // Fetch extra results, because the last ones are held back until no better one can follow.
     const first = wanted + 10 + (wanted >> 1);
     const given = new Set<number>();
     const isWanted = (position: number): boolean =>
@@ -134,11 +141,12 @@ export class MemoryVectors implements ResidentIndex {
     const { few } = visible;
     const { linked } = this.#graph;
     const count = Math.min(few?.length ?? Infinity, linked);
-    // Under a filter the graph is walked through all vectors, and only a share of them counts.
+    // With a filter, the search traverses all vectors although only a fraction of them qualify.
     const widthMax = count ** 2 / linked / this.#costs.comparedPerWidth;
     let width = Math.max(first, recall === 1 ? Infinity : this.#recalls.widthFor(recall));
     for (; width < widthMax; width *= 4) {
-      // A walk that is much longer than the share suggests has left the region of the target, where it misses too much.
+      // A search much longer than the selectivity predicts has left the target's neighbourhood, and its
+      // recall would be poor.
       const visits =
         few === undefined ? count : Math.min(count / 2, (visitsPerWidth * width * linked) / count);
       const found = this.#graph.search(
@@ -152,7 +160,7 @@ export class MemoryVectors implements ResidentIndex {
       for (const { position, score } of found) near.add(position, score);
       const unlinked = { from: this.#graph.linked, isWanted };
       for (const _ of this.#compareAll(code, near, unlinked)) yield [];
-      // Beyond these, vectors of the graph that were not found may be nearer than those that wait to be linked.
+      // Past this many results, linked vectors that the search missed may be nearer than the unlinked ones.
       const [list = []] = near.lists(found.length);
       for (const { position } of list) given.add(position);
       yield toHits(list);
@@ -169,7 +177,7 @@ export class MemoryVectors implements ResidentIndex {
     for (const list of others.lists(first)) yield toHits(list);
   }
 
-  /** What `RecallTable` compares with. */
+  /** Finds the nearest vectors by brute force, as the ground truth for `RecallTable`. */
   *#nearestTo(code: Code, count: number): Generator<void, ReadonlySet<number>> {
     const ranking = new Ranking();
     yield* this.#compareAll(code, ranking, {});
@@ -177,7 +185,7 @@ export class MemoryVectors implements ResidentIndex {
     return new Set(best.map((found) => found.position));
   }
 
-  /** Where the vectors of some slots stand; both rise. */
+  /** Maps ascending slots to the ascending positions of their vectors. */
   #positionsOf(slots: Int32Array): Int32Array {
     const last = slots.at(-1) ?? 0;
     if (last < this.#codes.count && this.#slots[last] === last) return slots;
@@ -196,7 +204,7 @@ export class MemoryVectors implements ResidentIndex {
     return positions.subarray(0, count);
   }
 
-  /** Scores vectors one by one, all unless told otherwise, and pauses every 2 ms. */
+  /** Scores vectors by brute force (all of them by default), yielding every 2 ms. */
   *#compareAll(
     code: Code,
     ranking: Ranking,
@@ -225,8 +233,8 @@ export class MemoryVectors implements ResidentIndex {
   }
 
   #overMemory(): Error {
-    return themisError('INDEX_OVER_MEMORY', {
-      message: `vector index "${this.#index.name}" has no memory for more than ${this.#codes.count} vectors; drop what is not needed, or search with {recall: 1}, which reads the records instead`,
+    return themisError('INDEX_MEMORY_EXCEEDED', {
+      message: `vector index "${this.#index.name}" has no memory for more than ${this.#codes.count} vectors; drop unused indexes, or search with {recall: 1}, which reads the records instead`,
       details: { index: this.#index.name },
     });
   }

@@ -1,9 +1,9 @@
 import type { IndexInfo } from '@themisdb/storage';
 import { cosine, innerProduct, l2Distance, type Measure } from './measures.ts';
 
-/** What "near" means to a vector index. */
+/** The distance metric of a vector index. */
 export interface Metric {
-  /** As an index declares it. */
+  /** The name used in index definitions. */
   readonly name: 'cosine' | 'l2' | 'innerProduct';
   readonly measure: Measure;
   /** Whether the highest value is the nearest; for distances it is the lowest. */

@@ -1,9 +1,12 @@
-import type { Found } from './graph.ts';
+import type { ScoredVector } from './hnsw.ts';
 
-/** How many times as long each list is as the one before. */
+/** The factor by which each batch is longer than the previous one. */
 const growth = 4;
 
-/** Many scored vectors, given best first in lists: whoever wants ten does not wait for a million to be sorted. */
+/**
+ * Returns scored vectors best first, in growing batches, so that reading the top ten does not sort a
+ * million.
+ */
 export class Ranking {
   #positions = new Int32Array(64);
   #scores = new Float64Array(64);
@@ -15,7 +18,7 @@ export class Ranking {
     this.#scores[this.#count++] = score;
   }
 
-  *lists(first: number): Generator<readonly Found[], void> {
+  *lists(first: number): Generator<readonly ScoredVector[], void> {
     let given: number | undefined;
     let left = this.#count;
     for (let size = Math.max(1, first); left > 0; size *= growth) {
@@ -26,7 +29,7 @@ export class Ranking {
     }
   }
 
-  /** Where the next best stand, after those given so far. */
+  /** Returns the indexes of the next best entries after those already returned. */
   #bestAfter(given: number | undefined, size: number): number[] {
     const order = (a: number, b: number): number => this.#scores[b]! - this.#scores[a]! || a - b;
     let best: number[] = [];

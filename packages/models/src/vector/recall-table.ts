@@ -1,48 +1,48 @@
 import { Prng } from '@themisdb/base';
 import type { Code, CodeTable } from './code-table.ts';
-import type { VectorGraph } from './graph.ts';
+import type { Hnsw } from './hnsw.ts';
 
-/** How many of the nearest are compared. */
+/** Recall is measured on this many nearest neighbours. */
 const nearest = 10;
 const samples = 50;
 const widths = [20, 40, 80, 160, 320, 640];
-/** Until the first measurement. */
+/** The beam width used until the first measurement. */
 const widthDefault = 160;
 
-/** Finds the positions of the nearest without the graph. Pauses with each `yield`. */
+/** Finds the positions of the nearest vectors by brute force, yielding between time slices. */
 type FindAll = (code: Code, count: number) => Generator<void, ReadonlySet<number>>;
 
 /**
- * How wide a search must be to find a share of the true nearest. It depends on the data, so it is measured: vectors like those
- * of the index are searched for with the graph and without it, again whenever the index has grown by a tenth.
+ * Maps a target recall to an HNSW beam width (ef). The mapping depends on the data, so it is measured by
+ * running sample queries with and without the graph, each time the index has grown by a tenth.
  */
 export class RecallTable {
   readonly #codes: CodeTable;
-  readonly #graph: VectorGraph;
+  readonly #graph: Hnsw;
   readonly #findAll: FindAll;
   readonly #random = new Prng(2);
   #recalls: readonly number[] | undefined;
   #measuredAt = 0;
-  #underWay: Generator<void, void> | undefined;
+  #inFlight: Generator<void, void> | undefined;
 
-  constructor(codes: CodeTable, graph: VectorGraph, findAll: FindAll) {
+  constructor(codes: CodeTable, graph: Hnsw, findAll: FindAll) {
     this.#codes = codes;
     this.#graph = graph;
     this.#findAll = findAll;
   }
 
-  /** Measures for about 2 ms, if it is time for that; true while there is more to do. */
+  /** Measures for about 2 ms if a measurement is due. Returns true while work remains. */
   work(): boolean {
-    if (this.#underWay === undefined) {
+    if (this.#inFlight === undefined) {
       if (this.#graph.linked < this.#measuredAt * 1.1 + 1) return false;
-      this.#underWay = this.#measure();
+      this.#inFlight = this.#measure();
     }
-    if (this.#underWay.next().done !== true) return true;
-    this.#underWay = undefined;
+    if (this.#inFlight.next().done !== true) return true;
+    this.#inFlight = undefined;
     return false;
   }
 
-  /** Infinity where no width is enough. */
+  /** Returns the beam width that achieves `recall`, or Infinity if none does. */
   widthFor(recall: number): number {
     if (this.#recalls === undefined) return widthDefault;
     return widths[this.#recalls.findIndex((each) => each >= recall)] ?? Infinity;
@@ -65,8 +65,8 @@ export class RecallTable {
   }
 
   /**
-   * A vector as somebody might search for. One of the index itself would be found too easily, so it is moved as far as its tenth
-   * neighbour is away.
+   * Creates a realistic sample query. An indexed vector would be too easy to find, so it is displaced by
+   * the distance to its tenth neighbour.
    */
   #sample(position: number): Code {
     const target = this.#codes.targetAt(position);

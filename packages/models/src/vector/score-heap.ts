@@ -1,4 +1,4 @@
-/** Numbers by score, the lowest score on top: a binary heap without objects. */
+/** A binary min-heap of numbers, keyed by score, that allocates no object per entry. */
 export class ScoreHeap {
   size = 0;
   #scores = new Float64Array(64);

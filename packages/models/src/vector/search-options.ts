@@ -1,15 +1,15 @@
 import { isNumber, isObject, objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-/** How a vector index is to search. */
+/** The options of a vector search. */
 export interface VectorSearchOptions {
-  /** The share of the true nearest that is found on average; 1 compares all vectors. */
+  /** The average fraction of the true nearest neighbours to find. 1 forces an exact search. */
   readonly recall: number;
 }
 
 export const recallDefault = 0.95;
 
-/** Reads the options of a search. AQL_INVALID_OPTION. */
+/** Parses the options of a vector search. @throws AQL_INVALID_OPTION */
 export function searchOptionsOf(options: Value): VectorSearchOptions {
   const { recall = recallDefault, ...unknown } = isObject(options)
     ? options

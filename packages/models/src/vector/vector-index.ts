@@ -6,8 +6,8 @@ import { metrics } from './metric.ts';
 import { vectorIn } from './vector-value.ts';
 
 const dimensionMax = 16_384;
-/** ArangoDB's settings for an index of another kind. */
-const needless = ['nLists', 'defaultNProbe', 'trainingIterations', 'factory'];
+/** ArangoDB's settings for its IVF index, which do not apply to HNSW. */
+const ivfSettings = ['nLists', 'defaultNProbe', 'trainingIterations', 'factory'];
 
 /**
  * An index of the vectors in one attribute, all of one dimension, by one metric. Entities without the attribute are
@@ -22,17 +22,17 @@ export const vectorIndex: IndexKind = {
       refuse('a vector index is never unique, always sparse, and stores no other values');
     const { dimension, metric = 'cosine', ...unknown } = params;
     const [other] = Object.keys(unknown);
-    if (other !== undefined && needless.includes(other))
+    if (other !== undefined && ivfSettings.includes(other))
       refuse(`a vector index needs no "${other}" here; leave it out`);
     if (other !== undefined)
       refuse(`a vector index has no setting "${other}"; it has "dimension" and "metric"`);
     if (!Number.isInteger(dimension) || Number(dimension) < 1 || Number(dimension) > dimensionMax)
       refuse(
-        `a vector index needs "dimension", how many numbers each vector has: 1 to ${dimensionMax}`,
+        `a vector index needs "dimension", the number of components per vector: 1 to ${dimensionMax}`,
       );
     if (!metrics.some(({ name }) => name === metric)) {
       const names = metrics.map(({ name }) => `"${name}"`).join(', ');
-      refuse(`"metric" must be one of ${names}; given was ${JSON.stringify(metric)}`);
+      refuse(`"metric" must be one of ${names}; got ${JSON.stringify(metric)}`);
     }
     const plain = { unique: false, sparse: true, deduplicate: true, storedValues: [] };
     return { fields, ...plain, params: objectFrom({ dimension: dimension!, metric }) };

@@ -2,12 +2,14 @@ import { isArray, isNumber, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/storage';
 
-/** Larger numbers do not fit into the 32 bits that an index keeps of each. */
+/** Larger components would overflow a 32-bit float. */
 const largest = 3e38;
 
 /**
- * The numbers of a vector. Refuses everything else with INVALID_VECTOR; `what` names the vector in the message, as in
- * 'the vector to search for'.
+ * Checks that a value is a vector, and returns its components.
+ *
+ * @param what Names the vector in the error message, such as 'the vector to search for'.
+ * @throws INVALID_VECTOR
  */
 export function mustVector(value: Value, what: string): readonly number[] {
   if (!isArray(value))
@@ -24,12 +26,15 @@ export function mustVector(value: Value, what: string): readonly number[] {
   });
 }
 
-/** The vector an attribute holds; undefined where there is none. INVALID_VECTOR where the index could not hold it. */
+/**
+ * Returns an attribute's vector, or undefined if it has none. @throws INVALID_VECTOR if the index cannot
+ * store it.
+ */
 export function vectorIn(value: Value, index: IndexInfo): readonly number[] | undefined {
   return value === null ? undefined : checked(value, index, `"${index.fields[0]}"`);
 }
 
-/** The vector to search for. INVALID_VECTOR. */
+/** Validates a query vector against the index. @throws INVALID_VECTOR */
 export function targetOf(value: Value, index: IndexInfo): readonly number[] {
   return checked(value, index, 'the vector to search for');
 }

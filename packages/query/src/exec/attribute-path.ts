@@ -1,6 +1,6 @@
 import { isObject, type Value } from '@themisdb/base';
 
-/** Follows attribute names into a value; null where there is nothing. */
+/** Reads an attribute path from a value. Returns null if the path does not exist. */
 export function attributeAt(value: Value, steps: readonly string[]): Value {
   let current = value;
   for (const step of steps) {

@@ -9,7 +9,7 @@ export interface Chain {
   readonly result: number | undefined;
 }
 
-/** Runs a chain on one row, which it takes over. */
+/** Runs a chain of operators on one input row, and takes ownership of that row. */
 export function openChain(chain: Chain, row: Row, run: Run): Batches {
   const origin: Origin = { row };
   let stream: Batches = new SingleRow(row);
@@ -33,7 +33,9 @@ export async function* openResults(
 
 const ended = Promise.resolve({ done: true, value: undefined } as const);
 
-/** Every query and subquery begins with this stream, and a generator would cost it several promises. */
+/**
+ * The input stream of every query and subquery. It is hand-written because a generator would allocate several promises.
+ */
 class SingleRow implements Batches {
   #next: Promise<IteratorResult<Row[]>>;
 
@@ -52,7 +54,7 @@ class SingleRow implements Batches {
   }
 }
 
-/** Every row of a stream. */
+/** Buffers all rows of a stream. */
 export async function gather(input: Batches, held: HeldMemory): Promise<Row[]> {
   const rows: Row[] = [];
   for await (const batch of input) {
@@ -62,7 +64,7 @@ export async function gather(input: Batches, held: HeldMemory): Promise<Row[]> {
   return rows;
 }
 
-/** Rows, or what leads to them, in batches of the usual size. */
+/** Splits items into batches of the run's batch size. */
 export function* rebatch<T>(items: readonly T[], run: Run): Generator<T[], void> {
   for (let i = 0; i < items.length; i += run.batchRows) yield items.slice(i, i + run.batchRows);
 }

@@ -1,23 +1,23 @@
-import { valueBytes } from '../expression/value-bytes.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import { compareValues, type Value } from '@themisdb/base';
 import type { CollectNode } from '../plan/node.ts';
-import type { Evaluate, EvaluationContext } from '../expression/contract.ts';
-import { KeyTable } from '../expression/key-table.ts';
-import { equal } from '../expression/large-value.ts';
-import { MergeSorter } from '../expression/merge-sort.ts';
-import { valuesKey } from '../expression/value-key.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { KeyTable } from '../runtime/key-table.ts';
+import { equal } from '../runtime/large-value.ts';
+import { MergeSorter } from '../runtime/merge-sort.ts';
+import { valuesKey } from '../runtime/value-key.ts';
 import type { Accumulator, AggregateFunction } from '../functions/index.ts';
 import { rebatch } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
 
-export interface CollectParts {
+export interface CollectDeps {
   readonly groups: readonly { readonly register: number; readonly value: Evaluate }[];
   readonly aggregates: readonly AggregateCode[];
   readonly into: { readonly register: number; readonly value: Evaluate } | undefined;
   readonly count: number | undefined;
-  /** Give the groups in ascending order of their values. */
+  /** Whether to emit the groups in ascending order. */
   readonly ordered: boolean;
   readonly stage?: CollectNode['stage'];
 }
@@ -25,11 +25,11 @@ export interface AggregateCode {
   readonly register: number;
   readonly value: Evaluate;
   readonly aggregate: AggregateFunction;
-  /** Its memory must be watched. */
+  /** Whether the accumulator's memory must be tracked. */
   readonly grows: boolean;
 }
 
-/** One group while rows come in. */
+/** The running state of one group. */
 interface Group {
   readonly values: readonly Value[];
   readonly accumulators: readonly Accumulator[];
@@ -37,25 +37,25 @@ interface Group {
   rows: number;
 }
 
-/** COLLECT with a table of groups; the input may come in any order. */
-export function makeHashCollect(nodeId: number, parts: CollectParts): Operator {
-  return { nodeId, open: (input, run, origin) => hashGroups(input, parts, run, origin) };
+/** Hash aggregation for COLLECT. The input may be in any order. */
+export function makeHashCollect(nodeId: number, deps: CollectDeps): Operator {
+  return { nodeId, open: (input, run, origin) => hashGroups(input, deps, run, origin) };
 }
 
-async function* hashGroups(input: Batches, parts: CollectParts, run: Run, origin: Origin): Batches {
+async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: Origin): Batches {
   const { pausable } = run;
   const table = new KeyTable<Group>();
   const sorter = new MergeSorter(byValues);
   let groups: Group[] = [];
-  const whole = parts.groups.length === 0 ? startGroup([], parts) : undefined;
+  const whole = deps.groups.length === 0 ? startGroup([], deps) : undefined;
   const held = new HeldMemory(run.memory);
   const find = (values: readonly Value[]): Group => {
     const key = valuesKey(values, pausable);
     let group = table.get(key);
     if (group === undefined) {
-      group = startGroup(values, parts);
+      group = startGroup(values, deps);
       table.set(key, group);
-      if (parts.ordered) sorter.add(group);
+      if (deps.ordered) sorter.add(group);
       else groups.push(group);
       held.charge(groupBytes(group));
     }
@@ -68,8 +68,8 @@ async function* hashGroups(input: Batches, parts: CollectParts, run: Run, origin
       for (let i = 0; i < batch.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
         const row = batch[i]!;
         try {
-          readInputs(row, parts, pausable, inputs);
-          bytes += addRow(inputs, whole ?? find(groupValues(row, parts, pausable)), parts);
+          readInputs(row, deps, pausable, inputs);
+          bytes += addRow(inputs, whole ?? find(groupValues(row, deps, pausable)), deps);
         } catch (error) {
           run.interrupted(error);
         }
@@ -77,29 +77,24 @@ async function* hashGroups(input: Batches, parts: CollectParts, run: Run, origin
       held.charge(bytes);
     }
     if (whole !== undefined) groups.push(whole);
-    else if (parts.ordered) groups = await run.finish(sorter.finish(pausable));
-    for (const batch of rebatch(groups, run)) yield await finishGroups(batch, parts, run, origin);
+    else if (deps.ordered) groups = await run.finish(sorter.finish(pausable));
+    for (const batch of rebatch(groups, run)) yield await finishGroups(batch, deps, run, origin);
   } finally {
     held.release();
   }
 }
 
-function groupValues(row: Row, { groups }: CollectParts, context: EvaluationContext): Value[] {
+function groupValues(row: Row, { groups }: CollectDeps, context: EvaluationContext): Value[] {
   if (groups.length === 1) return [groups[0]!.value(row, context)];
   return groups.map((group) => group.value(row, context));
 }
 
-/** COLLECT over input that comes grouped: holds one group at a time. */
-export function makeSortedCollect(nodeId: number, parts: CollectParts): Operator {
-  return { nodeId, open: (input, run, origin) => sortedGroups(input, parts, run, origin) };
+/** Streaming aggregation for COLLECT over grouped input. It holds one group at a time. */
+export function makeSortedCollect(nodeId: number, deps: CollectDeps): Operator {
+  return { nodeId, open: (input, run, origin) => sortedGroups(input, deps, run, origin) };
 }
 
-async function* sortedGroups(
-  input: Batches,
-  parts: CollectParts,
-  run: Run,
-  origin: Origin,
-): Batches {
+async function* sortedGroups(input: Batches, deps: CollectDeps, run: Run, origin: Origin): Batches {
   const { pausable } = run;
   const held = new HeldMemory(run.memory);
   const inputs: Value[] = [];
@@ -110,23 +105,23 @@ async function* sortedGroups(
       for (let i = 0; i < batch.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
         const row = batch[i]!;
         try {
-          readInputs(row, parts, pausable, inputs);
-          const values = groupValues(row, parts, pausable);
+          readInputs(row, deps, pausable, inputs);
+          const values = groupValues(row, deps, pausable);
           if (!isGroupOf(current, values, pausable)) {
             if (current !== undefined) done.push(current);
             held.release();
-            current = startGroup(values, parts);
+            current = startGroup(values, deps);
           }
-          held.charge(addRow(inputs, current, parts));
+          held.charge(addRow(inputs, current, deps));
         } catch (error) {
           run.interrupted(error);
         }
       }
       if (done.length === 0) continue;
-      yield await finishGroups(done, parts, run, origin);
+      yield await finishGroups(done, deps, run, origin);
       done = [];
     }
-    if (current !== undefined) yield await finishGroups([current], parts, run, origin);
+    if (current !== undefined) yield await finishGroups([current], deps, run, origin);
   } finally {
     held.release();
   }
@@ -153,21 +148,21 @@ async function* countRows(input: Batches, register: number, origin: Origin): Bat
   yield [row];
 }
 
-function startGroup(values: readonly Value[], { aggregates }: CollectParts): Group {
+function startGroup(values: readonly Value[], { aggregates }: CollectDeps): Group {
   const accumulators = aggregates.map(({ aggregate }) => aggregate.create());
   return { values, accumulators, members: [], rows: 0 };
 }
 
-/** What the aggregates and INTO need of a row. */
+/** Evaluates the inputs of the aggregates and of INTO for one row. */
 function readInputs(
   row: Row,
-  { aggregates, into, stage, count }: CollectParts,
+  { aggregates, into, stage, count }: CollectDeps,
   context: EvaluationContext,
   inputs: Value[],
 ): void {
   for (let i = 0; i < aggregates.length; i++) inputs[i] = aggregates[i]!.value(row, context);
   if (into !== undefined) inputs[aggregates.length] = into.value(row, context);
-  // The rows of which a partial group was made.
+  // A partial group carries the number of rows that it represents.
   else if (stage === 'whole' && count !== undefined) inputs[aggregates.length] = row[count]!;
 }
 
@@ -175,7 +170,7 @@ function readInputs(
 function addRow(
   inputs: readonly Value[],
   group: Group,
-  { aggregates, into, stage, count }: CollectParts,
+  { aggregates, into, stage, count }: CollectDeps,
 ): number {
   let bytes = 0;
   const isWhole = stage === 'whole';
@@ -210,12 +205,12 @@ function byValues(a: Group, b: Group): number {
 
 async function finishGroups(
   groups: readonly Group[],
-  parts: CollectParts,
+  deps: CollectDeps,
   run: Run,
   origin: Origin,
 ): Promise<Row[]> {
   const rows = await mapRows(groups, run, (group, context) =>
-    finishGroup(group, parts, context, origin),
+    finishGroup(group, deps, context, origin),
   );
   if (run.checkpoint()) await run.pause();
   return rows;
@@ -223,17 +218,17 @@ async function finishGroups(
 
 function finishGroup(
   group: Group,
-  parts: CollectParts,
+  deps: CollectDeps,
   context: EvaluationContext,
   origin: Origin,
 ): Row {
   const row = origin.row.slice();
-  parts.groups.forEach(({ register }, i) => (row[register] = group.values[i]!));
-  parts.aggregates.forEach(({ register }, i) => {
+  deps.groups.forEach(({ register }, i) => (row[register] = group.values[i]!));
+  deps.aggregates.forEach(({ register }, i) => {
     const accumulator = group.accumulators[i]!;
-    row[register] = parts.stage === 'partial' ? accumulator.partial() : accumulator.result(context);
+    row[register] = deps.stage === 'partial' ? accumulator.partial() : accumulator.result(context);
   });
-  if (parts.into !== undefined) row[parts.into.register] = group.members;
-  if (parts.count !== undefined) row[parts.count] = group.rows;
+  if (deps.into !== undefined) row[deps.into.register] = group.members;
+  if (deps.count !== undefined) row[deps.count] = group.rows;
   return row;
 }

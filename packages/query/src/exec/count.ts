@@ -2,7 +2,7 @@ import type { CollectionInfo } from '@themisdb/storage';
 import { countPoints } from './points-scan.ts';
 import type { Batches, Operator, Run } from './operator.ts';
 
-/** The number of rows that FOR gives of a collection, counted once per execution. */
+/** Counts the rows of a collection, once per execution. */
 export function makeCount(nodeId: number, register: number, collection: CollectionInfo): Operator {
   return { nodeId, open: (input, run) => countRows(input, nodeId, register, collection, run) };
 }

@@ -9,7 +9,7 @@ import {
 import { hasCode } from '@themisdb/base';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 
-/** The entity a `_key` names. Another key may have the same uuid: compare the record's `_key`. */
+/** The uuid for a `_key`. Different keys can map to the same uuid, so callers must compare the record's `_key`. */
 export function uuidOfKeyValue(collection: CollectionInfo, key: string): Uuid | undefined {
   if (key === '' || key.length > keyBytesMax) return undefined;
   return uuidOfKey(collection.uuidNamespace, key);
@@ -40,7 +40,7 @@ function tryUrn(text: string): ReturnType<typeof parseUrn> | undefined {
   }
 }
 
-export interface EntityPlace {
+export interface EntityLocation {
   readonly collection: CollectionInfo;
   readonly uuid: Uuid;
   /** The `_key` the id names; `undefined` when it names the uuid. */
@@ -48,15 +48,15 @@ export interface EntityPlace {
 }
 
 /**
- * The entity an id names: `collection/key`, a URN, or with a default collection a plain key.
- * `unknown` is the name of a collection that does not exist.
+ * Resolves `collection/key`, a URN, or a plain key in the default collection. If the collection does not exist, its
+ * name is returned as `unknown`.
  */
 export function findEntity(
   id: string,
   catalog: Catalog,
   namespace: string,
   inCollection?: CollectionInfo,
-): EntityPlace | { readonly unknown: string } | undefined {
+): EntityLocation | { readonly unknown: string } | undefined {
   if (looksLikeUrn(id)) {
     const urn = tryUrn(id);
     if (urn === undefined || urn.namespace !== namespace) return undefined;

@@ -1,7 +1,7 @@
 import { isArray, typeRank, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { integersBetween } from '../expression/range.ts';
-import type { Evaluate, EvaluationContext } from '../expression/contract.ts';
+import { integersBetween } from '../runtime/range.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 
@@ -15,7 +15,7 @@ export function makeEnumerate(nodeId: number, register: number, list: Evaluate):
   return { nodeId, open: (input, run) => enumerateRows(input, register, items, run) };
 }
 
-/** FOR over `from..to`, which never stands in memory as an array. */
+/** FOR over `from..to`, without materializing the range. */
 export function makeRangeEnumerate(
   nodeId: number,
   register: number,
@@ -32,7 +32,7 @@ interface Items {
   at(index: number): Value;
 }
 
-// Batches grow: a following LIMIT may need few rows only.
+// Batches start small and grow, because a following LIMIT may need only a few rows.
 const firstBatchRows = 64;
 
 async function* enumerateRows(
@@ -73,7 +73,7 @@ const typeNames = ['null', 'bool', 'number', 'string', 'array', 'object'] as con
 function arrayExpected(value: Value): Error {
   const type = typeNames[typeRank(value)]!;
   return themisError('AQL_ARRAY_EXPECTED', {
-    message: `FOR wants a collection or an array, but was given a value of type ${type}.`,
+    message: `FOR requires a collection or an array, but was given a value of type ${type}.`,
     details: { type },
   });
 }

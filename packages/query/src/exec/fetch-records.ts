@@ -1,15 +1,14 @@
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
-import type { EntityPlace } from './entity-id.ts';
+import type { EntityLocation } from './entity-id.ts';
 import type { Run } from './operator.ts';
 
 /**
- * The records at many places, in their order, with one read per collection. Undefined where there is
- * none, or one with another key: a key that is not a uuid must be the key of the record found under its
- * uuid.
+ * Fetches records in input order, with one read per collection. An entry is undefined if the record is missing or has a
+ * different key, since different keys can map to the same uuid.
  */
 export async function fetchRecords(
-  places: readonly (EntityPlace | undefined)[],
+  places: readonly (EntityLocation | undefined)[],
   run: Run,
 ): Promise<(StoredRecord | undefined)[]> {
   const wanted = new Map<CollectionInfo, Map<Uuid, StoredRecord | undefined>>();

@@ -1,4 +1,4 @@
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 
 export type Test = (row: Row, context: EvaluationContext) => boolean;

@@ -1,31 +1,31 @@
 import { isArray, makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/storage';
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import type { Pipeline } from '../plan/node.ts';
 
 /**
- * A part of a query that one shard runs for another node, as a value that can be sent. Plans are plain data but for
- * collections and indexes, which stand as their ids.
+ * A serializable part of a query that a shard executes for the coordinating node. Plans are plain data, except for
+ * collections and indexes, which are replaced by their ids.
  */
 export interface Fragment {
   /** See `pipelineValue`. */
   readonly body: Value;
-  /** Values of variables and parameters that the body reads and does not make. */
+  /** Values of the body's free variables and parameters. */
   readonly inputs: ValueObject;
-  /** What each row gives, in this order: variables, then attributes of variables. */
+  /** The output columns, in order: variables first, then projected attributes. */
   readonly variables: readonly string[];
   readonly projections: readonly { readonly variable: string; readonly steps: readonly string[] }[];
   readonly namespace: string;
   readonly user: string | null;
-  /** The text of the whole query, for the list of what is running. */
+  /** The full query text, for the list of running queries. */
   readonly text: string;
   readonly nowMs: number;
   readonly runtimeMs: number;
   readonly memoryBytes: number;
 }
 
-/** What a shard tells at the end. */
+/** The summary that a shard sends after its last row. */
 export interface FragmentSummary {
   readonly scannedFull: number;
   readonly scannedIndex: number;
@@ -38,7 +38,7 @@ export interface FragmentSummary {
   }[];
 }
 
-/** A pipeline as a value: what is undefined is left out. */
+/** Serializes a pipeline, omitting undefined properties. */
 export function pipelineValue(pipeline: Pipeline): Value {
   return plain(pipeline) as Value;
 }
@@ -49,7 +49,7 @@ export function pipelineOf(value: Value, catalog: Catalog): Pipeline {
 
 type Info = CollectionInfo | IndexInfo;
 
-/** Names an object that stands for a collection or an index. No node has an attribute of this name. */
+/** The marker attribute of a serialized collection or index reference. No plan node uses this name. */
 const infoKey = '$info';
 
 function plain(part: unknown): unknown {

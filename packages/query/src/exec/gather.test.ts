@@ -21,7 +21,7 @@ async function onShards(
   await TestDatabase.with(loaded, limits, 4);
 }
 
-/** Without the rule everything is read and computed where the query was asked. */
+/** Without the rule, the coordinating node reads and computes everything. */
 const here = { optimizer: { rules: ['-gather-from-shards'] } };
 
 const queries = [
@@ -43,7 +43,7 @@ const queries = [
 ];
 
 describe('a query on several shards', () => {
-  test('has the same rows whether its parts run there or not', () =>
+  test('returns the same rows with and without pushdown', () =>
     onShards(async (database) => {
       const unused: string[] = [];
       for (const text of queries) {
@@ -54,14 +54,14 @@ describe('a query on several shards', () => {
         const plan = await database.query(`EXPLAIN ${text}`, params);
         if (!JSON.stringify(plan).includes('on each of 4 shards')) unused.push(text);
       }
-      // Members of groups are all needed here, and an index gives rows in its order.
+      // The coordinator needs all group members, and an index scan must keep its order.
       expect(unused.map((text) => /INTO rows|FOR e/.exec(text)?.[0])).toEqual([
         'INTO rows',
         'FOR e',
       ]);
     }));
 
-  test('tells what each shard did', () =>
+  test('reports the work of each shard', () =>
     onShards(async (database) => {
       const run = await database.start('PROFILE FOR d IN docs FILTER d.n % 2 == 0 RETURN d.n');
       expect(await run.all()).toHaveLength(250);
@@ -74,7 +74,7 @@ describe('a query on several shards', () => {
       expect(run.profile!.planText).toMatch(/shard-003: \d+ rows in/);
     }));
 
-  test('warns once of a mistake that every shard meets, and fails with the error of a shard', () =>
+  test('deduplicates warnings from shards, and fails with the error of a shard', () =>
     onShards(async (database) => {
       const run = await database.start('FOR d IN docs FILTER DATE_YEAR("?") == d.n RETURN d');
       await run.all();
@@ -87,7 +87,7 @@ describe('a query on several shards', () => {
       expect(await database.query('RETURN COUNT(docs)')).toEqual([500]);
     }));
 
-  test('tells how much of the cluster it needs', () =>
+  test('reports its distribution strategy', () =>
     onShards(async (database) => {
       const strategies = [
         'RETURN 1',

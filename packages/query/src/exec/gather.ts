@@ -4,31 +4,31 @@ import type { Fragment, FragmentSummary } from './fragment.ts';
 import { HeldMemory, estimateBatchBytes } from './memory.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 
-export interface GatherParts extends Pick<Fragment, 'body' | 'variables' | 'projections'> {
+export interface GatherDeps extends Pick<Fragment, 'body' | 'variables' | 'projections'> {
   readonly collection: CollectionInfo;
-  /** Registers of what the body reads of the rows before it. */
+  /** The registers that the fragment reads from the input row. */
   readonly inputs: readonly { readonly name: string; readonly register: number }[];
   /** Registers of the variables, then of the projections. */
   readonly registers: readonly number[];
 }
 
 /** Runs a fragment on every shard; rows come in the order of the shards. */
-export function makeGather(nodeId: number, parts: GatherParts): Operator {
-  return { nodeId, open: (input, run) => gatherRows(input, nodeId, parts, run) };
+export function makeGather(nodeId: number, deps: GatherDeps): Operator {
+  return { nodeId, open: (input, run) => gatherRows(input, nodeId, deps, run) };
 }
 
-async function* gatherRows(input: Batches, nodeId: number, parts: GatherParts, run: Run): Batches {
-  const { collection, registers } = parts;
+async function* gatherRows(input: Batches, nodeId: number, deps: GatherDeps, run: Run): Batches {
+  const { collection, registers } = deps;
   for await (const batch of input) {
     for (const outer of batch) {
-      const fragment = fragmentFor(outer, parts, run);
+      const fragment = fragmentFor(outer, deps, run);
       const shards = run.transaction
         .runOnShards(collection, fragment)
         .map((shard) => new ShardReader(shard));
       const held = new HeldMemory(run.memory);
       const warned = new Set<string>();
       try {
-        // All are at work at the same time.
+        // Start all shards in parallel.
         for (const shard of shards) shard.fetch();
         for (const shard of shards) {
           for (let rows = await shard.next(); rows !== undefined; rows = await shard.next()) {
@@ -53,9 +53,9 @@ async function* gatherRows(input: Batches, nodeId: number, parts: GatherParts, r
   }
 }
 
-function fragmentFor(outer: Row, parts: GatherParts, run: Run): Value {
-  const { body, variables, projections } = parts;
-  const inputs = parts.inputs.map(({ name, register }) => [name, outer[register]!]);
+function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
+  const { body, variables, projections } = deps;
+  const inputs = deps.inputs.map(({ name, register }) => [name, outer[register]!]);
   const { namespace, user, nowMs } = run.context;
   const fragment: Fragment = {
     body,
@@ -87,7 +87,7 @@ function note(
   counters.scannedFull += scannedFull;
   counters.scannedIndex += scannedIndex;
   counters.filtered += filtered;
-  // Each shard warns of the same mistake in the query.
+  // Shards report the same warnings, so remove duplicates.
   const fresh = warnings.filter(({ message }) => !warned.has(message));
   for (const { code, message } of fresh) {
     context.warn(code, message);
@@ -96,7 +96,7 @@ function note(
   profiler?.noteShard(nodeId, { shard, rows, runtimeMs });
 }
 
-/** Reads what one shard gives, one batch ahead. */
+/** Reads one shard's rows, prefetching one batch. */
 class ShardReader {
   readonly shard: string;
   summary: FragmentSummary | undefined;
@@ -110,11 +110,11 @@ class ShardReader {
 
   fetch(): void {
     this.#next = this.#rows.next();
-    // Whoever reads hears of an error.
+    // The error is reported to the caller of `next`.
     this.#next.catch(() => undefined);
   }
 
-  /** Undefined after the last batch; an empty one says that the shard is still at work. */
+  /** Returns undefined after the last batch. An empty batch is a heartbeat from a busy shard. */
   async next(): Promise<readonly Row[] | undefined> {
     const next = await this.#next!;
     if (next.done === true) return undefined;

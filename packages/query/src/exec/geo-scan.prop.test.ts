@@ -2,11 +2,11 @@ import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { TestDatabase } from '../testing/test-database.ts';
 
-/** Queries about places give the same rows with a geo index and without any. */
+/** Geo queries return the same rows with and without a geo index. */
 const places = 120;
 const queriesPerSeed = 25;
 
-test.each([1, 2, 3])('a geo index changes no answer (seed %i)', async (seed) => {
+test.each([1, 2, 3])('a geo index does not change results (seed %i)', async (seed) => {
   const prng = new Prng(seed);
   const documents = Array.from({ length: places }, (_, i) => {
     const [longitude, latitude] = randomPosition(prng);

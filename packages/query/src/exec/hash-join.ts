@@ -1,16 +1,16 @@
-import { valueBytes } from '../expression/value-bytes.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
-import type { Evaluate, EvaluationContext } from '../expression/contract.ts';
-import { KeyTable } from '../expression/key-table.ts';
-import { keyOf, valuesKey, type ValueKey } from '../expression/value-key.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { KeyTable } from '../runtime/key-table.ts';
+import { keyOf, valuesKey, type ValueKey } from '../runtime/value-key.ts';
 import type { Test } from './filter.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
 
-export interface HashJoinParts<Item> {
+export interface HashJoinDeps<Item> {
   readonly nodeId: number;
-  /** The inner side; does not depend on outer rows. */
+  /** The build side, which does not depend on outer rows. */
   readonly source: Source<Item>;
   readonly reader: Reader<Item>;
   /** Registers the reader fills. */
@@ -24,23 +24,23 @@ export interface HashJoinParts<Item> {
 }
 
 /**
- * FOR over a collection whose rows must equal outer values: the collection is read once per execution
- * into a hash table. Order as in a nested loop: by outer row, then as the inner side was read.
+ * Hash join: reads the inner collection into a hash table once per execution, and probes it with each outer row. The
+ * output order is that of a nested loop: by outer row, then in the inner side's scan order.
  */
-export function makeHashJoin<Item>(parts: HashJoinParts<Item>): Operator {
-  return { nodeId: parts.nodeId, open: (input, run) => joinRows(input, parts, run) };
+export function makeHashJoin<Item>(deps: HashJoinDeps<Item>): Operator {
+  return { nodeId: deps.nodeId, open: (input, run) => joinRows(input, deps, run) };
 }
 
-/** By key, the values of the inner registers of each matching row, one after the other. */
+/** Maps a join key to the inner register values of all matching rows, concatenated. */
 type Table = Pick<KeyTable<readonly Value[]>, 'get'>;
 
-async function* joinRows<Item>(input: Batches, parts: HashJoinParts<Item>, run: Run): Batches {
-  const { registers, outerKeys, test } = parts;
+async function* joinRows<Item>(input: Batches, deps: HashJoinDeps<Item>, run: Run): Batches {
+  const { registers, outerKeys, test } = deps;
   const { pausable } = run;
   const width = registers.length;
   let out: Batch = [];
   for await (const batch of input) {
-    const table = await run.shared(parts.nodeId, () => buildTable(batch[0]!.slice(), parts, run));
+    const table = await run.shared(deps.nodeId, () => buildTable(batch[0]!.slice(), deps, run));
     const keys = await mapRows(batch, run, (row, context) => keyOfRow(outerKeys, row, context));
     for (const [i, outer] of batch.entries()) {
       const values = table.get(keys[i]!) ?? [];
@@ -68,11 +68,11 @@ async function* joinRows<Item>(input: Batches, parts: HashJoinParts<Item>, run: 
   }
 }
 
-async function buildTable<Item>(row: Row, parts: HashJoinParts<Item>, run: Run): Promise<Table> {
-  const { registers, reader, buildTest, innerKeys } = parts;
+async function buildTable<Item>(row: Row, deps: HashJoinDeps<Item>, run: Run): Promise<Table> {
+  const { registers, reader, buildTest, innerKeys } = deps;
   const { pausable } = run;
   const table = new KeyTable<Value[]>();
-  for await (const items of parts.source.open(row, run, undefined)) {
+  for await (const items of deps.source.open(row, run, undefined)) {
     let bytes = 0;
     for (let i = 0; i < items.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
       try {
@@ -88,7 +88,7 @@ async function buildTable<Item>(row: Row, parts: HashJoinParts<Item>, run: Run):
           table.set(key, (values = []));
           bytes += 100 + valueBytes(key);
         }
-        // A row of no registers still counts: it matches.
+        // A match without output registers still needs a placeholder, so that it is counted.
         if (registers.length === 0) values.push(null);
         for (const register of registers) {
           values.push(row[register]!);

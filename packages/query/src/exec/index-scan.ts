@@ -8,8 +8,8 @@ import type {
   IndexRange,
   StoredRecord,
 } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
-import { sortInSteps } from '../expression/merge-sort.ts';
+import type { Evaluate } from '../runtime/contract.ts';
+import { sortInSteps } from '../runtime/merge-sort.ts';
 import type { Row, Run } from './operator.ts';
 import type { Source } from './scan.ts';
 
@@ -25,23 +25,23 @@ interface BoundCode {
   readonly inclusive: boolean;
 }
 
-export interface IndexParts {
+export interface IndexScanDeps {
   readonly collection: CollectionInfo;
   readonly ranges: readonly RangeCode[];
   readonly reverse: boolean;
-  /** The same entity may come up twice and is given once. */
+  /** Whether an entity can be found twice and must be deduplicated. */
   readonly deduplicate: boolean;
 }
 
 /** The entries of the ranges, one range after the other, each in index order. */
-export function entryScan(parts: IndexParts): Source<IndexEntry> {
+export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
   return {
     async *open(outer, run, limit) {
-      const seen = parts.deduplicate ? new Set<Uuid>() : undefined;
-      for (const code of parts.ranges) {
-        for await (const range of rangesOf(code, outer, run, parts.reverse)) {
-          yield* scanRange(parts, code.index, range, run, seen, limit);
-          // A range without entries gives nobody else the chance to look.
+      const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
+      for (const code of deps.ranges) {
+        for await (const range of rangesOf(code, outer, run, deps.reverse)) {
+          yield* scanRange(deps, code.index, range, run, seen, limit);
+          // An empty range emits no batch, so no other checkpoint would run.
           if (run.checkpoint()) await run.pause();
         }
       }
@@ -50,7 +50,7 @@ export function entryScan(parts: IndexParts): Source<IndexEntry> {
 }
 
 async function* scanRange(
-  parts: IndexParts,
+  deps: IndexScanDeps,
   index: IndexInfo,
   range: IndexRange,
   run: Run,
@@ -58,10 +58,10 @@ async function* scanRange(
   limit: number | undefined,
 ): AsyncGenerator<readonly IndexEntry[], void> {
   const request = {
-    reverse: parts.reverse,
+    reverse: deps.reverse,
     ...(limit === undefined || seen !== undefined ? {} : { limit }),
   };
-  for await (const entries of run.transaction.scanIndex(parts.collection, index, range, request)) {
+  for await (const entries of run.transaction.scanIndex(deps.collection, index, range, request)) {
     run.counters.scannedIndex += entries.length;
     if (seen === undefined) {
       yield entries;
@@ -72,17 +72,17 @@ async function* scanRange(
   }
 }
 
-/** The records the entries lead to, fetched a batch at a time. */
-export function recordScan(parts: IndexParts): Source<StoredRecord> {
-  const entries = entryScan(parts);
+/** Fetches the records of the index entries in batches. */
+export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
+  const entries = entryScan(deps);
   return {
     async *open(outer, run, limit) {
       for await (const batch of entries.open(outer, run, limit)) {
         const uuids = batch.map((entry) => entry.uuid);
         const records =
           uuids.length === 1
-            ? [await run.transaction.get(parts.collection, uuids[0]!)]
-            : await run.transaction.getMany(parts.collection, uuids);
+            ? [await run.transaction.get(deps.collection, uuids[0]!)]
+            : await run.transaction.getMany(deps.collection, uuids);
         run.counters.documentLookups += uuids.length;
         yield records.filter((record) => record !== undefined);
       }
@@ -90,7 +90,7 @@ export function recordScan(parts: IndexParts): Source<StoredRecord> {
   };
 }
 
-/** One range per combination of the values of INs, in index order and without doubles. */
+/** Produces one range per combination of IN values, in index order and without duplicates. */
 export async function* rangesOf(
   code: RangeCode,
   row: Row,
@@ -112,7 +112,7 @@ export async function* rangesOf(
   for (const equal of combinations(lists)) yield { equal, lower, upper };
 }
 
-/** Every way to take one value of each list, the last list changing fastest. */
+/** The Cartesian product of the lists, with the last list varying fastest. */
 function* combinations(lists: readonly (readonly Value[])[]): Generator<readonly Value[], void> {
   const [first, ...others] = lists;
   if (first === undefined) return yield [];

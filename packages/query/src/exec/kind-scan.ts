@@ -1,31 +1,36 @@
 import type { IndexPlanner, IndexSource } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo, StoredRecord } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Row, Run } from './operator.ts';
 import { fullScan, type Source } from './scan.ts';
 import { searchHits } from './search-scan.ts';
 
-export interface KindParts {
+export interface KindScanDeps {
   readonly collection: CollectionInfo;
   readonly index: IndexInfo;
   readonly planner: IndexPlanner;
   readonly inputs: readonly (readonly [name: string, value: Evaluate])[];
 }
 
-/** Records from an index that is read by its own kind: see `IndexPlanner`. */
-export function kindScan(parts: KindParts): Source<StoredRecord> {
+/** Scans an index whose kind supplies its own access method (see `IndexPlanner`). */
+export function kindScan(deps: KindScanDeps): Source<StoredRecord> {
   return {
     async *open(outer, run, limit) {
       const inputs = await run.evaluate((context) =>
-        parts.inputs.map(([name, value]) => [name, value(outer, context)] as const),
+        deps.inputs.map(([name, value]) => [name, value(outer, context)] as const),
       );
-      yield* parts.planner.read(Object.fromEntries(inputs), sourceOf(parts, outer, run, limit));
+      yield* deps.planner.read(Object.fromEntries(inputs), sourceOf(deps, outer, run, limit));
     },
   };
 }
 
-function sourceOf(parts: KindParts, outer: Row, run: Run, limit: number | undefined): IndexSource {
-  const { collection, index } = parts;
+function sourceOf(
+  deps: KindScanDeps,
+  outer: Row,
+  run: Run,
+  limit: number | undefined,
+): IndexSource {
+  const { collection, index } = deps;
   const { transaction, counters } = run;
   return {
     index,
@@ -45,7 +50,7 @@ function sourceOf(parts: KindParts, outer: Row, run: Run, limit: number | undefi
       return records.filter((record) => record !== undefined);
     },
     async *search(request) {
-      for await (const hits of searchHits(parts, request, run))
+      for await (const hits of searchHits(deps, request, run))
         yield hits.map(({ record }) => record);
     },
     all: () => fullScan(collection).open(outer, run, undefined),

@@ -1,9 +1,9 @@
 import type { Value } from '@themisdb/base';
-import type { CompileScope, Row } from '../expression/contract.ts';
+import type { CompileScope, Row } from '../runtime/contract.ts';
 
 /**
- * Which register holds which variable, for a query and all its subqueries. A register belongs to one
- * variable for good: rows are short and copying them is cheap.
+ * Assigns registers to the variables of a query and all its subqueries. Registers are never reused, because rows are
+ * short and cheap to copy.
  */
 export class Layout implements CompileScope {
   readonly #variables = new Map<string, number>();

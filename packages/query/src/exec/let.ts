@@ -1,4 +1,4 @@
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batches, Operator, Run } from './operator.ts';
 
@@ -21,7 +21,7 @@ async function* computeRows(input: Batches, register: number, value: Evaluate, r
           run.interrupted(error);
         }
       }
-      // The values live as long as the rows: whoever keeps those for longer charges them again.
+      // The values live as long as the rows. An operator that retains them longer charges them again.
       held.charge(run.memory.takeTransient());
       yield batch;
     }

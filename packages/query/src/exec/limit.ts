@@ -1,9 +1,9 @@
 import { themisError } from '@themisdb/protocol';
 import { isNumber, type Value } from '@themisdb/base';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Batches, Operator, Origin, Run } from './operator.ts';
 
-export interface LimitParts {
+export interface LimitDeps {
   readonly offset: Evaluate | undefined;
   readonly count: Evaluate;
   /** Count all rows, also those past the limit. */
@@ -11,15 +11,15 @@ export interface LimitParts {
 }
 
 /** LIMIT: skips `offset` rows, lets `count` pass and then closes its input. */
-export function makeLimit(nodeId: number, parts: LimitParts): Operator {
-  return { nodeId, open: (input, run, origin) => limitRows(input, parts, run, origin) };
+export function makeLimit(nodeId: number, deps: LimitDeps): Operator {
+  return { nodeId, open: (input, run, origin) => limitRows(input, deps, run, origin) };
 }
 
-async function* limitRows(input: Batches, parts: LimitParts, run: Run, origin: Origin): Batches {
-  const offset = parts.offset === undefined ? 0 : await limitValue(parts.offset, origin, run);
-  const end = offset + (await limitValue(parts.count, origin, run));
+async function* limitRows(input: Batches, deps: LimitDeps, run: Run, origin: Origin): Batches {
+  const offset = deps.offset === undefined ? 0 : await limitValue(deps.offset, origin, run);
+  const end = offset + (await limitValue(deps.count, origin, run));
   let position = 0;
-  if (end > offset || parts.fullCount) {
+  if (end > offset || deps.fullCount) {
     for await (const batch of input) {
       const start = Math.max(0, offset - position);
       const stop = Math.min(batch.length, end - position);
@@ -27,10 +27,10 @@ async function* limitRows(input: Batches, parts: LimitParts, run: Run, origin: O
       if (start < stop) {
         yield start === 0 && stop === batch.length ? batch : batch.slice(start, stop);
       }
-      if (position >= end && !parts.fullCount) break;
+      if (position >= end && !deps.fullCount) break;
     }
   } else await input.return?.();
-  if (parts.fullCount) run.counters.fullCount = position;
+  if (deps.fullCount) run.counters.fullCount = position;
 }
 
 export async function limitValue(value: Evaluate, { row }: Origin, run: Run): Promise<number> {
@@ -40,6 +40,6 @@ export async function limitValue(value: Evaluate, { row }: Origin, run: Run): Pr
 function asLimit(value: Value): number {
   if (isNumber(value) && value >= 0) return Math.trunc(Number(value));
   throw themisError('AQL_NUMBER_OUT_OF_RANGE', {
-    message: 'LIMIT wants numbers that are not negative.',
+    message: 'LIMIT requires non-negative numbers.',
   });
 }

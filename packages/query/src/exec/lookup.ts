@@ -1,13 +1,13 @@
 import { isArray, type Value } from '@themisdb/base';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
-import type { Evaluate, EvaluationContext } from '../expression/contract.ts';
-import { settle, type Steps } from '../expression/steps.ts';
-import { findEntity, type EntityPlace } from './entity-id.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
+import { findEntity, type EntityLocation } from './entity-id.ts';
 import { fetchRecords } from './fetch-records.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 
-export interface LookupParts {
+export interface LookupDeps {
   readonly nodeId: number;
   readonly register: number;
   /** Gives the name of the collection in DOCUMENT(collection, ids). */
@@ -17,22 +17,22 @@ export interface LookupParts {
 }
 
 /**
- * DOCUMENT(): a document or null for one id, an array of those found for an array of ids. One fetch
- * per collection for all rows of a batch.
+ * DOCUMENT(): returns a document or null for one id, and the existing documents for an array of ids. Each batch needs
+ * one fetch per collection.
  */
-export function makeLookup(parts: LookupParts): Operator {
-  return { nodeId: parts.nodeId, open: (input, run) => lookUpRows(input, parts, run) };
+export function makeLookup(deps: LookupDeps): Operator {
+  return { nodeId: deps.nodeId, open: (input, run) => lookUpRows(input, deps, run) };
 }
 
-/** What one row asks for, and a place for each answer. */
-interface Question {
+/** The lookups of one row, with a slot for each result. */
+interface LookupBatch {
   readonly many: boolean;
-  readonly places: readonly (EntityPlace | undefined)[];
+  readonly places: readonly (EntityLocation | undefined)[];
 }
 
-async function* lookUpRows(input: Batches, parts: LookupParts, run: Run): Batches {
+async function* lookUpRows(input: Batches, deps: LookupDeps, run: Run): Batches {
   for await (const batch of input) {
-    const questions = await mapRows(batch, run, (row, context) => ask(row, parts, run, context));
+    const questions = await mapRows(batch, run, (row, context) => ask(row, deps, run, context));
     const records = await fetchRecords(
       questions.flatMap(({ places }) => places),
       run,
@@ -45,7 +45,7 @@ async function* lookUpRows(input: Batches, parts: LookupParts, run: Run): Batche
     for (const [i, row] of batch.entries()) {
       const { many, places } = questions[i]!;
       const found = documents.slice(next, (next += places.length));
-      row[parts.register] = many
+      row[deps.register] = many
         ? found.filter((document) => document !== null)
         : (found[0] ?? null);
     }
@@ -57,21 +57,21 @@ async function* lookUpRows(input: Batches, parts: LookupParts, run: Run): Batche
 // Decoding a document takes microseconds.
 const documentUnits = 100;
 
-function ask(row: Row, parts: LookupParts, run: Run, context: EvaluationContext): Question {
-  const inside = parts.collection && collectionAt(parts.collection(row, context), parts, run);
-  const ids = parts.ids(row, context);
+function ask(row: Row, deps: LookupDeps, run: Run, context: EvaluationContext): LookupBatch {
+  const inside = deps.collection && collectionAt(deps.collection(row, context), deps, run);
+  const ids = deps.ids(row, context);
   const many = isArray(ids);
   if (inside === null) return { many, places: [] };
-  return { many, places: settle(placesOf(many ? ids : [ids], inside, parts, context), context) };
+  return { many, places: settle(placesOf(many ? ids : [ids], inside, deps, context), context) };
 }
 
 function* placesOf(
   ids: readonly Value[],
   inside: CollectionInfo | undefined,
-  { catalog }: LookupParts,
+  { catalog }: LookupDeps,
   context: EvaluationContext,
-): Steps<readonly (EntityPlace | undefined)[]> {
-  const places: (EntityPlace | undefined)[] = [];
+): Steps<readonly (EntityLocation | undefined)[]> {
+  const places: (EntityLocation | undefined)[] = [];
   for (const id of ids) {
     if (context.work(placeUnits)) yield;
     const place =
@@ -87,13 +87,16 @@ function* placesOf(
 // A key has to be hashed to find its entity.
 const placeUnits = 50;
 
-function collectionAt(name: Value, parts: LookupParts, run: Run): CollectionInfo | null {
+function collectionAt(name: Value, deps: LookupDeps, run: Run): CollectionInfo | null {
   const { context } = run;
   if (typeof name !== 'string') {
-    context.warn('AQL_INVALID_ARGUMENT_TYPE', 'DOCUMENT() wants the name of a collection first.');
+    context.warn(
+      'AQL_INVALID_ARGUMENT_TYPE',
+      'DOCUMENT() requires a collection name as its first argument.',
+    );
     return null;
   }
-  const found = parts.catalog.find(context.namespace, name);
+  const found = deps.catalog.find(context.namespace, name);
   if (found !== undefined) return found;
   context.warn('COLLECTION_NOT_FOUND', `DOCUMENT(): there is no collection ${name}.`);
   return null;

@@ -1,28 +1,28 @@
-import type { Expression } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog, IndexEntry, SearchHit, StoredRecord } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Expression } from '../plan/expression.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Access, IndexAccess, PointsAccess, ScanNode } from '../plan/node.ts';
 import type { Test } from './filter.ts';
 import { makeHashJoin } from './hash-join.ts';
-import { entryScan, recordScan, type IndexParts } from './index-scan.ts';
+import { entryScan, recordScan, type IndexScanDeps } from './index-scan.ts';
 import { kindScan } from './kind-scan.ts';
 import type { Layout } from './layout.ts';
 import type { Operator } from './operator.ts';
 import { pointsScan } from './points-scan.ts';
 import { makePrimaryScan } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
-import { hitReader, matchCount, searchScan, type SearchParts } from './search-scan.ts';
+import { hitReader, matchCount, searchScan, type SearchScanDeps } from './search-scan.ts';
 import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
 
-/** What the lowering of all nodes shares. */
+/** The services shared while lowering plan nodes to operators. */
 export interface LoweringTools {
   readonly layout: Layout;
   readonly catalog: Catalog;
   readonly indexKinds: readonly PlannedIndexKind[];
   compile(expression: Expression): Evaluate;
   maybe(expression: Expression | undefined): Evaluate | undefined;
-  /** All conditions together; undefined when there are none. */
+  /** Compiles the conjunction of the conditions. Undefined if there are none. */
   test(conditions: readonly Expression[]): Test | undefined;
 }
 
@@ -51,13 +51,13 @@ export function lowerScan(node: ScanNode, lowering: LoweringTools): Operator {
   return makeScan(node.id, { ...(reading as AnyReading), test, limit });
 }
 
-// Source and reader of one Reading fit each other, which the union does not say.
+// The source and reader of a Reading have the same item type, which the union cannot express.
 interface AnyReading {
   readonly source: Source<unknown>;
   readonly reader: Reader<unknown>;
 }
 
-/** Compiles the access, then (the variable being declared) joins it with a reader. */
+/** Compiles the access path, and then declares the variable and pairs the source with a reader. */
 function sourceOf(
   node: ScanNode,
   access: Exclude<Access, { type: 'hash' | 'primary' }>,
@@ -77,7 +77,7 @@ function sourceOf(
     return (fields) => ({ source, reader: recordReader(fields) });
   }
   if (access.type === 'search') {
-    const parts: SearchParts = {
+    const deps: SearchScanDeps = {
       collection: node.collection,
       index: access.index,
       query: lowering.compile(access.query),
@@ -93,16 +93,16 @@ function sourceOf(
     const wantsAll = access.wanted === undefined && node.limit === undefined;
     return (fields) =>
       wantsAll && fields.length === 0
-        ? { source: matchCount(parts), reader: { early() {}, late() {} } }
-        : { source: searchScan(parts), reader: hitReader(recordReader(fields), score) };
+        ? { source: matchCount(deps), reader: { early() {}, late() {} } }
+        : { source: searchScan(deps), reader: hitReader(recordReader(fields), score) };
   }
   if (access.type === 'points') return pointsOf(node, access, lowering);
-  const parts = indexParts(node, access, lowering);
+  const deps = indexParts(node, access, lowering);
   if (!access.covering) {
-    return (fields) => ({ source: recordScan(parts), reader: recordReader(fields) });
+    return (fields) => ({ source: recordScan(deps), reader: recordReader(fields) });
   }
   const { index } = access.ranges[0]!;
-  return (fields) => ({ source: entryScan(parts), reader: entryReader(fields, index) });
+  return (fields) => ({ source: entryScan(deps), reader: entryReader(fields, index) });
 }
 
 function pointsOf(
@@ -131,7 +131,7 @@ function pointsOf(
   };
 }
 
-function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools): IndexParts {
+function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools): IndexScanDeps {
   return {
     collection: node.collection,
     reverse: access.reverse,
@@ -162,12 +162,12 @@ function lowerHashJoin(node: ScanNode, lowering: LoweringTools): Operator {
   });
 }
 
-/** The name under which the register of a scan's encoded records is known. */
+/** The internal variable name for the register that holds a scan's encoded records. */
 export function recordOf(variable: string): string {
   return `${variable}\u0000record`;
 }
 
-/** Registers of what the scan reads: early ones side by side, then late ones. */
+/** Allocates contiguous registers for a scan's fields: first the early ones, then the late ones. */
 function declareFields(node: ScanNode, lowering: LoweringTools): Field[] {
   const { layout } = lowering;
   const { document, projections } = node.output;

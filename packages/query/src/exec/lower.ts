@@ -1,9 +1,9 @@
-import type { Expression } from '@themisdb/aql';
 import { assert } from '@themisdb/base';
 import type { Catalog } from '@themisdb/storage';
+import type { Expression } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
-import { truthy } from '../expression/convert.ts';
-import type { Evaluate } from '../expression/contract.ts';
+import { truthy } from '../runtime/convert.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import { growsWithValues, mustAggregate } from './aggregate-code.ts';
 import type {
   CollectNode,
@@ -21,7 +21,7 @@ import {
   makeCountCollect,
   makeHashCollect,
   makeSortedCollect,
-  type CollectParts,
+  type CollectDeps,
 } from './collect.ts';
 import { makeCount } from './count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
@@ -34,7 +34,7 @@ import { makeLimit } from './limit.ts';
 import { makeLookup } from './lookup.ts';
 import { lowerScan, recordOf, type LoweringTools } from './lower-scan.ts';
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
-import { makeMaterialise } from './materialise.ts';
+import { makeMaterialize } from './materialize.ts';
 import { makeModify } from './modify.ts';
 import type { Operator } from './operator.ts';
 import { makeDistinct } from './return.ts';
@@ -46,7 +46,7 @@ import { makeWordCount } from './word-count.ts';
 
 type Schema = Pick<LoweringTools, 'catalog' | 'indexKinds'>;
 
-/** A plan ready to run, any number of times, also at once. */
+/** An executable plan. It can be run any number of times, also concurrently. */
 export interface Program {
   readonly chain: Chain;
   readonly layout: Layout;
@@ -55,8 +55,9 @@ export interface Program {
 }
 
 /**
- * Turns a plan into operators: registers for variables, closures for expressions. Errors are those of
- * the expression compiler, with the `span` in their details.
+ * Lowers a logical plan to physical operators: variables become registers, and expressions become closures.
+ *
+ * @throws The errors of the expression compiler, with the `span` in their details.
  */
 export function lowerPlan(plan: Plan, schema: Schema): Program {
   const lowering = new Lowering(schema);
@@ -68,7 +69,7 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
   return { chain, layout: lowering.layout, parameters };
 }
 
-/** The operators of a fragment, and the registers of what it reads and gives. */
+/** Lowers a fragment to operators, and returns its input and output registers. */
 export function lowerFragment(
   body: Pipeline,
   { inputs, variables, projections }: Pick<Fragment, 'inputs' | 'variables' | 'projections'>,
@@ -135,7 +136,7 @@ class Lowering implements LoweringTools {
   }
 
   #lowerReturn(node: ReturnNode): { operator: Operator | undefined; result: number } {
-    // A variable is returned from where it is.
+    // A variable can be returned directly from its register.
     if (!node.distinct && node.value.type === 'Reference') {
       const register = this.layout.register(node.value.name);
       if (register !== undefined) return { operator: undefined, result: register };
@@ -194,9 +195,9 @@ class Lowering implements LoweringTools {
           register: layout.declare(node.variable),
           catalog: this.catalog,
         });
-      case 'materialise': {
+      case 'materialize': {
         const record = layout.declare(recordOf(node.variable));
-        return makeMaterialise(node.id, record, layout.declare(node.variable));
+        return makeMaterialize(node.id, record, layout.declare(node.variable));
       }
       case 'count':
         return this.#lowerCount(node);
@@ -294,7 +295,7 @@ class Lowering implements LoweringTools {
       assert(count !== undefined, 'counting has a variable to put the count into');
       return makeCountCollect(node.id, count);
     }
-    const parts: CollectParts = {
+    const deps: CollectDeps = {
       groups: node.groups.map((group, i) => ({
         register: layout.declare(group.variable),
         value: values[i]!,
@@ -306,11 +307,11 @@ class Lowering implements LoweringTools {
       stage,
     };
     return node.method === 'sorted'
-      ? makeSortedCollect(node.id, parts)
-      : makeHashCollect(node.id, parts);
+      ? makeSortedCollect(node.id, deps)
+      : makeHashCollect(node.id, deps);
   }
 
-  #aggregates(node: Pick<CollectNode, 'aggregates'>): CollectParts['aggregates'] {
+  #aggregates(node: Pick<CollectNode, 'aggregates'>): CollectDeps['aggregates'] {
     const values = node.aggregates.map((entry) => this.compile(entry.argument));
     return node.aggregates.map((entry, i) => ({
       register: this.layout.declare(entry.variable),
@@ -321,7 +322,7 @@ class Lowering implements LoweringTools {
   }
 }
 
-/** Parameters and long literals are the only variables that rows have in common. */
+/** Only parameters and long literals are known to be the same for all rows. */
 function isSameForAllRows(expression: Expression): boolean {
   return [...variablesOf(expression)].every((name) => name.startsWith('@'));
 }

@@ -1,10 +1,7 @@
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import type { Run } from './operator.ts';
 
-/**
- * What `compute` makes of every item, with pauses where they are needed. It may be called again for
- * the same item: see `Run.advance`.
- */
+/** Maps items in time slices. `compute` may be called again for the same item (see `Run.advance`). */
 export async function mapRows<T, R>(
   items: readonly T[],
   run: Run,

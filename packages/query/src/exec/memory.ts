@@ -1,9 +1,9 @@
 import { themisError } from '@themisdb/protocol';
-import { valueBytes } from '../expression/value-bytes.ts';
-import { isRecord, recordBytes } from './materialise.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
+import { isRecord, recordBytes } from './materialize.ts';
 import type { Batch, MemoryMeter, Row } from './operator.ts';
 
-/** What all queries of an engine hold together, results behind open cursors included. */
+/** Tracks the total memory of an engine's queries, including results buffered for open cursors. */
 export class MemoryPool {
   readonly #limit: number;
   #used = 0;
@@ -16,7 +16,7 @@ export class MemoryPool {
     return this.#used;
   }
 
-  /** The query that asks last is refused: the others go on. */
+  /** Only the query whose allocation exceeds the limit fails. The others continue. */
   get isOverdrawn(): boolean {
     return this.#used > this.#limit;
   }
@@ -27,7 +27,7 @@ export class MemoryPool {
 
   refusal(): Error {
     return themisError('TOO_MANY_REQUESTS', {
-      message: `The queries under way and open cursors hold the ${this.#limit} bytes of memory that all of them may hold together: try again when some have ended.`,
+      message: `Running queries and open cursors have reached their shared memory limit of ${this.#limit} bytes: retry when some have finished.`,
       details: { memoryBytesTotalMax: this.#limit },
     });
   }
@@ -37,7 +37,9 @@ export class Meter implements MemoryMeter {
   readonly #limit: number;
   readonly #pool: MemoryPool;
   #held = 0;
-  /** What expressions have made since the last checkpoint: garbage by then, or charged for good. */
+  /**
+   * Bytes allocated by expressions since the last checkpoint. By the next one they are garbage or charged permanently.
+   */
   #transient = 0;
   #peak = 0;
   #isClosed = false;
@@ -65,12 +67,12 @@ export class Meter implements MemoryMeter {
   chargeTransient(bytes: number): void {
     if (this.#isClosed) return;
     this.#transient += bytes;
-    // An expression may pause, and others run while it holds what it has made.
+    // Charge the pool too, because other queries run while a suspended expression holds its allocations.
     this.#pool.add(bytes);
     this.#check();
   }
 
-  /** What expressions made is held from now on, by whoever takes it, or given up. */
+  /** Resets and returns the transient bytes. A caller that retains the values must charge them again. */
   takeTransient(): number {
     const bytes = this.#transient;
     this.#transient = 0;
@@ -84,7 +86,7 @@ export class Meter implements MemoryMeter {
     this.#pool.add(-bytes);
   }
 
-  /** Gives everything back. Operators that are closed later have nothing left to release. */
+  /** Releases all memory. Later releases by operators have no effect. */
   close(): void {
     this.release(this.#held);
     this.takeTransient();
@@ -99,7 +101,7 @@ export class Meter implements MemoryMeter {
   }
 }
 
-/** What one stream of an operator holds across batches; it gives all of it back at its end. */
+/** The memory that one operator stream holds across batches. It is released when the stream ends. */
 export class HeldMemory {
   readonly #meter: MemoryMeter;
   #bytes = 0;
@@ -129,8 +131,8 @@ export function overLimit(limit: number): Error {
 const samples = 8;
 
 /**
- * The size of a batch, from a sample of its rows. What a row shares with the first one, such as a
- * parameter or the variable of an outer loop, is held once.
+ * Estimates the size of a batch from a sample of its rows. Values shared with the first row, such as parameters and
+ * outer loop variables, are counted once.
  */
 export function estimateBatchBytes(batch: Batch): number {
   const [first] = batch;

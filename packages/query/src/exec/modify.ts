@@ -1,6 +1,6 @@
 import { hasCode, isNumber, isThemisError, type Value, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo, StoredRecord, WriteOptions, WriteResult } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { gather, rebatch } from './chain.ts';
 import { mapRows } from './map-rows.ts';
@@ -8,32 +8,32 @@ import { HeldMemory } from './memory.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { changesOf, documentOf, ifVersionOf, mustTarget, type Target } from './write-target.ts';
 
-export interface ModifyParts {
+export interface ModifyDeps {
   readonly nodeId: number;
   readonly operation: 'insert' | 'update' | 'replace' | 'remove';
   readonly collection: CollectionInfo;
   readonly key: Evaluate | undefined;
   readonly document: Evaluate | undefined;
   readonly options: ModifyOptions;
-  /** Registers, where later operators use them. */
+  /** The registers for OLD and NEW, if later operators use them. */
   readonly old: number | undefined;
   readonly new: number | undefined;
 }
 
 /**
- * INSERT, UPDATE, REPLACE, REMOVE. All input is read before the first write, so that no row sees the
- * effect of another. With `ignoreErrors` rows whose write is refused are left out and counted.
+ * INSERT, UPDATE, REPLACE and REMOVE. All input is read before the first write, so that no row sees the effect of
+ * another (the Halloween problem). With `ignoreErrors`, rows whose write is rejected are skipped and counted.
  */
-export function makeModify(parts: ModifyParts): Operator {
-  return { nodeId: parts.nodeId, open: (input, run) => modifyRows(input, parts, run) };
+export function makeModify(deps: ModifyDeps): Operator {
+  return { nodeId: deps.nodeId, open: (input, run) => modifyRows(input, deps, run) };
 }
 
-async function* modifyRows(input: Batches, parts: ModifyParts, run: Run): Batches {
+async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
   const held = new HeldMemory(run.memory);
   try {
     const rows = await gather(input, held);
     for (const batch of rebatch(rows, run)) {
-      const out = await writeBatch(batch, parts, run);
+      const out = await writeBatch(batch, deps, run);
       if (out.length > 0) yield out;
     }
   } finally {
@@ -41,34 +41,34 @@ async function* modifyRows(input: Batches, parts: ModifyParts, run: Run): Batche
   }
 }
 
-/** What a row's write came to; `skipped` when nothing had to be written. */
+/** The outcome of one row's write. `skipped` means that no write was needed. */
 export type Outcome =
   | Pick<WriteResult, 'before' | 'after'>
   | { readonly skipped: true; readonly before: StoredRecord | undefined };
 
-async function writeBatch(batch: Batch, parts: ModifyParts, run: Run): Promise<Batch> {
-  const { operation, options } = parts;
+async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  const { operation, options } = deps;
   if (operation === 'insert' && options.overwriteMode === 'conflict') {
-    return insertBatch(batch, parts, run);
+    return insertBatch(batch, deps, run);
   }
-  if (operation === 'remove' && parts.collection.model === 'timeseries')
-    return removePoints(batch, parts, run);
+  if (operation === 'remove' && deps.collection.model === 'timeseries')
+    return removePoints(batch, deps, run);
   const out: Batch = [];
   for (const row of batch) {
-    const outcome = await ignoring(options, run, () => writeRow(row, parts, run));
-    if (outcome !== undefined) out.push(finishRow(row, outcome, parts, run));
+    const outcome = await ignoring(options, run, () => writeRow(row, deps, run));
+    if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
     if (run.checkpoint()) await run.pause();
   }
   return out;
 }
 
-async function insertBatch(batch: Batch, parts: ModifyParts, run: Run): Promise<Batch> {
-  const { collection, options } = parts;
+async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  const { collection, options } = deps;
   const rows: Row[] = [];
   const documents: ValueObject[] = [];
   for (const row of batch) {
     const document = await ignoring(options, run, async () =>
-      documentOf(await valueOf(parts.document!, row, run), 'INSERT'),
+      documentOf(await valueOf(deps.document!, row, run), 'INSERT'),
     );
     if (document === undefined) continue;
     rows.push(row);
@@ -78,28 +78,28 @@ async function insertBatch(batch: Batch, parts: ModifyParts, run: Run): Promise<
     documents.length === 1
       ? [await run.transaction.insert(collection, documents[0]!).catch(asError)]
       : await run.transaction.insertMany(collection, documents);
-  return finishRows(rows, results, parts, run);
+  return finishRows(rows, results, deps, run);
 }
 
-async function removePoints(batch: Batch, parts: ModifyParts, run: Run): Promise<Batch> {
-  const points = await mapRows(batch, run, parts.key!);
-  const results = await run.transaction.removePoints(parts.collection, points);
-  return finishRows(batch, results, parts, run);
+async function removePoints(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+  const points = await mapRows(batch, run, deps.key!);
+  const results = await run.transaction.removePoints(deps.collection, points);
+  return finishRows(batch, results, deps, run);
 }
 
 async function finishRows(
   rows: readonly Row[],
   results: readonly (WriteResult | { readonly error: unknown })[],
-  parts: ModifyParts,
+  deps: ModifyDeps,
   run: Run,
 ): Promise<Batch> {
   const out: Batch = [];
   for (const [i, result] of results.entries()) {
-    const outcome = await ignoring(parts.options, run, () => {
+    const outcome = await ignoring(deps.options, run, () => {
       if ('error' in result) throw result.error;
       return result;
     });
-    if (outcome !== undefined) out.push(finishRow(rows[i]!, outcome, parts, run));
+    if (outcome !== undefined) out.push(finishRow(rows[i]!, outcome, deps, run));
   }
   if (run.checkpoint()) await run.pause();
   return out;
@@ -109,7 +109,7 @@ function asError(error: unknown): { readonly error: unknown } {
   return { error };
 }
 
-/** The result of `write`, or undefined when it was refused and errors are to be ignored. */
+/** Returns the result of `write`, or undefined if it was rejected and errors are ignored. */
 export async function ignoring<T>(
   options: ModifyOptions,
   run: Run,
@@ -133,35 +133,35 @@ function isRefusal(error: unknown): boolean {
   );
 }
 
-async function writeRow(row: Row, parts: ModifyParts, run: Run): Promise<Outcome> {
-  const { operation, collection, options } = parts;
+async function writeRow(row: Row, deps: ModifyDeps, run: Run): Promise<Outcome> {
+  const { operation, collection, options } = deps;
   const { transaction } = run;
-  const document = parts.document && (await valueOf(parts.document, row, run));
-  if (operation === 'insert') return insertOver(documentOf(document!, 'INSERT'), parts, run);
+  const document = deps.document && (await valueOf(deps.document, row, run));
+  if (operation === 'insert') return insertOver(documentOf(document!, 'INSERT'), deps, run);
   const clause = operation.toUpperCase();
-  const key = parts.key === undefined ? document! : await valueOf(parts.key, row, run);
+  const key = deps.key === undefined ? document! : await valueOf(deps.key, row, run);
   const target = mustTarget(key, collection, clause);
   const condition = options.ignoreRevs ? undefined : ifVersionOf(key);
   const writeOptions: WriteOptions = { ifVersion: condition, key: target.key };
   if (operation === 'remove') return transaction.remove(collection, target.uuid, writeOptions);
   const change = changesOf(document!, clause);
-  return writeChange(operation, target, change, writeOptions, parts, run);
+  return writeChange(operation, target, change, writeOptions, deps, run);
 }
 
 export function valueOf(code: Evaluate, row: Row, run: Run): Value | Promise<Value> {
   return run.evaluate((context) => code(row, context));
 }
 
-/** Update or replace, unless `versionAttribute` says that the change is older than what is there. */
+/** Updates or replaces a document, unless `versionAttribute` shows that the change is older than the stored one. */
 export async function writeChange(
   operation: 'update' | 'replace',
   target: Target,
   change: ValueObject,
   writeOptions: WriteOptions,
-  parts: Pick<ModifyParts, 'collection' | 'options'>,
+  deps: Pick<ModifyDeps, 'collection' | 'options'>,
   run: Run,
 ): Promise<Outcome> {
-  const { collection, options } = parts;
+  const { collection, options } = deps;
   if (options.versionAttribute !== undefined) {
     const current = await run.transaction.get(collection, target.uuid);
     if (current !== undefined && isOutdated(change, current, options.versionAttribute)) {
@@ -184,9 +184,9 @@ function isOutdated(change: ValueObject, current: StoredRecord, attribute: strin
   return isNumber(next) && isNumber(now) && next <= now;
 }
 
-/** INSERT with an overwriteMode: what to do when the key is taken. */
-async function insertOver(document: ValueObject, parts: ModifyParts, run: Run): Promise<Outcome> {
-  const { collection, options } = parts;
+/** INSERT with an `overwriteMode`, which determines how an existing key is handled. */
+async function insertOver(document: ValueObject, deps: ModifyDeps, run: Run): Promise<Outcome> {
+  const { collection, options } = deps;
   try {
     return await run.transaction.insert(collection, document);
   } catch (error) {
@@ -195,14 +195,14 @@ async function insertOver(document: ValueObject, parts: ModifyParts, run: Run): 
   const target = mustTarget(document, collection, 'INSERT');
   if (options.overwriteMode === 'ignore') return { skipped: true, before: undefined };
   const change = changesOf(document, 'INSERT');
-  return writeChange(options.overwriteMode, target, change, {}, parts, run);
+  return writeChange(options.overwriteMode, target, change, {}, deps, run);
 }
 
-/** Fills OLD and NEW, which are null where there is none, and counts the write. */
+/** Sets OLD and NEW (null if absent) and counts the write. */
 export function finishRow(
   row: Row,
   outcome: Outcome,
-  registers: Pick<ModifyParts, 'old' | 'new'>,
+  registers: Pick<ModifyDeps, 'old' | 'new'>,
   run: Run,
 ): Row {
   const skipped = 'skipped' in outcome;

@@ -1,30 +1,29 @@
 import type { Value } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
-import type { EvaluationContext, Row } from '../expression/contract.ts';
+import type { EvaluationContext, Row } from '../runtime/contract.ts';
 import type { Fragment } from './fragment.ts';
-import type { Steps } from '../expression/steps.ts';
-import type { GraphReads, ShardWork } from '../query-engine.ts';
+import type { Steps } from '../runtime/steps.ts';
+import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
 
 /**
- * The contract of physical operators.
+ * A physical operator.
  *
- * A query is a chain of operators; each turns a stream of batches of rows into another. All rows of a
- * query, its subqueries included, share one register layout: an operator fills the registers of the
- * variables it makes and leaves the others alone.
+ * A query is a pull-based chain of operators, each of which transforms a stream of row batches. All rows of a query and
+ * its subqueries share one register layout. An operator writes only the registers of its own variables.
  *
- * - **Batches** hold at least one row and about `run.batchRows`; a larger one only where splitting
- *   would be pointless. Order of rows is order of results.
- * - **Ownership**: a batch and its rows belong to whom they were yielded to, once yielded. An
- *   operator may overwrite and pass on a row it received, must copy a row it wants to emit twice, and
- *   must not touch a row after yielding it. Values in registers are shared and never changed.
+ * - **Batches** have at least one row and about `run.batchRows`. They are larger only where splitting would be
+ *   pointless. The row order is the result order.
+ * - **Ownership** of a batch and its rows passes to the consumer when it is yielded. An operator may overwrite and
+ *   forward a row that it received, must copy a row to emit it twice, and must not touch a row after yielding it.
+ *   Values in registers are shared and immutable.
  * - **Waiting**: an operator awaits only its input, the transaction and the methods of `run`. It calls
- *   `run.checkpoint()` once per batch, or per few thousand steps of a loop of its own, and awaits
- *   `run.pause()` when that answers true. Expressions are evaluated as `run.advance` tells.
- * - **Ending**: a consumer that needs no more calls `return()` (`break` in `for await` does); the
- *   operator then closes its input and what it holds, in `finally`.
- * - **Memory** held across batches is charged to `run.memory` and released when given up.
- * - **Reuse**: `open` may be called many times, also while earlier streams are open (a subquery is
- *   opened once per outer row). All state belongs to the stream, none to the operator.
+ *   `run.checkpoint()` once per batch, or every few thousand loop iterations, and awaits `run.pause()` if that returns
+ *   true. Expressions are evaluated as described at `run.advance`.
+ * - **Early termination**: a consumer that needs no more rows calls `return()`, as `break` in `for await` does. The
+ *   operator then closes its input and releases its resources in `finally`.
+ * - **Memory** held across batches is charged to `run.memory`, and released when it is no longer needed.
+ * - **Reuse**: `open` may be called many times, even while earlier streams are open (a subquery is opened once per
+ *   outer row). All state belongs to the stream, not to the operator.
  */
 export interface Operator {
   /** The id of the plan node this operator runs, for statistics. */
@@ -33,8 +32,8 @@ export interface Operator {
 }
 
 /**
- * The row a chain of operators began with, values of variables that are the same for all its rows
- * included: what an aggregate over no rows makes its one row from.
+ * The initial row of an operator chain, including the variables that are constant for the chain. An aggregate over
+ * empty input builds its single output row from it.
  */
 export interface Origin {
   row: Row;
@@ -43,12 +42,12 @@ export interface Origin {
 export type Batch = Row[];
 export type Batches = AsyncIterableIterator<Batch>;
 
-/** One execution of a query, as its operators see it. */
+/** One execution of a query, as seen by its operators. */
 export interface Run {
   readonly transaction: Transaction;
   /** For expressions: warnings, random numbers, the query's clock. */
   readonly context: EvaluationContext;
-  /** The context for loops over rows that can pause: see `advance`. */
+  /** The context for row loops that support suspension (see `advance`). */
   readonly pausable: EvaluationContext & { readonly mustPause: boolean };
   readonly memory: MemoryMeter;
   readonly counters: Counters;
@@ -58,56 +57,56 @@ export interface Run {
   readonly profiler:
     | {
         measure(nodeId: number, stream: Batches): Batches;
-        /** To be counted up by the operator. */
+        /** Returns counters for the operator to increment. */
         graphReads(nodeId: number): GraphReads;
         noteShard(nodeId: number, work: ShardWork): void;
       }
     | undefined;
 
-  /** Throws when the query was killed, is past its deadline; true when it should `pause`. */
+  /** Returns true if the caller should `pause`. Throws if the query was killed or has timed out. */
   checkpoint(): boolean;
-  /** Lets other work have its turn. */
+  /** Yields to the event loop until this query's next time slice. */
   pause(): Promise<void>;
   /**
-   * Whoever evaluates expressions for many rows writes the loop so:
+   * Advances a loop that evaluates expressions for many rows. Such loops must have this form:
    *
    *     const { pausable } = run;
    *     for (let i = 0; i < rows.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
    *       try {
-   *         … values of expressions for rows[i], evaluated with `pausable`, then what is done with them
+   *         … evaluate the expressions for rows[i] with `pausable`, then use their values
    *       } catch (error) {
    *         run.interrupted(error);
    *       }
    *     }
    *
-   * An expression that needs more than a turn is finished by `advance`, which then gives the same
-   * index again: nothing may be changed before the last expression of the row has its value.
+   * If an expression outlasts the time slice, `advance` finishes its computation and returns the same index again. The
+   * loop body must therefore have no side effects until the row's last expression has a value.
    */
   advance(index: number): Promise<number>;
-  /** Notes an interruption; throws every other error again. */
+  /** Records a suspended evaluation. Rethrows any other error. */
   interrupted(error: unknown): void;
-  /** Evaluates expressions once, with pauses where they are needed. */
+  /** Evaluates expressions once, yielding to the event loop if necessary. */
   evaluate<T>(compute: (context: EvaluationContext) => T): T | Promise<T>;
-  /** Runs steps to their end, with pauses. */
+  /** Runs `steps` to completion in time slices. */
   finish<T>(steps: Steps<T>): Promise<T>;
-  /** Says how far a long step has come, for whoever looks at running queries. */
+  /** Reports the progress of a long operation, for the list of running queries. */
   report(progress: string): void;
-  /** What another node may use for its part of the query. */
+  /** The time and memory budget that another node may use for a fragment of this query. */
   allowance(): Pick<Fragment, 'text' | 'runtimeMs' | 'memoryBytes'>;
   /** Results computed once per execution (hash tables, uncorrelated subqueries), by plan node. */
   shared<T>(nodeId: number, make: () => T): T;
 }
 
-/** Bytes are estimates: the point is to stop a runaway query, not to do accounts. */
+/** Tracks a query's memory. Sizes are estimates, intended to stop runaway queries rather than to be exact. */
 export interface MemoryMeter {
   readonly used: number;
   readonly peak: number;
-  /** Throws QUERY_MEMORY when the limit is passed; what was charged stays charged. */
+  /** Throws QUERY_MEMORY if the limit is exceeded. The bytes stay charged in that case. */
   charge(bytes: number): void;
   release(bytes: number): void;
   /**
-   * What expressions have made since the last call or checkpoint. An operator that lets their values
-   * live beyond it charges that, and releases it when they are given up.
+   * Returns the bytes that expressions have allocated since the last call or checkpoint. An operator that retains their
+   * values must charge that amount and release it later.
    */
   takeTransient(): number;
 }

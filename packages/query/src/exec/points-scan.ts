@@ -8,22 +8,22 @@ import {
   type SeriesOfPoints,
   type StoredRecord,
 } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Test } from './filter.ts';
 import { limitValue } from './limit.ts';
 import type { Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
 
-export interface PointsParts {
+export interface PointsScanDeps {
   readonly collection: CollectionInfo;
   /** The records of the series. */
   readonly series: Source<StoredRecord>;
-  /** Fills in what `test` needs. */
+  /** Reads the fields that `test` needs. */
   readonly reader: Reader<StoredRecord>;
-  /** Tried once a series, on its tags. */
+  /** Evaluated once per series, on its tags. */
   readonly test: Test | undefined;
   readonly times: readonly TimeBoundCode[];
-  /** Only so many points of each series, the earliest or the latest. */
+  /** Limits each series to its earliest or latest `count` points. */
   readonly ends: { readonly count: Evaluate; readonly latest: boolean } | undefined;
 }
 
@@ -34,24 +34,24 @@ export interface TimeBoundCode {
 }
 
 /** FOR over a collection of time series: its points as records, one series after the other. */
-export function pointsScan(parts: PointsParts): Source<StoredRecord> {
+export function pointsScan(deps: PointsScanDeps): Source<StoredRecord> {
   return {
     async *open(outer, run, limit) {
-      mustBeNow(parts.collection, run);
-      const range = await rangeOf(parts.times, outer, run);
+      mustBeNow(deps.collection, run);
+      const range = await rangeOf(deps.times, outer, run);
       if (range.from! > range.to!) return;
-      const { ends } = parts;
+      const { ends } = deps;
       const most =
         ends === undefined ? undefined : await limitValue(ends.count, { row: outer }, run);
       const wanted = Math.min(limit ?? Infinity, most ?? Infinity);
       const reverse = ends?.latest === true;
       let left = limit ?? Infinity;
-      for await (const records of parts.series.open(outer, run, undefined)) {
+      for await (const records of deps.series.open(outer, run, undefined)) {
         for (const record of records) {
           const series = seriesOf(record);
-          if (!(await passes(series, parts, outer, run))) continue;
+          if (!(await passes(series, deps, outer, run))) continue;
           const request = { ...range, reverse };
-          for await (const rows of rowsOf(series, request, Math.min(wanted, left), parts, run)) {
+          for await (const rows of rowsOf(series, request, Math.min(wanted, left), deps, run)) {
             left -= rows.length;
             yield rows;
           }
@@ -62,12 +62,12 @@ export function pointsScan(parts: PointsParts): Source<StoredRecord> {
   };
 }
 
-/** The points of one series, from the end where reading starts. */
+/** Reads the points of one series in the scan direction. */
 async function* rowsOf(
   series: SeriesOfPoints,
   range: PointRange,
   wanted: number,
-  { collection }: PointsParts,
+  { collection }: PointsScanDeps,
   run: Run,
 ): AsyncGenerator<readonly StoredRecord[], void> {
   let left = wanted;
@@ -92,7 +92,7 @@ async function* rowsOf(
 
 function passes(
   series: SeriesOfPoints,
-  { test, reader }: PointsParts,
+  { test, reader }: PointsScanDeps,
   outer: Row,
   run: Run,
 ): boolean | Promise<boolean> {
@@ -108,8 +108,7 @@ function seriesOf(record: StoredRecord): SeriesOfPoints {
 }
 
 /**
- * The times that all bounds let pass. What is no number stands before or after all numbers, as in any other
- * comparison.
+ * Intersects the bounds into one time range. Non-numeric bounds sort before or after all numbers, as in any comparison.
  */
 async function rangeOf(
   bounds: readonly TimeBoundCode[],
@@ -130,10 +129,10 @@ async function rangeOf(
   return { from, to };
 }
 
-/** What a bound says that nobody can mean. */
+/** Returns a warning for a bound that is almost certainly a mistake. */
 function mistakeIn(bound: Value): string | undefined {
   if (typeof bound === 'string')
-    return `The time of a point is a number, and was compared with a text: write DATE_TIMESTAMP(${JSON.stringify(bound.slice(0, 40))}).`;
+    return `The time of a point is a number, and was compared with a string: write DATE_TIMESTAMP(${JSON.stringify(bound.slice(0, 40))}).`;
   if (typeof bound === 'number' && looksLikeSeconds(bound))
     return `The time of a point is in milliseconds, and was compared with what looks like seconds: write ${Math.round(bound * 1000)} instead of ${bound}.`;
   return undefined;
@@ -148,15 +147,15 @@ function placeOf(value: Value): number {
   return typeRank(value) < typeRank(0) ? -Infinity : Infinity;
 }
 
-/** Earlier states of points are not kept, and series that came later would be missing in silence. */
+/** Rejects `asOf` reads. Points are not versioned, and series created later would be silently missing. */
 function mustBeNow({ name }: CollectionInfo, { transaction }: Run): void {
   if (transaction.indexesReadable) return;
   throw themisError('NOT_IMPLEMENTED', {
-    message: `collection "${name}" holds time series, whose points cannot be read as of an earlier moment`,
+    message: `collection "${name}" holds time series, whose points cannot be read at a past timestamp`,
   });
 }
 
-/** All points of all series. */
+/** Counts the points of all series. */
 export async function countPoints(collection: CollectionInfo, run: Run): Promise<number> {
   mustBeNow(collection, run);
   let count = 0;

@@ -1,15 +1,15 @@
 import { isArray, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
-import type { Evaluate, EvaluationContext } from '../expression/contract.ts';
-import { settle, type Steps } from '../expression/steps.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import { uuidOfId, uuidOfKeyValue, uuidOfUrn } from './entity-id.ts';
 import type { Test } from './filter.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import type { Reader } from './scan.ts';
 
-export interface PrimaryParts {
+export interface PrimaryScanDeps {
   readonly collection: CollectionInfo;
   readonly attribute: '_key' | '_id' | '_urn';
   readonly value: Evaluate;
@@ -19,14 +19,14 @@ export interface PrimaryParts {
 }
 
 /** FOR by key: one fetch for all keys of a batch of outer rows. */
-export function makePrimaryScan(nodeId: number, parts: PrimaryParts): Operator {
-  return { nodeId, open: (input, run) => lookUpRows(input, parts, run) };
+export function makePrimaryScan(nodeId: number, deps: PrimaryScanDeps): Operator {
+  return { nodeId, open: (input, run) => lookUpRows(input, deps, run) };
 }
 
-async function* lookUpRows(input: Batches, parts: PrimaryParts, run: Run): Batches {
-  const { collection, reader, test } = parts;
+async function* lookUpRows(input: Batches, deps: PrimaryScanDeps, run: Run): Batches {
+  const { collection, reader, test } = deps;
   for await (const batch of input) {
-    const wanted = await mapRows(batch, run, (row, context) => uuidsOf(parts, row, context));
+    const wanted = await mapRows(batch, run, (row, context) => uuidsOf(deps, row, context));
     for (const { outers, uuids } of questions(batch, wanted, run.batchRows)) {
       const records = await fetchRecords(uuids, collection, run);
       const rows = await mapRows(records, run, (record, context, i) => {
@@ -47,8 +47,8 @@ async function* lookUpRows(input: Batches, parts: PrimaryParts, run: Run): Batch
   }
 }
 
-/** Uuids to be fetched together, each with the outer row it belongs to. */
-interface Question {
+/** A batch of uuids to fetch, each with its outer row. */
+interface LookupBatch {
   readonly outers: Row[];
   readonly uuids: Uuid[];
 }
@@ -57,8 +57,8 @@ function* questions(
   batch: Batch,
   wanted: readonly (readonly Uuid[])[],
   uuidsMax: number,
-): Generator<Question, void> {
-  let question: Question = { outers: [], uuids: [] };
+): Generator<LookupBatch, void> {
+  let question: LookupBatch = { outers: [], uuids: [] };
   for (const [i, outer] of batch.entries()) {
     for (const uuid of wanted[i]!) {
       question.outers.push(outer);
@@ -85,17 +85,16 @@ async function fetchRecords(
   return records;
 }
 
-/** The distinct entities that a row asks for; what is no value of the attribute names none. */
-function uuidsOf(parts: PrimaryParts, row: Row, context: EvaluationContext): readonly Uuid[] {
-  const value = parts.value(row, context);
-  if (parts.many)
-    return isArray(value) ? settle(distinctUuids(parts, value, context), context) : [];
-  const uuid = uuidOf(parts, value);
+/** The distinct uuids that a row looks up. Values that are invalid for the key attribute are ignored. */
+function uuidsOf(deps: PrimaryScanDeps, row: Row, context: EvaluationContext): readonly Uuid[] {
+  const value = deps.value(row, context);
+  if (deps.many) return isArray(value) ? settle(distinctUuids(deps, value, context), context) : [];
+  const uuid = uuidOf(deps, value);
   return uuid === undefined ? [] : [uuid];
 }
 
 function* distinctUuids(
-  parts: PrimaryParts,
+  deps: PrimaryScanDeps,
   values: readonly Value[],
   context: EvaluationContext,
 ): Steps<readonly Uuid[]> {
@@ -103,17 +102,17 @@ function* distinctUuids(
   context.charge(values.length * uuidBytes);
   for (const value of values) {
     if (context.work(uuidUnits)) yield;
-    const uuid = uuidOf(parts, value);
+    const uuid = uuidOf(deps, value);
     if (uuid !== undefined) uuids.add(uuid);
   }
   return [...uuids];
 }
 
-// A uuid is made of a key by hashing it.
+// The work of hashing a key to its uuid.
 const uuidUnits = 50;
 const uuidBytes = 80;
 
-function uuidOf({ attribute, collection }: PrimaryParts, value: Value): Uuid | undefined {
+function uuidOf({ attribute, collection }: PrimaryScanDeps, value: Value): Uuid | undefined {
   if (typeof value !== 'string') return undefined;
   if (attribute === '_key') return uuidOfKeyValue(collection, value);
   return attribute === '_id' ? uuidOfId(collection, value) : uuidOfUrn(collection, value);

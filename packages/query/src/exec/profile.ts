@@ -5,7 +5,7 @@ import type {
   ProfiledNode,
   QueryProfile,
   ShardWork,
-} from '../query-engine.ts';
+} from '../contract/query-engine.ts';
 import type { Batches } from './operator.ts';
 
 interface Measured {
@@ -15,7 +15,7 @@ interface Measured {
   runtimeMs: number;
 }
 
-/** Measures the operators of one execution, by plan node; those of subqueries over all their calls. */
+/** Measures the operators of one execution by plan node. Subquery operators are summed over all calls. */
 export class Profiler {
   readonly #clock: Clock;
   readonly #measured = new Map<number, Measured>();
@@ -76,7 +76,7 @@ async function* measured(stream: Batches, counts: Measured, clock: Clock): Batch
   }
 }
 
-/** What was measured, next to what was estimated. */
+/** Combines the measurements with the optimizer's estimates. */
 export function profileOf(
   explanation: Explanation,
   profiler: Profiler,

@@ -2,7 +2,7 @@ import { assert } from '@themisdb/base';
 import { PathReader, type IndexEntry, type IndexInfo, type StoredRecord } from '@themisdb/storage';
 import { coveredBy } from '../plan/covering.ts';
 import { attributeAt } from './attribute-path.ts';
-import { recordValue } from './materialise.ts';
+import { recordValue } from './materialize.ts';
 import type { Row } from './operator.ts';
 import type { Reader } from './scan.ts';
 
@@ -17,9 +17,8 @@ export interface Field {
 }
 
 /**
- * Reads attributes out of encoded records in one pass for those the filters need and one for the rest;
- * whole documents are decoded only where asked for. Registers of projections of one pass must be
- * neighbours, in the order of the fields.
+ * Reads attributes from encoded records in two passes: first those that the filters need, then the rest. Whole
+ * documents are decoded only on request. The projection registers of each pass must be contiguous and in field order.
  */
 export function recordReader(fields: readonly Field[]): Reader<StoredRecord> {
   return {
@@ -37,7 +36,7 @@ function readFields(fields: readonly Field[]): Read<StoredRecord> {
   if (first !== undefined) {
     assert(
       projected.every((field, i) => field.register === first.register + i),
-      'registers of projections are neighbours',
+      'projection registers are contiguous',
     );
     const reader = new PathReader(projected.map(({ steps }) => ({ steps })));
     const { register } = first;

@@ -1,10 +1,10 @@
-import { valueBytes } from '../expression/value-bytes.ts';
-import type { Evaluate } from '../expression/contract.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Batches, Operator, Run } from './operator.ts';
-import { KeySet } from '../expression/key-table.ts';
-import { keyOf } from '../expression/value-key.ts';
+import { KeySet } from '../runtime/key-table.ts';
+import { keyOf } from '../runtime/value-key.ts';
 
-/** RETURN DISTINCT: as LET, and drops rows whose value came before. */
+/** RETURN DISTINCT: computes the value like LET, and drops duplicates. */
 export function makeDistinct(nodeId: number, register: number, value: Evaluate): Operator {
   return { nodeId, open: (input, run) => distinctRows(input, register, value, run) };
 }

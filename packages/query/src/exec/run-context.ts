@@ -1,7 +1,7 @@
-import type { EvaluationContext } from '../expression/contract.ts';
-import type { Answers } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import type { ReplayLog } from '../runtime/steps.ts';
 
-/** What a context passes on to the execution it belongs to. */
+/** The services that a context delegates to its execution. */
 export interface RunServices extends Pick<
   EvaluationContext,
   | 'nowMs'
@@ -11,15 +11,15 @@ export interface RunServices extends Pick<
   | 'randomBytes'
   | 'warn'
   | 'charge'
-  | 'nextTurn'
+  | 'nextTimeSlice'
   | 'listIndexes'
-  | 'steadyLists'
+  | 'invariantLists'
 > {}
 
-/** Work of one turn, in units of `EvaluationContext.work`: about a millisecond. */
-export const turnUnits = 30_000;
+/** The work in one expression time slice, in units of `EvaluationContext.work`: about a millisecond. */
+export const sliceUnits = 30_000;
 
-/** Expressions make many small values: their bytes are passed on a few pages at a time. */
+/** Expressions allocate many small values, so their bytes are charged in chunks of this size. */
 const chargedTogether = 16 * 1024;
 
 /** Counts the work of expressions on behalf of one execution. */
@@ -29,12 +29,12 @@ export class RunContext implements EvaluationContext {
   readonly user: string | null;
   readonly canPause: boolean;
   readonly listIndexes: EvaluationContext['listIndexes'];
-  readonly steadyLists: EvaluationContext['steadyLists'];
-  answers: Answers | undefined = undefined;
-  /** Set when a loop over rows has to call `Run.advance` before it goes on. */
+  readonly invariantLists: EvaluationContext['invariantLists'];
+  replayLog: ReplayLog | undefined = undefined;
+  /** Set when a row loop must call `Run.advance` before it continues. */
   mustPause = false;
   readonly #services: RunServices;
-  #unitsLeft = turnUnits;
+  #unitsLeft = sliceUnits;
   #uncharged = 0;
 
   constructor(services: RunServices, canPause: boolean) {
@@ -43,7 +43,7 @@ export class RunContext implements EvaluationContext {
     this.user = services.user ?? null;
     this.canPause = canPause;
     this.listIndexes = services.listIndexes;
-    this.steadyLists = services.steadyLists;
+    this.invariantLists = services.invariantLists;
     this.#services = services;
   }
 
@@ -54,13 +54,13 @@ export class RunContext implements EvaluationContext {
     return true;
   }
 
-  nextTurn(): void {
-    this.beginTurn();
-    this.#services.nextTurn();
+  nextTimeSlice(): void {
+    this.beginTimeSlice();
+    this.#services.nextTimeSlice();
   }
 
-  beginTurn(): void {
-    this.#unitsLeft = turnUnits;
+  beginTimeSlice(): void {
+    this.#unitsLeft = sliceUnits;
     this.mustPause = false;
   }
 

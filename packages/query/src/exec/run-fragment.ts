@@ -1,29 +1,29 @@
 import { objectFrom, type Env, type Value, type ValueObject } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Transaction } from '@themisdb/storage';
-import { valueBytes } from '../expression/value-bytes.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import { openChain } from './chain.ts';
 import { pipelineOf, type Fragment, type FragmentSummary } from './fragment.ts';
 import { lowerFragment } from './lower.ts';
 import type { Row } from './operator.ts';
 import { Execution, type ExecutionOptions } from './run.ts';
 
-export interface FragmentServices extends Pick<ExecutionOptions, 'turns' | 'pool' | 'name'> {
+export interface FragmentServices extends Pick<ExecutionOptions, 'scheduler' | 'pool' | 'name'> {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly indexKinds: readonly PlannedIndexKind[];
-  /** What a query may use on this node, whatever the asking node allows. */
+  /** This node's memory limit per query, which caps the coordinating node's allowance. */
   readonly memoryBytesMax: number;
 }
 
 const batchRows = 1000;
-/** Rows are sent once there are so many, or so large, or when so much time has passed. */
+/** A batch is sent when it reaches this row count, this size or this age. */
 const sentRows = 1000;
 const sentBytes = 256 * 1024;
 const sentAfterMs = 50;
 
 /**
- * Runs a fragment for the node that was asked: gives lists of rows, and a `FragmentSummary` in the end. An empty list
- * lets that node see to its deadline, and hear that this one is still at work.
+ * Runs a fragment for the coordinating node. Yields batches of rows and finally a `FragmentSummary`. An empty batch is
+ * a heartbeat that lets the coordinator check its deadline.
  */
 export async function* runFragment(
   transaction: Transaction,
@@ -86,7 +86,7 @@ export async function* runFragment(
     await next.catch(() => undefined);
     await batches.return?.();
     execution.memory.close();
-    services.turns.end();
+    services.scheduler.end();
   }
 }
 

@@ -1,25 +1,25 @@
 import type { Env, Value } from '@themisdb/base';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
-import type { EvaluationContext } from '../expression/contract.ts';
-import type { KeyTable } from '../expression/key-table.ts';
-import { Recent } from '../expression/recent.ts';
-import type { SteadyList } from '../expression/steady-list.ts';
-import { Answers, resume, Unfinished, type Steps } from '../expression/steps.ts';
-import type { QueryName, QueryWarning } from '../query-engine.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import type { KeyTable } from '../runtime/key-table.ts';
+import { QueryLocalCache } from '../runtime/query-local-cache.ts';
+import type { InvariantList } from '../runtime/contract.ts';
+import { ReplayLog, resume, EvaluationSuspended, type Steps } from '../runtime/steps.ts';
+import type { QueryIdentity, QueryWarning } from '../contract/query-engine.ts';
 import { Meter, type MemoryPool } from './memory.ts';
 import type { Counters, Run } from './operator.ts';
 import type { Profiler } from './profile.ts';
 import { RunContext } from './run-context.ts';
-import type { Turns } from './turns.ts';
+import type { QueryScheduler } from './query-scheduler.ts';
 
 export interface ExecutionOptions {
   readonly transaction: Transaction;
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
-  readonly turns: Turns;
-  readonly name: QueryName;
+  readonly scheduler: QueryScheduler;
+  readonly name: QueryIdentity;
   readonly namespace: string;
-  /** The name of whoever asks, if there are users. */
+  /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
   readonly memoryLimit: number;
   readonly pool: MemoryPool;
@@ -30,14 +30,14 @@ export interface ExecutionOptions {
   readonly failOnWarning: boolean;
   readonly maxWarningCount: number;
   readonly profiler: Profiler | undefined;
-  /** What DATE_NOW() tells. Default: the time now. */
+  /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
 }
 
-/** How long a query may keep the loop before it lets others have a turn. */
+/** How long a query may run before it yields to the event loop. */
 const sliceMs = 5;
 
-/** How long a sleeping query takes at most to notice that it was killed. */
+/** The longest delay before a sleeping query notices that it was killed. */
 const sleepMsMax = 50;
 
 /** One attempt at running a query. */
@@ -63,13 +63,13 @@ export class Execution implements Run {
   readonly #shared = new Map<number, unknown>();
   #sliceEndMs: number;
   #killed = false;
-  #unfinished: Unfinished | undefined;
+  #suspended: EvaluationSuspended | undefined;
   #hasRepeated = false;
 
   constructor(options: ExecutionOptions) {
     const { env } = options;
     this.#options = options;
-    options.turns.begin(options.name);
+    options.scheduler.begin(options.name);
     this.transaction = options.transaction;
     this.memory = new Meter(options.memoryLimit, options.pool);
     this.batchRows = options.batchRows;
@@ -83,9 +83,9 @@ export class Execution implements Run {
       randomBytes: (length: number) => env.random.bytes(length),
       warn: (code: string, message: string) => this.warn(code, message),
       charge: (bytes: number) => this.memory.chargeTransient(bytes),
-      nextTurn: () => void this.#check(),
-      listIndexes: new Recent<readonly Value[], KeyTable<number>>(this.memory),
-      steadyLists: new Recent<object, SteadyList>(this.memory),
+      nextTimeSlice: () => void this.#check(),
+      listIndexes: new QueryLocalCache<readonly Value[], KeyTable<number>>(this.memory),
+      invariantLists: new QueryLocalCache<object, InvariantList>(this.memory),
     };
     this.context = new RunContext(services, false);
     this.pausable = new RunContext(services, true);
@@ -101,38 +101,38 @@ export class Execution implements Run {
   }
 
   async pause(): Promise<void> {
-    const { env, turns } = this.#options;
-    await turns.next();
+    const { env, scheduler } = this.#options;
+    await scheduler.next();
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
-    this.pausable.beginTurn();
+    this.pausable.beginTimeSlice();
     this.#check();
   }
 
   interrupted(error: unknown): void {
-    if (!(error instanceof Unfinished)) throw error;
-    this.#unfinished = error;
+    if (!(error instanceof EvaluationSuspended)) throw error;
+    this.#suspended = error;
     this.pausable.mustPause = true;
   }
 
   async advance(index: number): Promise<number> {
-    const unfinished = this.#unfinished;
+    const unfinished = this.#suspended;
     const { pausable } = this;
-    let { answers } = pausable;
-    pausable.answers = undefined;
+    let { replayLog } = pausable;
+    pausable.replayLog = undefined;
     if (unfinished === undefined) {
       await this.pause();
       return index + 1;
     }
-    this.#unfinished = undefined;
+    this.#suspended = undefined;
     this.#hasRepeated = true;
-    if (answers === undefined) {
-      // The first evaluation kept no answers: it starts afresh, with a whole turn.
-      answers = new Answers();
+    if (replayLog === undefined) {
+      // The first evaluation had no replay log, so it restarts with a full time slice.
+      replayLog = new ReplayLog();
       await this.pause();
-    } else answers.add(await this.finish(unfinished.steps));
-    answers.rewind();
-    pausable.answers = answers;
-    // So that the answers are forgotten after this row.
+    } else replayLog.add(await this.finish(unfinished.steps));
+    replayLog.rewind();
+    pausable.replayLog = replayLog;
+    // Forces a call to `advance` after this row, which discards the replay log.
     pausable.mustPause = true;
     return index;
   }
@@ -142,7 +142,7 @@ export class Execution implements Run {
     try {
       return compute(pausable);
     } catch (error) {
-      if (!(error instanceof Unfinished)) throw error;
+      if (!(error instanceof EvaluationSuspended)) throw error;
       this.#hasRepeated = true;
       return this.finish(resume(error, () => compute(pausable), pausable));
     }
@@ -180,19 +180,19 @@ export class Execution implements Run {
       });
     }
     if (this.warnings.length >= this.#options.maxWarningCount) return;
-    // An expression that was evaluated again may warn again.
+    // A replayed expression may repeat its warnings.
     const isKnown = (known: QueryWarning): boolean =>
       known.code === code && known.message === message;
     if (this.#hasRepeated && this.warnings.some(isKnown)) return;
     this.warnings.push({ code, message, arangoErrorNum: number });
   }
 
-  /** Looks up now and then, so that a query that sleeps can be killed. */
+  /** Sleeps in short intervals, so that a sleeping query can be killed. */
   async #sleep(delayMs: number): Promise<void> {
     const { clock, timers } = this.#options.env;
     const endMs = clock.monotonicMs() + delayMs;
     for (let leftMs = delayMs; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
-      this.#options.turns.end();
+      this.#options.scheduler.end();
       await timers.sleep(Math.min(leftMs, sleepMsMax));
       this.#check();
     }
@@ -200,7 +200,7 @@ export class Execution implements Run {
 
   #check(): number {
     if (this.#killed) throw themisError('QUERY_KILLED', { message: 'The query was killed.' });
-    this.#options.turns.begin(this.#options.name);
+    this.#options.scheduler.begin(this.#options.name);
     const now = this.#options.env.clock.monotonicMs();
     if (now < this.#options.deadlineMs) return now;
     throw pastDeadline(this.#options.maxRuntimeMs);

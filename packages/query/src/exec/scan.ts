@@ -1,41 +1,41 @@
 import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Test } from './filter.ts';
 import { limitValue } from './limit.ts';
 import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
 
-/** Where the items of a scan (records or index entries) come from, for one outer row. */
+/** Produces the items of a scan (records or index entries) for one outer row. */
 export interface Source<Item> {
-  /** `limit` items are enough; `undefined` when all may be needed. */
+  /** `limit` is the number of items that the caller needs, or `undefined` if it may need all. */
   open(outer: Row, run: Run, limit: number | undefined): AsyncIterable<readonly Item[]>;
-  /** Later items cost more, and are probably not needed: rows go on without waiting for a full batch. */
+  /** Emits rows without waiting for a full batch, because later items are expensive and probably not needed. */
   readonly isEager?: boolean;
 }
 
-/** Puts what later operators need of an item into the registers of a row. */
+/** Copies the required fields of an item into the registers of a row. */
 export interface Reader<Item> {
-  /** What the filters need. */
+  /** Reads the fields that the filters need. */
   early(item: Item, row: Row): void;
-  /** The rest, for rows that pass. */
+  /** Reads the remaining fields, for rows that pass the filters. */
   late(item: Item, row: Row): void;
 }
 
-export interface ScanParts<Item> {
+export interface ScanDeps<Item> {
   readonly source: Source<Item>;
   readonly reader: Reader<Item>;
   readonly test: Test | undefined;
-  /** Rows wanted of the whole stream. */
+  /** The number of rows needed from the whole stream. */
   readonly limit: Evaluate | undefined;
 }
 
 /** FOR over a collection: for every outer row, the items that pass the filters. */
-export function makeScan<Item>(nodeId: number, parts: ScanParts<Item>): Operator {
-  return { nodeId, open: (input, run, origin) => scanRows(input, parts, run, origin) };
+export function makeScan<Item>(nodeId: number, deps: ScanDeps<Item>): Operator {
+  return { nodeId, open: (input, run, origin) => scanRows(input, deps, run, origin) };
 }
 
 async function* scanRows<Item>(
   input: Batches,
-  { source, reader, test, limit }: ScanParts<Item>,
+  { source, reader, test, limit }: ScanDeps<Item>,
   run: Run,
   origin: Origin,
 ): Batches {
@@ -70,7 +70,7 @@ async function* scanRows<Item>(
         yield out;
         out = [];
       }
-      // Rows of a scan that gives few at a time wait for more, but not for ever.
+      // Small outputs are accumulated until they fill half a batch.
       if (out.length >= run.batchRows / 2) {
         yield out;
         out = [];

@@ -2,7 +2,7 @@ import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { TestDatabase } from '../testing/test-database.ts';
 
-/** The nearest vectors are the same with an index and without any, whatever the filter lets pass. */
+/** The nearest neighbours are the same with and without an index, for any filter. */
 const documentCount = 300;
 const dimension = 4;
 const queriesPerSeed = 30;
@@ -67,7 +67,7 @@ test.each([
         ).toEqual(await database.query(text, { '@c': 'plain', value }));
       }
     }
-    // The index keeps the attributes that were filtered by, also of later writes, and reads no record in vain.
+    // The index caches the filtered attributes, including those of later writes, and reads no unnecessary records.
     const rare =
       'FOR d IN indexed FILTER d.any == "rare" SORT APPROX_NEAR_L2(d.v, [0, 0, 0, 0]) LIMIT 5 RETURN d._key';
     expect(await database.query(rare)).toEqual([]);

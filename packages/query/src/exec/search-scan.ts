@@ -8,29 +8,29 @@ import type {
   SearchRequest,
   StoredRecord,
 } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
 
-export interface SearchParts {
+export interface SearchScanDeps {
   readonly collection: CollectionInfo;
   readonly index: IndexInfo;
   readonly query: Evaluate;
   readonly wanted: Evaluate | undefined;
   readonly where: Evaluate | undefined;
-  /** Whether what is no hit comes after the hits. */
+  /** Whether the non-matching records follow the hits. */
   readonly rest: boolean;
   /** See `SearchLimits`. */
   readonly within: { readonly entries: Source<IndexEntry>; readonly isNarrow: boolean } | undefined;
 }
 
-/** So many hits for each one wanted may fail the conditions before others are left out of the search. */
-const patience = 10;
+/** How many hits per requested row may fail the filters before the search is restricted to `within`. */
+const rejectedPerRowMax = 10;
 const hitsMin = 50;
 
-/** Records from a resident index, best first, for as long as the conditions and the LIMIT after them ask for more. */
-export function searchScan(parts: SearchParts): Source<SearchHit> {
-  const { collection, query, wanted, where, rest, within } = parts;
+/** Streams records from an in-memory index, best first, until the filters and the following LIMIT are satisfied. */
+export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
+  const { collection, query, wanted, where, rest, within } = deps;
   return {
     isEager: true,
     async *open(outer, run) {
@@ -44,8 +44,8 @@ export function searchScan(parts: SearchParts): Source<SearchHit> {
       const isKept = rest || within !== undefined;
       let isNarrow = within?.isNarrow === true;
       if (!isNarrow) {
-        const enough = Math.max(hitsMin, patience * (request.wanted ?? Infinity));
-        for await (const hits of searchHits(parts, request, run)) {
+        const enough = Math.max(hitsMin, rejectedPerRowMax * (request.wanted ?? Infinity));
+        for await (const hits of searchHits(deps, request, run)) {
           if (isKept) for (const { record } of hits) seen.add(record.uuid);
           yield hits;
           isNarrow = within !== undefined && seen.size >= enough;
@@ -54,7 +54,7 @@ export function searchScan(parts: SearchParts): Source<SearchHit> {
       }
       if (within !== undefined && isNarrow) {
         const among = await entitiesOf(within.entries, seen, outer, run);
-        yield* searchHits(parts, { ...request, among }, run);
+        yield* searchHits(deps, { ...request, among }, run);
       }
       if (!rest) return;
       for await (const records of run.transaction.scan(collection)) {
@@ -65,7 +65,7 @@ export function searchScan(parts: SearchParts): Source<SearchHit> {
   };
 }
 
-/** `register` is that of the score, if the query uses it. */
+/** `register` receives the score, if the query uses it. */
 export function hitReader(
   records: Reader<StoredRecord>,
   register: number | undefined,
@@ -79,12 +79,12 @@ export function hitReader(
   };
 }
 
-/** An empty item for each match, for queries that use nothing of them: no record is read. */
-export function matchCount(parts: SearchParts): Source<null> {
+/** Produces an empty item per match without reading records, for queries that use no attributes. */
+export function matchCount(deps: SearchScanDeps): Source<null> {
   return {
     async *open(outer, run) {
-      const query = await run.evaluate((context) => parts.query(outer, context));
-      const [count = 0] = await measureIndex(parts, query, run);
+      const query = await run.evaluate((context) => deps.query(outer, context));
+      const [count = 0] = await measureIndex(deps, query, run);
       run.counters.scannedIndex += count;
       for (let left = count; left > 0; left -= run.batchRows)
         yield new Array<null>(Math.min(left, run.batchRows)).fill(null);
@@ -93,7 +93,7 @@ export function matchCount(parts: SearchParts): Source<null> {
 }
 
 export async function measureIndex(
-  { collection, index }: Pick<SearchParts, 'collection' | 'index'>,
+  { collection, index }: Pick<SearchScanDeps, 'collection' | 'index'>,
   query: Value,
   run: Run,
 ): Promise<readonly number[]> {
@@ -104,7 +104,7 @@ export async function measureIndex(
 }
 
 export async function* searchHits(
-  { collection, index }: Pick<SearchParts, 'collection' | 'index'>,
+  { collection, index }: Pick<SearchScanDeps, 'collection' | 'index'>,
   request: SearchRequest,
   run: Run,
 ): AsyncGenerator<readonly SearchHit[], void> {
@@ -117,7 +117,7 @@ export async function* searchHits(
   }
 }
 
-/** What the entries of an index lead to, without what was given already. */
+/** The entities that the index entries refer to, excluding those already returned. */
 async function entitiesOf(
   entries: Source<IndexEntry>,
   given: ReadonlySet<Uuid>,

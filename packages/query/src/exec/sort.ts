@@ -1,10 +1,10 @@
-import { valueBytes } from '../expression/value-bytes.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import { compareValues, type Value } from '@themisdb/base';
-import type { Evaluate, EvaluationContext } from '../expression/contract.ts';
-import { isContainer } from '../expression/large-value.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { isContainer } from '../runtime/large-value.ts';
 import { limitValue } from './limit.ts';
 import { estimateBatchBytes, HeldMemory } from './memory.ts';
-import { MergeSorter, type Order } from '../expression/merge-sort.ts';
+import { MergeSorter, type Order } from '../runtime/merge-sort.ts';
 import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
 import { rebatch } from './chain.ts';
 
@@ -19,7 +19,7 @@ interface Entry {
   readonly keys: readonly Value[];
 }
 
-/** SORT: all rows in order; rows with equal keys keep theirs. */
+/** SORT: a stable sort of all input rows. */
 export function makeSort(nodeId: number, keys: readonly SortKeyCode[]): Operator {
   const order = orderOf(keys);
   return { nodeId, open: (input, run) => sortRows(input, keys, order, run) };
@@ -60,7 +60,7 @@ async function eachEntry(
   }
 }
 
-/** How long comparing the entry takes: long keys take longer. */
+/** The relative cost of comparing an entry, which grows with the length of its keys. */
 function weightOf({ keys }: Entry): number {
   let weight = 1;
   for (const key of keys) {
@@ -77,7 +77,7 @@ function* rowsOf(entries: readonly Entry[], run: Run): Generator<Batch, void> {
 
 const topMax = 20_000;
 
-/** SORT with a following LIMIT: keeps only the first `top` rows while reading. */
+/** Top-k sort for a SORT followed by LIMIT. It retains only the first `top` rows. */
 export function makeTopSort(nodeId: number, keys: readonly SortKeyCode[], top: Evaluate): Operator {
   const order = orderOf(keys);
   return { nodeId, open: (input, run, origin) => topRows(input, keys, order, top, run, origin) };
@@ -96,9 +96,9 @@ async function* topRows(
     await input.return?.();
     return;
   }
-  // Nearly all rows, or so many that sorting them at once would take too long.
+  // For a large limit, a full time-sliced sort avoids blocking the event loop.
   if (wanted > topMax) return yield* sortRows(input, keys, order, run);
-  // The best so far, then those that came since and may be better.
+  // The best rows so far, followed by newer candidates.
   const entries: Entry[] = [];
   let worst: Entry | undefined;
   const held = new HeldMemory(run.memory);

@@ -1,11 +1,11 @@
-import { valueBytes } from '../expression/value-bytes.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
 import type { Test } from './filter.ts';
 import { gather, openChain, rebatch, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 
-export interface SubqueryParts {
+export interface SubqueryDeps {
   readonly nodeId: number;
   readonly register: number;
   readonly chain: Chain;
@@ -13,18 +13,18 @@ export interface SubqueryParts {
   readonly when: Test | undefined;
   /** The result is the same for all rows. */
   readonly once: boolean;
-  /** It writes: all input is read first, so that no read of the query sees its effects. */
+  /** Whether the subquery writes. If so, all input is read first, so that the query's reads do not see its effects. */
   readonly modifies: boolean;
 }
 
 /** Puts the array of a subquery's results into a register of each row. */
-export function makeSubquery(parts: SubqueryParts): Operator {
-  return { nodeId: parts.nodeId, open: (input, run) => subqueryRows(input, parts, run) };
+export function makeSubquery(deps: SubqueryDeps): Operator {
+  return { nodeId: deps.nodeId, open: (input, run) => subqueryRows(input, deps, run) };
 }
 
-async function* subqueryRows(input: Batches, parts: SubqueryParts, run: Run): Batches {
-  const { register, chain, nodeId, when } = parts;
-  for await (const batch of parts.modifies ? readFirst(input, run) : input) {
+async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batches {
+  const { register, chain, nodeId, when } = deps;
+  for await (const batch of deps.modifies ? readFirst(input, run) : input) {
     const held = new HeldMemory(run.memory);
     try {
       for (const row of batch) {
@@ -32,7 +32,7 @@ async function* subqueryRows(input: Batches, parts: SubqueryParts, run: Run): Ba
           row[register] = [];
           continue;
         }
-        if (parts.once) {
+        if (deps.once) {
           const values = run.shared(nodeId, () =>
             collectValues(chain, row.slice(), run, new HeldMemory(run.memory)),
           );

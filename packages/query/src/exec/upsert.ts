@@ -1,7 +1,7 @@
 import { isObject, type Value } from '@themisdb/base';
 import { uuidOfKey } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { gather, openChain, rebatch, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
@@ -9,7 +9,7 @@ import { finishRow, ignoring, valueOf, writeChange, type Outcome } from './modif
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { changesOf, documentOf } from './write-target.ts';
 
-export interface UpsertParts {
+export interface UpsertDeps {
   readonly nodeId: number;
   readonly collection: CollectionInfo;
   /** Finds candidates, best first; its result register holds the document. */
@@ -24,20 +24,20 @@ export interface UpsertParts {
   readonly new: number | undefined;
 }
 
-/** UPSERT: row by row, so that a row finds what an earlier one inserted. */
-export function makeUpsert(parts: UpsertParts): Operator {
-  return { nodeId: parts.nodeId, open: (input, run) => upsertRows(input, parts, run) };
+/** UPSERT. It runs row by row, so that each row sees the inserts of earlier rows. */
+export function makeUpsert(deps: UpsertDeps): Operator {
+  return { nodeId: deps.nodeId, open: (input, run) => upsertRows(input, deps, run) };
 }
 
-async function* upsertRows(input: Batches, parts: UpsertParts, run: Run): Batches {
+async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches {
   const held = new HeldMemory(run.memory);
   try {
     const rows = await gather(input, held);
     for (const batch of rebatch(rows, run)) {
       const out: Batch = [];
       for (const row of batch) {
-        const outcome = await ignoring(parts.options, run, () => upsertRow(row, parts, run));
-        if (outcome !== undefined) out.push(finishRow(row, outcome, parts, run));
+        const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run));
+        if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
         if (run.checkpoint()) await run.pause();
       }
       if (out.length > 0) yield out;
@@ -47,17 +47,17 @@ async function* upsertRows(input: Batches, parts: UpsertParts, run: Run): Batche
   }
 }
 
-async function upsertRow(row: Row, parts: UpsertParts, run: Run): Promise<Outcome> {
-  const { collection, options } = parts;
-  const found = await firstResult(parts.search, row, run);
-  row[parts.old] = found;
+async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome> {
+  const { collection, options } = deps;
+  const found = await firstResult(deps.search, row, run);
+  row[deps.old] = found;
   if (!isObject(found)) {
-    const document = documentOf(await valueOf(parts.insert, row, run), 'UPSERT');
+    const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT');
     return run.transaction.insert(collection, document);
   }
   const uuid = uuidOfKey(collection.uuidNamespace, found['_key'] as string);
-  const change = changesOf(await firstResult(parts.modify, row, run), 'UPSERT');
-  return writeChange(parts.modifyKind, { uuid }, change, {}, { collection, options }, run);
+  const change = changesOf(await firstResult(deps.modify, row, run), 'UPSERT');
+  return writeChange(deps.modifyKind, { uuid }, change, {}, { collection, options }, run);
 }
 
 async function firstResult(chain: Chain, row: Row, run: Run): Promise<Value> {

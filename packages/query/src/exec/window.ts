@@ -1,8 +1,8 @@
 import { isNumber, type Numeric, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Evaluate, EvaluationContext } from '../expression/contract.ts';
-import { toInteger } from '../expression/convert.ts';
-import { add, subtract } from '../expression/exact.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { toInteger } from '../runtime/convert.ts';
+import { add, subtract } from '../runtime/exact.ts';
 import type { AggregateCode } from './collect.ts';
 import { functionTable, type Accumulator } from '../functions/index.ts';
 import { gather, rebatch } from './chain.ts';
@@ -10,8 +10,8 @@ import { HeldMemory } from './memory.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
 
-export interface WindowParts {
-  /** Rows come sorted by this value; without it windows count rows. */
+export interface WindowDeps {
+  /** The value that the input is sorted by, for range-based frames. Without it, frames are row-based. */
   readonly range: Evaluate | undefined;
   readonly preceding: Evaluate;
   readonly following: Evaluate;
@@ -19,8 +19,8 @@ export interface WindowParts {
 }
 
 /** WINDOW: adds to each row the aggregates over the rows around it ("WINDOW operation"). */
-export function makeWindow(nodeId: number, parts: WindowParts): Operator {
-  return { nodeId, open: (input, run, origin) => windowRows(input, parts, run, origin) };
+export function makeWindow(nodeId: number, deps: WindowDeps): Operator {
+  return { nodeId, open: (input, run, origin) => windowRows(input, deps, run, origin) };
 }
 
 /** The rows `from` to `to` (excluded) around one row. */
@@ -29,27 +29,27 @@ interface Frame {
   readonly to: number;
 }
 
-async function* windowRows(input: Batches, parts: WindowParts, run: Run, origin: Origin): Batches {
+async function* windowRows(input: Batches, deps: WindowDeps, run: Run, origin: Origin): Batches {
   const held = new HeldMemory(run.memory);
   try {
     const rows = await gather(input, held);
-    const preceding = await run.evaluate((context) => parts.preceding(origin.row, context));
-    const following = await run.evaluate((context) => parts.following(origin.row, context));
+    const preceding = await run.evaluate((context) => deps.preceding(origin.row, context));
+    const following = await run.evaluate((context) => deps.following(origin.row, context));
     const frameOf =
-      parts.range === undefined
+      deps.range === undefined
         ? rowFrames(rows.length, rowCount(preceding), rowCount(following))
-        : await rangeFrames(rows, parts.range, reachOf(preceding, following), run);
+        : await rangeFrames(rows, deps.range, reachOf(preceding, following), run);
     const values: Value[][] = [];
-    for (const { value } of parts.aggregates) values.push(await mapRows(rows, run, value));
-    const running = new Running(parts.aggregates, values);
+    for (const { value } of deps.aggregates) values.push(await mapRows(rows, run, value));
+    const running = new Running(deps.aggregates, values);
     for (const [i, row] of rows.entries()) {
       const frame = frameOf(i);
       if (frame !== undefined && run.pausable.work(running.reach(frame))) await run.pause();
       const results =
         frame === undefined
-          ? parts.aggregates.map(() => null)
+          ? deps.aggregates.map(() => null)
           : await run.evaluate((context) => running.results(context));
-      parts.aggregates.forEach(({ register }, a) => (row[register] = results[a]!));
+      deps.aggregates.forEach(({ register }, a) => (row[register] = results[a]!));
     }
     yield* rebatch(rows, run);
   } finally {
@@ -57,7 +57,7 @@ async function* windowRows(input: Batches, parts: WindowParts, run: Run, origin:
   }
 }
 
-/** Aggregates over frames; a frame that only grows at its end is not computed anew. */
+/** Aggregates over window frames, incrementally if a frame only grows at its end. */
 class Running {
   readonly #aggregates: readonly AggregateCode[];
   readonly #values: readonly (readonly Value[])[];
@@ -69,7 +69,7 @@ class Running {
     this.#values = values;
   }
 
-  /** Takes in the rows of a frame; returns how many had to be looked at. */
+  /** Moves to a frame and returns the number of rows that were processed. */
   reach(frame: Frame): number {
     if (frame.from !== this.#frame.from || frame.to < this.#frame.to) {
       this.#accumulators = this.#aggregates.map(({ aggregate }) => aggregate.create());
@@ -93,14 +93,14 @@ function rowFrames(length: number, before: number, after: number): (i: number) =
   return (i) => ({ from: Math.max(0, i - before), to: Math.min(length, i + after + 1) });
 }
 
-/** Where a row stands, and how far its window reaches, on one scale. */
-interface Place {
+/** A row's position and its frame bounds, on the same scale. */
+interface WindowPosition {
   readonly at: Numeric;
   readonly from: Numeric;
   readonly to: Numeric;
 }
 
-/** Rows that have no place have no window, and stand in no other row's. */
+/** Computes range-based frames. A row with an invalid range value has no frame and is in no other row's frame. */
 async function rangeFrames(
   rows: readonly Row[],
   range: Evaluate,
@@ -121,17 +121,17 @@ async function rangeFrames(
   };
 }
 
-function isBefore(place: Place | undefined, limit: Numeric): boolean {
+function isBefore(place: WindowPosition | undefined, limit: Numeric): boolean {
   return place === undefined || place.at < limit;
 }
 
-function isAfter(place: Place | undefined, limit: Numeric): boolean {
+function isAfter(place: WindowPosition | undefined, limit: Numeric): boolean {
   return place !== undefined && place.at > limit;
 }
 
-type Reach = (value: Value, context: EvaluationContext) => Place | undefined;
+type Reach = (value: Value, context: EvaluationContext) => WindowPosition | undefined;
 
-/** Windows by distance are measured in numbers, or in time where a bound is an ISO duration. */
+/** Range bounds are numeric, or temporal if a bound is an ISO 8601 duration. */
 function reachOf(preceding: Value, following: Value): Reach {
   if (isDuration(preceding) || isDuration(following)) {
     return (value, context) => placeInTime(value, preceding, following, context);
@@ -140,7 +140,7 @@ function reachOf(preceding: Value, following: Value): Reach {
   const after = distance(following);
   return (value, context) => {
     if (isNumber(value)) return { at: value, from: subtract(value, before), to: add(value, after) };
-    context.warn('AQL_INVALID_ARGUMENT_TYPE', 'WINDOW over a range wants numbers.');
+    context.warn('AQL_INVALID_ARGUMENT_TYPE', 'WINDOW over a range requires numbers.');
     return undefined;
   };
 }
@@ -154,7 +154,7 @@ function placeInTime(
   preceding: Value,
   following: Value,
   context: EvaluationContext,
-): Place | undefined {
+): WindowPosition | undefined {
   const at = timestamp(value, context);
   if (at === undefined) return undefined;
   const from = moved('DATE_SUBTRACT', value, preceding, -Infinity, context);
@@ -195,6 +195,6 @@ function distance(value: Value): Numeric {
 function boundsExpected(): Error {
   return themisError('AQL_INVALID_ARGUMENT', {
     message:
-      'WINDOW wants numbers that are not negative, ISO durations (over a range of dates), or "unbounded", as bounds.',
+      'WINDOW requires non-negative numbers, ISO durations (over a range of dates), or "unbounded", as bounds.',
   });
 }

@@ -2,17 +2,17 @@ import { objectFrom, type Value } from '@themisdb/base';
 import { countsOf } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo, IndexInfo, StoredRecord } from '@themisdb/storage';
-import type { Evaluate } from '../expression/contract.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { Evaluate } from '../runtime/contract.ts';
+import type { Steps } from '../runtime/steps.ts';
 import type { Batches, Operator, Run } from './operator.ts';
 import { measureIndex } from './search-scan.ts';
 
-export interface WordCountParts {
+export interface WordCountDeps {
   readonly nodeId: number;
   readonly register: number;
   readonly collection: CollectionInfo;
   readonly words: readonly CountedText[];
-  /** No pattern depends on rows. */
+  /** True if no pattern depends on the row. */
   readonly isSame: boolean;
 }
 
@@ -20,17 +20,17 @@ export interface CountedText {
   readonly steps: readonly string[];
   readonly analyzer: Value;
   readonly pattern: Evaluate;
-  /** Knows the counts; without one all texts are read. */
+  /** The index that provides the statistics. Without one, all texts are scanned. */
   readonly index?: IndexInfo | undefined;
 }
 
-/** The counts of a whole collection that scores of texts need: see `CountedWords`. */
-export function makeWordCount(parts: WordCountParts): Operator {
-  return { nodeId: parts.nodeId, open: (input, run) => countRows(input, parts, run) };
+/** Computes the collection-wide term statistics that relevance scores need (see `CountedWords`). */
+export function makeWordCount(deps: WordCountDeps): Operator {
+  return { nodeId: deps.nodeId, open: (input, run) => countRows(input, deps, run) };
 }
 
-async function* countRows(input: Batches, parts: WordCountParts, run: Run): Batches {
-  const { register, words, isSame, nodeId } = parts;
+async function* countRows(input: Batches, deps: WordCountDeps, run: Run): Batches {
+  const { register, words, isSame, nodeId } = deps;
   const known = run.shared(nodeId, () => new Map<string, Promise<Value>>());
   for await (const batch of input) {
     let counts: Value | undefined;
@@ -41,7 +41,7 @@ async function* countRows(input: Batches, parts: WordCountParts, run: Run): Batc
         );
         const key = stringifyJson(patterns);
         let counting = known.get(key);
-        if (counting === undefined) known.set(key, (counting = countWords(patterns, parts, run)));
+        if (counting === undefined) known.set(key, (counting = countWords(patterns, deps, run)));
         counts = await counting;
       }
       row[register] = counts;
@@ -52,7 +52,7 @@ async function* countRows(input: Batches, parts: WordCountParts, run: Run): Batc
 
 async function countWords(
   patterns: readonly Value[],
-  { collection, words }: WordCountParts,
+  { collection, words }: WordCountDeps,
   run: Run,
 ): Promise<Value> {
   const texts = words.map(({ steps, analyzer, index }, i): CountedPattern => {

@@ -3,14 +3,14 @@ import { looksLikeUrn, themisError, uuidOfKey, type Uuid } from '@themisdb/proto
 import type { CollectionInfo, Timestamp } from '@themisdb/storage';
 import { uuidOfUrn } from './entity-id.ts';
 
-/** The entity an UPDATE, REPLACE or REMOVE is about. */
+/** The entity that an UPDATE, REPLACE or REMOVE modifies. */
 export interface Target {
   readonly uuid: Uuid;
   /** Absent when it was named by URN. */
   readonly key?: string;
 }
 
-/** From a key, a URN, or a document that holds its `_key`; INVALID_KEY otherwise. */
+/** Resolves a key, a URN or a document with a `_key`. Throws INVALID_KEY for other values. */
 export function mustTarget(value: Value, collection: CollectionInfo, clause: string): Target {
   const key = isObject(value) ? (value['_key'] ?? null) : value;
   if (typeof key === 'string' && key !== '') {
@@ -23,7 +23,7 @@ export function mustTarget(value: Value, collection: CollectionInfo, clause: str
     ? 'a document without a _key'
     : `a value of type ${typeName(value)}`;
   throw themisError('INVALID_KEY', {
-    message: `${clause} wants a key (a string) or a document with a _key, and was given ${given}.`,
+    message: `${clause} requires a key (a string) or a document with a _key, and was given ${given}.`,
     details: { clause },
   });
 }
@@ -31,14 +31,14 @@ export function mustTarget(value: Value, collection: CollectionInfo, clause: str
 export function documentOf(value: Value, clause: string): ValueObject {
   if (isObject(value)) return value;
   throw themisError('INVALID_DOCUMENT', {
-    message: `${clause} wants a document (an object), and was given a value of type ${typeName(value)}.`,
+    message: `${clause} requires a document (an object), and was given a value of type ${typeName(value)}.`,
     details: { clause },
   });
 }
 
 const systemAttributes = ['_key', '_id', '_rev', '_urn'] as const;
 
-/** The attributes to be changed: system attributes in there are ignored, as in ArangoDB. */
+/** The attributes to change. System attributes are ignored, as in ArangoDB. */
 export function changesOf(value: Value, clause: string): ValueObject {
   const document = documentOf(value, clause);
   if (!systemAttributes.some((name) => Object.hasOwn(document, name))) return document;
@@ -49,7 +49,7 @@ export function changesOf(value: Value, clause: string): ValueObject {
   return out;
 }
 
-/** The version a document says it is, for `ignoreRevs: false`. A text that is none never matches. */
+/** The expected version from a document's `_rev`, for `ignoreRevs: false`. An invalid revision never matches. */
 export function ifVersionOf(value: Value): Timestamp | undefined {
   const rev = isObject(value) ? value['_rev'] : undefined;
   if (rev === undefined || rev === null) return undefined;

@@ -2,12 +2,12 @@ import { isNumber, isObject, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { BoundMember, Expression, Index, Member } from '@themisdb/aql';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
-import { toInteger } from './convert.ts';
-import type { Evaluate } from './contract.ts';
+import { toInteger } from '../runtime/convert.ts';
+import type { Evaluate } from '../runtime/contract.ts';
 
 /**
- * Attribute and index access: null in, null out. The values in registers were made by the engine
- * and their prototypes have no members, so a plain read finds own attributes only.
+ * Compiles attribute access, which propagates null. Register values are engine objects without inherited members, so a
+ * plain property read finds only own attributes.
  */
 export function compileMember(node: Member | BoundMember, compiler: Compiler): Code {
   const steps: string[] = [];

@@ -1,13 +1,13 @@
 import type { Numeric, Value } from '@themisdb/base';
 import type { Unary } from '@themisdb/aql';
 import { foldedCode, type Code, type Compiler } from './code.ts';
-import type { Evaluate, EvaluationContext } from './contract.ts';
-import { toNumeric, truthy } from './convert.ts';
-import { add, divide, multiply, remainder, subtract } from './exact.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { toNumeric, truthy } from '../runtime/convert.ts';
+import { add, divide, multiply, remainder, subtract } from '../runtime/exact.ts';
 
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
 
-/** Operands of any type are cast to numbers; what is no finite number becomes null ("Arithmetic operators"). */
+/** Operands are cast to numbers, and a non-finite result becomes null ("Arithmetic operators"). */
 export function compileArithmetic(operator: ArithmeticOperator, left: Code, right: Code): Code {
   const divides = operator === '/' || operator === '%';
   const run = divides
@@ -17,8 +17,8 @@ export function compileArithmetic(operator: ArithmeticOperator, left: Code, righ
 }
 
 function calculation(operator: '+' | '-' | '*', left: Evaluate, right: Evaluate): Evaluate {
-  // One closure per operator, so that each call site sees one operation. Nearly all results are safe
-  // integers and fractions, for which the plain operation is exact enough.
+  // One closure per operator keeps each call site monomorphic. Nearly all results are safe integers or fractions, for
+  // which the native operation is sufficient.
   switch (operator) {
     case '+':
       return (row, context) => {

@@ -1,13 +1,13 @@
 import { isArray, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { FunctionCall } from '@themisdb/aql';
-import { findFunction, knownButAbsent, nearestFunction } from '../functions/index.ts';
+import { findFunction, unimplementedFunctions, nearestFunction } from '../functions/index.ts';
 import type { AqlFunction } from '../functions/contract.ts';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
-import type { Evaluate, EvaluationContext } from './contract.ts';
-import { once } from './steps.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { once } from '../runtime/steps.ts';
 
-/** A call of a function of the table; unknown names and wrong argument counts are errors here. */
+/** Compiles a function call. Unknown names and wrong argument counts are compile errors. */
 export function compileCall(node: FunctionCall, compiler: Compiler): Code {
   const callee = mustFindFunction(node);
   const operands = node.arguments.map((argument) => compiler.compile(argument));
@@ -18,7 +18,11 @@ export function compileCall(node: FunctionCall, compiler: Compiler): Code {
   return callee.deterministic ? foldedCode(operands, run) : dynamicCode(run);
 }
 
-/** The function a call means, or AQL_UNKNOWN_FUNCTION, NOT_IMPLEMENTED, AQL_FUNCTION_ARGUMENTS. */
+/**
+ * Resolves the function of a call.
+ *
+ * @throws AQL_UNKNOWN_FUNCTION, NOT_IMPLEMENTED or AQL_FUNCTION_ARGUMENTS.
+ */
 export function mustFindFunction(node: FunctionCall): AqlFunction {
   const callee = findFunction(node.name);
   if (callee === undefined) throw noSuchFunction(node);
@@ -50,7 +54,7 @@ function plural(count: number): string {
 
 function noSuchFunction(node: FunctionCall): Error {
   const details = { function: node.name, span: node.span };
-  if (knownButAbsent.has(node.name)) {
+  if (unimplementedFunctions.has(node.name)) {
     return themisError('NOT_IMPLEMENTED', {
       message: `The function ${node.name}() is not supported by this version.`,
       details,
@@ -89,7 +93,7 @@ function invocation(callee: AqlFunction, operands: readonly Evaluate[]): Evaluat
 
 const uncountedLengthMax = 1_000;
 
-/** Most functions go through their arguments once, at the speed of the machine. */
+/** Accounts for the work on an argument, assuming one pass over it at native speed. */
 function counted(value: Value, context: EvaluationContext): Value {
   if (typeof value === 'string') {
     if (value.length > uncountedLengthMax) context.work(value.length >> 5);

@@ -1,20 +1,20 @@
 import { isThemisError } from '@themisdb/base';
 import type { Value } from '@themisdb/base';
 import type { Expression } from '@themisdb/aql';
-import type { CompileScope, Evaluate, EvaluationContext } from './contract.ts';
+import type { CompileScope, Evaluate, EvaluationContext } from '../runtime/contract.ts';
 
-/** A compiled expression, and its value where that is known already. */
+/** A compiled expression, and its value if that is known at compile time. */
 export interface Code {
   readonly run: Evaluate;
   /** `undefined` when the value depends on the row or on the run. */
   readonly constant: Value | undefined;
 }
 
-/** What the compilers of the single node types share. */
+/** The services shared by the compilers of the individual node types. */
 export interface Compiler {
   readonly scope: CompileScope;
   compile(node: Expression): Code;
-  /** Compiles a list that something is searched in: see `compileSteadyList`. */
+  /** Compiles the array operand of a membership test (see `compileInvariantList`). */
   compileList(node: Expression): Code;
   /** A compiler in which `variable` lives in `register` (CURRENT, quantifier variables). */
   withVariable(variable: string, register: number): Compiler;
@@ -33,8 +33,8 @@ export function dynamicCode(run: Evaluate): Code {
 }
 
 /**
- * A constant when all `operands` are, evaluated once here. Not when the evaluation warns, fails or
- * is costly: it may stand in a branch that is never taken, so that is left to the run.
+ * Folds to a constant if all `operands` are constant. An evaluation that warns, fails or is expensive is deferred to
+ * run time, because it may be in a branch that is never taken.
  */
 export function foldedCode(operands: readonly Code[], run: Evaluate): Code {
   if (operands.some((operand) => operand.constant === undefined)) return dynamicCode(run);
@@ -42,7 +42,7 @@ export function foldedCode(operands: readonly Code[], run: Evaluate): Code {
   return value === undefined ? dynamicCode(run) : constantCode(value);
 }
 
-/** The value of an expression without variables, or undefined when it cannot be had for certain. */
+/** Evaluates an expression without variables. Returns undefined if it cannot be folded safely. */
 export function tryEvaluateConstant(run: Evaluate): Value | undefined {
   try {
     return run([], makeFoldingContext());
@@ -78,15 +78,15 @@ function makeFoldingContext(): EvaluationContext {
     get listIndexes() {
       return refuse();
     },
-    get steadyLists() {
+    get invariantLists() {
       return refuse();
     },
     work: (amount) => {
       units += amount;
       return units > foldedUnitsMax && refuse();
     },
-    nextTurn: refuse,
+    nextTimeSlice: refuse,
     canPause: false,
-    answers: undefined,
+    replayLog: undefined,
   };
 }

@@ -1,9 +1,9 @@
 import { isArray, type Numeric, type Value } from '@themisdb/base';
 import type { ComparisonOperator } from '@themisdb/aql';
 import { foldedCode, type Code } from './code.ts';
-import type { Evaluate, EvaluationContext } from './contract.ts';
-import { compare, equal, isContainer } from './large-value.ts';
-import { includesValue, membershipTest } from './list-search.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { compare, equal, isContainer } from '../runtime/large-value.ts';
+import { includesValue, membershipTest } from '../runtime/list-search.ts';
 
 export type OrderOperator = '==' | '!=' | '<' | '<=' | '>' | '>=';
 
@@ -29,7 +29,7 @@ function equalsScalar(operator: '==' | '!=', left: Evaluate, right: Value): Eval
 }
 
 function compareWithNumber(operator: OrderOperator, left: Evaluate, right: number): Evaluate {
-  // Whatever is no number is before all numbers (null, bool) or after them.
+  // Null and booleans sort before all numbers, and other types after them.
   const after = (value: Value): boolean =>
     typeof value === 'string' || isContainer(value) || (typeof value === 'bigint' && value > right);
   switch (operator) {
@@ -76,7 +76,7 @@ function compareGeneric(operator: OrderOperator, left: Evaluate, right: Evaluate
   }
 }
 
-/** IN and NOT IN: both are false when the right operand is no array, as in ArangoDB. */
+/** IN and NOT IN. As in ArangoDB, both are false if the right operand is not an array. */
 export function compileMembership(negated: boolean, left: Code, right: Code): Code {
   const source = left.run;
   const list = right.run;

@@ -2,7 +2,7 @@ import { isThemisError, Prng } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import { randomValue } from './random-value.ts';
-import { evaluate, evaluateLate, type Evaluated, type Surroundings } from './testing.ts';
+import { evaluate, evaluateLate, type Evaluated, type TestEnvironment } from './testing.ts';
 
 // Strategy: random expressions over random variables are compiled twice, as written (constants
 // evaluated and specialised for) and with every literal hidden in a variable (the generic paths).
@@ -66,7 +66,7 @@ test(`what is known while compiling changes nothing, seed ${String(seed)}`, () =
   let warned = 0;
   for (let i = 0; i < 1_500; i++) {
     const text = randomText(prng, 3);
-    const around: Surroundings = {
+    const around: TestEnvironment = {
       variables: { x: randomValue(prng, 3), y: randomValue(prng, 3) },
     };
     const early = outcome(() => evaluate(text, around));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Binary, Expression, NumberLiteral } from '@themisdb/aql';
 import { compileExpression } from './compile.ts';
-import type { CompileScope, EvaluationContext } from './contract.ts';
+import type { CompileScope, EvaluationContext } from '../runtime/contract.ts';
 
 const span = { start: 0, end: 0 };
 const number = (value: number): NumberLiteral => ({ type: 'Number', span, value });

@@ -6,28 +6,28 @@ import { compileArithmetic, compileUnary } from './arithmetic.ts';
 import { compileCall } from './call.ts';
 import { constantCode, dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { compileComparison, compileMembership } from './compare.ts';
-import type { CompileScope, Evaluate } from './contract.ts';
-import { truthy } from './convert.ts';
-import { toEngineValue } from './engine-value.ts';
+import type { CompileScope, Evaluate } from '../runtime/contract.ts';
+import { truthy } from '../runtime/convert.ts';
+import { toEngineValue } from '../runtime/engine-value.ts';
 import { compileArrayTest, compileExpansion } from './expansion.ts';
 import { compileArray, compileObject } from './literal.ts';
 import { compileArrayComparison, compileSatisfies } from './quantifier.ts';
-import { evaluateRange } from './range.ts';
-import { compileSteadyList } from './steady-list.ts';
+import { evaluateRange } from '../runtime/range.ts';
+import { compileInvariantList } from './invariant-list.ts';
 import { compileLikeOperator, compileRegexOperator } from './text-match.ts';
 
 /**
- * Compiles an expression for repeated evaluation. Names are resolved, bind parameters read and
- * constant parts evaluated now; what the planner hoisted is read from its register.
+ * Compiles an expression for repeated evaluation. Names, bind parameters and constant parts are resolved at compile
+ * time. Hoisted values are read from their registers.
  *
- * Errors: AQL_UNKNOWN_VARIABLE, AQL_BIND_MISSING, AQL_BIND_TYPE, AQL_UNKNOWN_FUNCTION,
- * AQL_FUNCTION_ARGUMENTS and NOT_IMPLEMENTED, each with the `span` in its details.
+ * @throws AQL_UNKNOWN_VARIABLE, AQL_BIND_MISSING, AQL_BIND_TYPE, AQL_UNKNOWN_FUNCTION, AQL_FUNCTION_ARGUMENTS or
+ * NOT_IMPLEMENTED, each with the `span` in its details.
  */
 export function compileExpression(node: Expression, scope: CompileScope): Evaluate {
   return compileCode(node, scope).run;
 }
 
-/** As compileExpression, and says whether the value is known already. */
+/** Like `compileExpression`, but also returns the value if it is constant. */
 export function compileCode(node: Expression, scope: CompileScope): Code {
   return new ExpressionCompiler(scope, undefined).compile(node);
 }
@@ -54,7 +54,7 @@ class ExpressionCompiler implements Compiler {
   }
 
   compileList(node: Expression): Code {
-    return compileSteadyList(node, this);
+    return compileInvariantList(node, this);
   }
 
   compile(node: Expression): Code {
@@ -97,7 +97,7 @@ function compileNode(node: Expression, compiler: Compiler): Code {
     case 'Expansion':
       return compileExpansion(node, compiler);
     case 'ExpansionItem':
-      assert(compiler.itemRegister !== undefined, 'an ExpansionItem stands in an Expansion');
+      assert(compiler.itemRegister !== undefined, 'an ExpansionItem is inside an Expansion');
       return dynamicCode(readRegister(compiler.itemRegister));
     case 'ArrayTest':
       return compileArrayTest(node, compiler);
@@ -172,7 +172,7 @@ function compileBinary(node: Binary, compiler: Compiler): Code {
   }
 }
 
-/** Both return an operand, not a boolean, and evaluate the right one only when needed. */
+/** Both operators short-circuit and return an operand rather than a boolean. */
 function compileLogic(operator: '&&' | '||', left: Code, right: Code): Code {
   const first = left.run;
   const second = right.run;

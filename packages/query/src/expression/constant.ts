@@ -3,8 +3,8 @@ import type { Expression, Span } from '@themisdb/aql';
 import { findFunction } from '../functions/index.ts';
 import { tryEvaluateConstant } from './code.ts';
 import { compileCode } from './compile.ts';
-import { subtract } from './exact.ts';
-import type { CompileScope } from './contract.ts';
+import { subtract } from '../runtime/exact.ts';
+import type { CompileScope } from '../runtime/contract.ts';
 import { mapOperands } from './map-node.ts';
 
 /** The part of the scope that constants can see. */
@@ -18,12 +18,12 @@ export function isConstant(node: Expression): boolean {
   return freeNames(node)?.size === 0;
 }
 
-// Nodes never change, so each is looked at once.
+// Nodes are immutable, so the result is cached per node.
 const knownFreeNames = new WeakMap<Expression, ReadonlySet<string> | undefined>();
 const none: ReadonlySet<string> = new Set();
 const item = '[*]';
 
-/** The variables a value depends on; undefined when it depends on more than variables. */
+/** The free variables of an expression. Undefined if it also depends on data or is nondeterministic. */
 function freeNames(node: Expression): ReadonlySet<string> | undefined {
   if (knownFreeNames.has(node)) return knownFreeNames.get(node);
   const names = findFreeNames(node);
@@ -55,7 +55,7 @@ function findFreeNames(node: Expression): ReadonlySet<string> | undefined {
   }
 }
 
-/** `bound` are the variables the node itself declares; its source does not see them. */
+/** `bound` lists the variables that the node declares. They are not in scope in its source. */
 function namesOfOperands(
   node: Expression,
   bound: ReadonlySet<string>,
@@ -74,10 +74,10 @@ function namesOfOperands(
 }
 
 /**
- * The value of a constant expression; undefined when it is not constant, and when its evaluation
- * would warn, fail or be costly, which is then left to the run.
+ * Evaluates a constant expression. Returns undefined if it is not constant, or if evaluating it would warn, fail or be
+ * expensive, in which case evaluation is deferred to run time.
  *
- * Errors: those of compileExpression.
+ * @throws The errors of `compileExpression`.
  */
 export function constantValue(node: Expression, scope: BindScope): Value | undefined {
   if (!isConstant(node)) return undefined;
@@ -85,10 +85,7 @@ export function constantValue(node: Expression, scope: BindScope): Value | undef
   return code.constant ?? tryEvaluateConstant(code.run);
 }
 
-/**
- * The same expression with constant parts replaced by literals. Bind parameters and literals of any
- * kind that stand alone are left as they are: nothing would be gained.
- */
+/** Replaces constant subexpressions with literals. Plain bind parameters and literals are left unchanged. */
 export function foldConstants(node: Expression, scope: BindScope): Expression {
   if (isPlain(node)) return node;
   const value = constantValue(node, scope);

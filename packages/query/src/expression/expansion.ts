@@ -8,11 +8,12 @@ import {
   type Node,
 } from '@themisdb/aql';
 import { dynamicCode, type Code, type Compiler } from './code.ts';
-import type { Evaluate, EvaluationContext, Row } from './contract.ts';
-import { toInteger, truthy } from './convert.ts';
+import type { Evaluate, EvaluationContext, Row } from '../runtime/contract.ts';
+import { toInteger, truthy } from '../runtime/convert.ts';
+import { flatten } from '../runtime/flatten.ts';
 import { compileQuantifier } from './quantifier.ts';
-import { resume, settle, type Steps } from './steps.ts';
-import { numberedBytes, valueBytes } from './value-bytes.ts';
+import { resume, settle, type Steps } from '../runtime/steps.ts';
+import { numberedBytes, valueBytes } from '../runtime/value-bytes.ts';
 
 /** `[*]` and its inline FILTER, LIMIT and RETURN ("Array expansion", "Inline expressions"). */
 export function compileExpansion(node: Expansion, compiler: Compiler): Code {
@@ -32,9 +33,9 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
     const bounds = limit === undefined ? unlimited : limit(row, context);
     if (bounds.count <= 0 || bounds.offset < 0) return [];
     const taking: Taking = { ...parts, values, count: bounds.count, row, context };
-    // Few elements need no steps, unless the turn ends among them. What is evaluated again has to take
-    // the same way, whenever its turn ends, so then it is always done in steps.
-    if (values.length <= shortLengthMax && context.answers === undefined) {
+    // Short arrays take a fast path, unless the time slice ends during it. A replay must take the same path regardless
+    // of timing, so it always uses steps.
+    if (values.length <= shortLengthMax && context.replayLog === undefined) {
       const progress: Progress = { at: 0, skip: bounds.offset, out: [] };
       if (takeElements(taking, progress)) return progress.out;
     }
@@ -44,7 +45,10 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
 
 const shortLengthMax = 64;
 
-/** Functions account only for large results, but an expansion may keep millions of small ones. */
+/**
+ * Charges memory for projected values. Functions only charge large results, but an expansion may retain millions of
+ * small ones.
+ */
 function compileProjection(node: Expression, compiler: Compiler): Evaluate {
   const { run, constant } = compiler.compile(node);
   if (constant !== undefined || !hasCall(node)) return run;
@@ -59,7 +63,7 @@ function hasCall(node: Node): boolean {
   return node.type === 'FunctionCall' || children(node).some(hasCall);
 }
 
-/** The bytes of the upper levels of a value, without long texts and long arrays. */
+/** Estimates the size of a value's top levels, excluding long strings and arrays. */
 function smallBytes(value: Value, levels: number, context: EvaluationContext): number {
   if (typeof value === 'string' && value.length > 1024) return 0;
   if (typeof value !== 'object' || value === null) return valueBytes(value);
@@ -73,7 +77,7 @@ function smallBytes(value: Value, levels: number, context: EvaluationContext): n
 interface ElementParts {
   /** Register of CURRENT. */
   readonly current: number;
-  /** Register of what the body refers to. */
+  /** The register of the item that the body refers to. */
   readonly item: number;
   readonly filter: Evaluate | undefined;
   readonly projection: Evaluate | undefined;
@@ -87,16 +91,16 @@ interface Bounds {
 
 interface Taking extends ElementParts {
   readonly values: readonly Value[];
-  /** How many elements LIMIT lets pass. */
+  /** The LIMIT count. */
   readonly count: number;
   readonly row: Row;
   readonly context: EvaluationContext;
 }
 
 interface Progress {
-  /** The element to look at next. */
+  /** The index of the next element. */
   at: number;
-  /** Elements that LIMIT leaves out before it takes the first one. */
+  /** The remaining LIMIT offset. */
   skip: number;
   readonly out: Value[];
 }
@@ -117,7 +121,7 @@ function* expand(taking: Taking, offset: number): Steps {
   return progress.out;
 }
 
-/** Goes on until the turn is over. True when no element is left to look at. */
+/** Processes elements until the time slice ends. Returns true when all are done. */
 function takeElements(taking: Taking, progress: Progress): boolean {
   const { values, count, context } = taking;
   while (progress.at < values.length && progress.out.length < count) {
@@ -127,7 +131,7 @@ function takeElements(taking: Taking, progress: Progress): boolean {
   return true;
 }
 
-/** Changes nothing before the last expression has its value. */
+/** Processes one element. It has no side effects until its last expression is evaluated, so it can be replayed. */
 function takeElement(taking: Taking, progress: Progress): void {
   const { current, filter, row, context } = taking;
   row[current] = taking.values[progress.at]!;
@@ -162,7 +166,7 @@ function compileLimit(
 
 type Elements = (row: Row, context: EvaluationContext) => readonly Value[];
 
-/** The elements of an array flattened by `levels - 1`; anything but an array has none. */
+/** The elements of an array, flattened by `levels - 1`. Other values have no elements. */
 function elements(node: Expression, levels: number, compiler: Compiler): Elements {
   const source = compiler.compile(node).run;
   return (row, context) => {
@@ -172,31 +176,7 @@ function elements(node: Expression, levels: number, compiler: Compiler): Element
   };
 }
 
-/** FLATTEN(): removes `depth` levels of nesting. */
-export function flatten(
-  list: readonly Value[],
-  depth: number,
-  context: EvaluationContext,
-): readonly Value[] {
-  return settle(flattenInto([], list, depth, context), context);
-}
-
-function* flattenInto(
-  out: Value[],
-  items: readonly Value[],
-  depth: number,
-  context: EvaluationContext,
-): Steps<readonly Value[]> {
-  for (const item of items) {
-    if (depth > 0 && isArray(item)) yield* flattenInto(out, item, depth - 1, context);
-    else out.push(item);
-    if ((out.length & 0xfff) === 0xfff) context.charge(0x1000 * 8);
-    if (context.work(1)) yield;
-  }
-  return out;
-}
-
-/** `array[? quantifier FILTER condition]` ("Question mark operator"): false for what is no array. */
+/** `array[? quantifier FILTER condition]` ("Question mark operator"). It is false for non-arrays. */
 export function compileArrayTest(node: ArrayTest, compiler: Compiler): Code {
   const source = compiler.compile(node.source).run;
   const current = compiler.scope.allocate();

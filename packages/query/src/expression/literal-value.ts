@@ -1,8 +1,8 @@
 import { makeObject, type Value } from '@themisdb/base';
 import type { Expression } from '@themisdb/aql';
-import { subtract } from './exact.ts';
+import { subtract } from '../runtime/exact.ts';
 
-/** The value of a literal that holds nothing but literals; undefined for every other expression. */
+/** The value of an expression that consists only of literals, or undefined for other expressions. */
 export function literalValue(node: Expression): Value | undefined {
   switch (node.type) {
     case 'Null':

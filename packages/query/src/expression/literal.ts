@@ -2,8 +2,8 @@ import { makeObject } from '@themisdb/base';
 import type { ArrayLiteral, ObjectLiteral, Property } from '@themisdb/aql';
 import { bindMissing } from './access.ts';
 import { constantCode, foldedCode, type Code, type Compiler } from './code.ts';
-import { toText } from './convert.ts';
-import { numberedBytes } from './value-bytes.ts';
+import { toText } from '../runtime/convert.ts';
+import { numberedBytes } from '../runtime/value-bytes.ts';
 import { themisError } from '@themisdb/protocol';
 
 export function compileArray(node: ArrayLiteral, compiler: Compiler): Code {
@@ -16,7 +16,7 @@ export function compileArray(node: ArrayLiteral, compiler: Compiler): Code {
   });
 }
 
-/** Compiles an object literal; when an attribute is named twice, the last counts. */
+/** Compiles an object literal. For a duplicate attribute name, the last value wins. */
 export function compileObject(node: ObjectLiteral, compiler: Compiler): Code {
   const keys = node.properties.map((property) => keyOf(property, compiler));
   const values = node.properties.map((property) => compiler.compile(property.value));

@@ -68,7 +68,7 @@ export function mapOperands(node: Expression, change: Change): Expression {
   }
 }
 
-/** A range as count stays one: its bounds are the operands. */
+/** A range used as the count must remain a range, so only its bounds are mapped. */
 function mapQuantifier(node: Quantifier, change: Change): Quantifier {
   const { count } = node;
   if (count === undefined) return node;

@@ -2,7 +2,7 @@ import type { Expression } from '@themisdb/aql';
 import { findFunction } from '../functions/index.ts';
 import { mapOperands } from './map-node.ts';
 
-/** Functions whose call is an effect: it must happen as often and where the query says. */
+/** Functions with side effects. The optimizer must not move, repeat or remove their calls. */
 const effects: ReadonlySet<string> = new Set([
   'FAIL',
   'ASSERT',
@@ -13,8 +13,7 @@ const effects: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether an expression may be computed more or fewer times, earlier, or not at all. The time that DATE_NOW() tells
- * stands still during a query.
+ * Whether an expression may be moved, repeated or removed. DATE_NOW() qualifies, because it is constant within a query.
  */
 export function isMovable(expression: Expression): boolean {
   let movable = true;

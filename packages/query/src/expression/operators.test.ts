@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { both, bothWays, evaluate, type Cases, type Surroundings } from './testing.ts';
+import { both, bothWays, evaluate, type Cases, type TestEnvironment } from './testing.ts';
 
-const around: Surroundings = {
+const around: TestEnvironment = {
   variables: {
     doc: { a: { b: { c: 1 } }, list: [1, 2, 3], __proto__x: 1, name: 'n' },
     nested: [[1, 2], 3, [4, [5]], 6],

@@ -2,11 +2,11 @@ import { isArray, type Value } from '@themisdb/base';
 import type { ArrayComparison, Quantifier, Satisfies } from '@themisdb/aql';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { comparisonTest } from './compare.ts';
-import type { EvaluationContext, Row } from './contract.ts';
-import { toInteger, truthy } from './convert.ts';
-import { includesValue } from './list-search.ts';
-import { rangeBounds } from './range.ts';
-import { resume, settle, type Steps } from './steps.ts';
+import type { EvaluationContext, Row } from '../runtime/contract.ts';
+import { toInteger, truthy } from '../runtime/convert.ts';
+import { includesValue } from '../runtime/list-search.ts';
+import { rangeBounds } from '../runtime/range.ts';
+import { resume, settle, type Steps } from '../runtime/steps.ts';
 
 /** How many matches among the elements make a quantified condition true. */
 export interface MatchCount {
@@ -16,7 +16,7 @@ export interface MatchCount {
 
 type Quantified = (row: Row, context: EvaluationContext, length: number) => Matches;
 
-/** Counts matches, and stops as soon as the answer is certain. */
+/** Counts matches, and stops as soon as the result is decided. */
 export class Matches {
   readonly min: number;
   readonly max: number;
@@ -31,9 +31,9 @@ export class Matches {
     test: (value: Value) => boolean,
     context: EvaluationContext,
   ): boolean {
-    // As in expansions: what is evaluated again takes the same way.
-    if (values.length <= shortLengthMax && context.answers === undefined) {
-      const decided = this.#goOn({ values, test, at: 0, matches: 0 }, context);
+    // As in expansions, a replay must take the same path.
+    if (values.length <= shortLengthMax && context.replayLog === undefined) {
+      const decided = this.#continue({ values, test, at: 0, matches: 0 }, context);
       if (decided !== undefined) return decided;
     }
     return settle(this.#decideInSteps({ values, test, at: 0, matches: 0 }, context), context);
@@ -42,7 +42,7 @@ export class Matches {
   *#decideInSteps(counting: Counting, context: EvaluationContext): Steps<boolean> {
     for (;;) {
       try {
-        const decided = this.#goOn(counting, context);
+        const decided = this.#continue(counting, context);
         if (decided !== undefined) return decided;
         yield;
       } catch (error) {
@@ -51,8 +51,8 @@ export class Matches {
     }
   }
 
-  /** Goes on until the answer is certain, or undefined when the turn is over before. */
-  #goOn(counting: Counting, context: EvaluationContext): boolean | undefined {
+  /** Tests elements until the result is decided. Returns undefined if the time slice ends first. */
+  #continue(counting: Counting, context: EvaluationContext): boolean | undefined {
     const { length } = counting.values;
     for (;;) {
       const { matches } = counting;
@@ -73,7 +73,7 @@ interface Counting {
   matches: number;
 }
 
-/** Changes nothing before the test has its answer. */
+/** Tests one element. It has no side effects until the test returns, so it can be replayed. */
 function testNext(counting: Counting): void {
   if (counting.test(counting.values[counting.at]!)) counting.matches++;
   counting.at++;
@@ -130,7 +130,7 @@ export function compileArrayComparison(node: ArrayComparison, compiler: Compiler
     const values = left.run(row, context);
     const operand = right.run(row, context);
     if (!isArray(values) || (needsList && !isArray(operand))) return false;
-    // ArangoDB: nothing holds for ALL of no elements here, unlike in logic.
+    // As in ArangoDB, and unlike in logic, ALL is false for an empty array here.
     if (values.length === 0) return kind === 'NONE';
     if (searched !== undefined) return includesValue(values, operand, context) === searched.found;
     const needed = quantified(row, context, values.length);
@@ -141,14 +141,14 @@ export function compileArrayComparison(node: ArrayComparison, compiler: Compiler
   return fixed ? foldedCode([left, right], run) : dynamicCode(run);
 }
 
-/** Comparisons that only ask whether the list has the value, which an index of the list can tell. */
+/** Recognizes comparisons that are plain membership tests, which can use the array's hash index. */
 function asSearch({ quantifier, operator }: ArrayComparison): { found: boolean } | undefined {
   if (operator === '==' && quantifier.kind === 'ANY') return { found: true };
   if (operator === '==' && quantifier.kind === 'NONE') return { found: false };
   return operator === '!=' && quantifier.kind === 'ALL' ? { found: false } : undefined;
 }
 
-/** `ANY|ALL|NONE variable IN source SATISFIES condition`: what is no array has no elements. */
+/** `ANY|ALL|NONE variable IN source SATISFIES condition`. A non-array source has no elements. */
 export function compileSatisfies(node: Satisfies, compiler: Compiler): Code {
   const source = compiler.compile(node.source).run;
   const register = compiler.scope.allocate();

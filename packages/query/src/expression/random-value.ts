@@ -1,6 +1,6 @@
 import { makeObject, type Prng, type Value } from '@themisdb/base';
 
-// Few and small values, so that random ones often meet.
+// A small set of values, so that random values often collide.
 const scalars: readonly Value[] = [
   null,
   null,

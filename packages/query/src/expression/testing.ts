@@ -1,11 +1,11 @@
 import { Prng, type Value } from '@themisdb/base';
 import { parseExpression, type Expression } from '@themisdb/aql';
 import { compileExpression } from './compile.ts';
-import type { CompileScope, EvaluationContext, Row } from './contract.ts';
-import { toEngineValue } from './engine-value.ts';
+import type { CompileScope, EvaluationContext, Row } from '../runtime/contract.ts';
+import { toEngineValue } from '../runtime/engine-value.ts';
 import { mapOperands } from './map-node.ts';
-import { Recent } from './recent.ts';
-import type { Steps } from './steps.ts';
+import { QueryLocalCache } from '../runtime/query-local-cache.ts';
+import type { Steps } from '../runtime/steps.ts';
 
 // For the tests of this package: evaluates the text of an expression.
 
@@ -15,20 +15,20 @@ export interface Evaluated {
   readonly warnings: readonly string[];
 }
 
-export interface Surroundings {
+export interface TestEnvironment {
   readonly variables?: Readonly<Record<string, Value>>;
   readonly binds?: Readonly<Record<string, Value>>;
 }
 
 export const testNowMs = 1_700_000_000_000;
 
-/** Compiled as it stands: what is constant is evaluated while compiling. */
-export function evaluate(text: string, around: Surroundings = {}): Evaluated {
+/** Compiles the text unchanged, so that constant parts are folded. */
+export function evaluate(text: string, around: TestEnvironment = {}): Evaluated {
   return run(parseExpression(text), around);
 }
 
-/** Compiled with every literal in a variable: nothing is known before the run. */
-export function evaluateLate(text: string, around: Surroundings = {}): Evaluated {
+/** Moves every literal into a variable, so that nothing is folded at compile time. */
+export function evaluateLate(text: string, around: TestEnvironment = {}): Evaluated {
   const variables: Record<string, Value> = { ...around.variables };
   const node = literalsToVariables(parseExpression(text), variables);
   return run(node, { ...around, variables });
@@ -46,14 +46,14 @@ function literalsToVariables(node: Expression, variables: Record<string, Value>)
   return { type: 'Reference', span: node.span, name };
 }
 
-function run(node: Expression, around: Surroundings): Evaluated {
+function run(node: Expression, around: TestEnvironment): Evaluated {
   const row: Row = Object.values(around.variables ?? {}).map(toEngineValue);
   const warnings: string[] = [];
   const evaluator = compileExpression(node, testScope(around));
   return { value: evaluator(row, testContext(warnings)), warnings };
 }
 
-export function testScope(around: Surroundings = {}): CompileScope {
+export function testScope(around: TestEnvironment = {}): CompileScope {
   const names = Object.keys(around.variables ?? {});
   let registers = names.length;
   return {
@@ -76,12 +76,12 @@ export function testContext(warnings: string[] = []): EvaluationContext {
     randomBytes: (length) => prng.bytes(length),
     warn: (code) => warnings.push(code),
     charge: () => undefined,
-    listIndexes: new Recent(unlimited),
-    steadyLists: new Recent(unlimited),
+    listIndexes: new QueryLocalCache(unlimited),
+    invariantLists: new QueryLocalCache(unlimited),
     work: () => false,
-    nextTurn: () => undefined,
+    nextTimeSlice: () => undefined,
     canPause: false,
-    answers: undefined,
+    replayLog: undefined,
   };
 }
 
@@ -91,23 +91,23 @@ export type Cases = readonly [text: string, value: Value, warning?: string][];
 /** The outcomes of both ways to compile, which must not differ. */
 export function bothWays(
   text: string,
-  around: Surroundings = {},
+  around: TestEnvironment = {},
 ): { readonly folded: Evaluated; readonly late: Evaluated } {
   return { folded: evaluate(text, around), late: evaluateLate(text, around) };
 }
 
-/** What `bothWays` should give. */
+/** The expected result of `bothWays`. */
 export function both(value: Value, warning?: string): { folded: Evaluated; late: Evaluated } {
   const outcome = { value, warnings: warning === undefined ? [] : [warning] };
   return { folded: outcome, late: outcome };
 }
 
-/** Runs steps to their end, in turns of so many units of work, and counts the turns. */
-export function takeTurns<T>(
+/** Runs steps to completion with a given amount of work per time slice, and counts the slices. */
+export function runTimeSliced<T>(
   open: (context: EvaluationContext) => Steps<T>,
-  { turnUnits }: { readonly turnUnits: number },
+  { sliceUnits }: { readonly sliceUnits: number },
 ): { readonly value: T; readonly turns: number } {
-  let left = turnUnits;
+  let left = sliceUnits;
   const context: EvaluationContext = {
     ...testContext(),
     canPause: true,
@@ -117,6 +117,6 @@ export function takeTurns<T>(
   for (let turns = 1; ; turns++) {
     const next = steps.next();
     if (next.done === true) return { value: next.value, turns };
-    left = turnUnits;
+    left = sliceUnits;
   }
 }

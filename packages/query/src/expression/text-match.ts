@@ -1,8 +1,8 @@
 import { foldedCode, type Code } from './code.ts';
-import type { Evaluate, EvaluationContext } from './contract.ts';
-import { toText } from './convert.ts';
-import { compileLike, type TextTest } from './like.ts';
-import { countSearch, tryRegex } from './regex.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { toText } from '../runtime/convert.ts';
+import { compileLike, type TextTest } from '../runtime/like.ts';
+import { countSearch, tryRegex } from '../runtime/regex.ts';
 
 /** LIKE and NOT LIKE: both sides as text, case-sensitive. */
 export function compileLikeOperator(negated: boolean, left: Code, right: Code): Code {
@@ -16,7 +16,7 @@ export function compileLikeOperator(negated: boolean, left: Code, right: Code): 
   return foldedCode([left, right], run);
 }
 
-/** Keeps the test of the last pattern, which is mostly the only one. */
+/** Caches the test for the most recent pattern, which is usually the only one. */
 function patternTests(
   pattern: Code,
   make: (source: string) => TextTest,

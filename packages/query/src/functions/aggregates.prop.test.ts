@@ -75,7 +75,7 @@ test('no rows: counts are 0, lists empty, the rest null', () => {
   }
 });
 
-test('numeric aggregates are spoilt by anything but numbers and null', () => {
+test('numeric aggregates return null if a value is neither a number nor null', () => {
   for (const name of ['SUM', 'AVERAGE', 'VARIANCE', 'STDDEV_SAMPLE', 'BIT_AND']) {
     expect(filled(name, [1, '2', 3]).result(context), name).toBe(null);
     expect(filled(name, [1, null, 3]).result(context), name).not.toBe(null);
@@ -94,7 +94,7 @@ test('MIN and MAX take any type, UNIQUE keeps the order of arrival', () => {
   );
 });
 
-test('what an accumulator holds is counted', () => {
+test('the memory of an accumulator is tracked', () => {
   expect(filled('SUM', [1, 2]).bytes).toBe(0);
   expect(filled('PUSH', ['x'.repeat(1000)]).bytes).toBeGreaterThan(1000);
   const unique = filled('UNIQUE', ['abc', 'abc', 'abc']);

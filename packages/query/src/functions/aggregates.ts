@@ -1,17 +1,18 @@
 import { compareValues, isArray, isNumber, type Numeric, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { add, divide } from '../expression/exact.ts';
-import { KeySet } from '../expression/key-table.ts';
-import { sortInSteps } from '../expression/merge-sort.ts';
-import { settle } from '../expression/steps.ts';
-import { valueKey } from '../expression/value-key.ts';
-import { valueBytes } from '../expression/value-bytes.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { add, divide } from '../runtime/exact.ts';
+import { KeySet } from '../runtime/key-table.ts';
+import { sortInSteps } from '../runtime/merge-sort.ts';
+import { settle } from '../runtime/steps.ts';
+import { valueKey } from '../runtime/value-key.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import { bitOperand } from './bit.ts';
 import { finite } from './define.ts';
 
 /**
- * The functions of COLLECT … AGGREGATE and WINDOW, which see their values one by one. Unlike the
- * functions of the same names they warn once a result, not once a value: what they cannot work with makes it null.
+ * An aggregate function for COLLECT … AGGREGATE and WINDOW, which receives its values one at a time. Unlike the array
+ * function of the same name, it warns once per result rather than once per value. An invalid value makes the result
+ * null.
  */
 export interface AggregateFunction {
   readonly name: string;
@@ -24,12 +25,12 @@ export interface AggregateFunction {
 /** The running state of one aggregate in one group. */
 export interface Accumulator {
   add(value: Value): void;
-  /** The result so far; the accumulator can go on. */
+  /** The current result. More values may be added afterwards. */
   result(context: EvaluationContext): Value;
-  /** The state as a value that an accumulator of the same function elsewhere can merge. */
+  /** The partial state, as a value that another accumulator of the same function can merge. */
   partial(): Value;
   merge(partial: Value): void;
-  /** What it holds beyond a constant, estimated in bytes. */
+  /** The estimated bytes that it holds beyond its fixed size. */
   readonly bytes: number;
 }
 
@@ -51,7 +52,7 @@ class Count implements Accumulator {
   }
 }
 
-/** MIN leaves out null; MAX need not, nothing is smaller. */
+/** MIN skips null. MAX need not, because null is the smallest value. */
 class Extreme implements Accumulator {
   readonly #sign: 1 | -1;
   #best: Value = null;
@@ -78,7 +79,7 @@ class Extreme implements Accumulator {
   }
 }
 
-/** What the numeric aggregates share: null is left out, anything but a number spoils the result. */
+/** The base of the numeric aggregates. Null is skipped, and any other non-number makes the result null. */
 abstract class NumericAggregate implements Accumulator {
   readonly bytes = 0;
   protected valid = true;
@@ -100,7 +101,7 @@ abstract class NumericAggregate implements Accumulator {
     context.warn('AQL_INVALID_ARGUMENT_TYPE', message);
     return null;
   }
-  /** False, or the numbers that make up the state. */
+  /** The numbers that make up the state, or false if a value was invalid. */
   partial(): Value {
     return this.valid ? this.state().map(finite) : false;
   }
@@ -234,7 +235,7 @@ type Finish = (values: readonly Value[], context: EvaluationContext) => Value;
 const elementBytes = 8;
 const setEntryBytes = 48;
 
-/** The different values, in the order they came. */
+/** The distinct values, in order of first occurrence. */
 class Distinct implements Accumulator {
   readonly #seen = new KeySet();
   readonly #values: Value[] = [];
@@ -265,7 +266,7 @@ class Distinct implements Accumulator {
   }
 }
 
-/** All values, in the order they came. */
+/** All values, in input order. */
 class Push implements Accumulator {
   readonly #values: Value[] = [];
   #bytes = 0;
@@ -296,42 +297,42 @@ interface Entry {
 
 const entries: readonly Entry[] = [
   { names: ['LENGTH', 'COUNT'], summary: 'The number of rows.', create: () => new Count() },
-  { names: ['MIN'], summary: 'The smallest value, null left out.', create: () => new Extreme(-1) },
-  { names: ['MAX'], summary: 'The greatest value.', create: () => new Extreme(1) },
-  { names: ['SUM'], summary: 'The sum, null left out.', create: (name) => new Sum(name) },
+  { names: ['MIN'], summary: 'The smallest value, ignoring nulls.', create: () => new Extreme(-1) },
+  { names: ['MAX'], summary: 'The largest value.', create: () => new Extreme(1) },
+  { names: ['SUM'], summary: 'The sum, ignoring nulls.', create: (name) => new Sum(name) },
   {
     names: ['AVERAGE', 'AVG'],
-    summary: 'The mean, null left out.',
+    summary: 'The arithmetic mean, ignoring nulls.',
     create: (name) => new Average(name),
   },
   {
     names: ['VARIANCE_POPULATION', 'VARIANCE'],
-    summary: 'The variance of all values.',
+    summary: 'The population variance.',
     create: (name) => new Variance(name, { sample: false, root: false }),
   },
   {
     names: ['VARIANCE_SAMPLE'],
-    summary: 'The variance estimated from a sample.',
+    summary: 'The sample variance.',
     create: (name) => new Variance(name, { sample: true, root: false }),
   },
   {
     names: ['STDDEV_POPULATION', 'STDDEV'],
-    summary: 'The standard deviation of all values.',
+    summary: 'The population standard deviation.',
     create: (name) => new Variance(name, { sample: false, root: true }),
   },
   {
     names: ['STDDEV_SAMPLE'],
-    summary: 'The standard deviation estimated from a sample.',
+    summary: 'The sample standard deviation.',
     create: (name) => new Variance(name, { sample: true, root: true }),
   },
   {
     names: ['UNIQUE'],
-    summary: 'The different values.',
+    summary: 'An array of the distinct values.',
     create: () => new Distinct((values) => [...values]),
   },
   {
     names: ['SORTED_UNIQUE'],
-    summary: 'The different values in order.',
+    summary: 'A sorted array of the distinct values.',
     create: () =>
       new Distinct((values, context) =>
         settle(sortInSteps(values, compareValues, context), context),
@@ -339,28 +340,28 @@ const entries: readonly Entry[] = [
   },
   {
     names: ['COUNT_DISTINCT', 'COUNT_UNIQUE'],
-    summary: 'The number of different values.',
+    summary: 'The number of distinct values.',
     create: () => new Distinct((values) => values.length),
   },
   {
     names: ['BIT_AND'],
-    summary: 'The bits set in all values.',
+    summary: 'The bitwise AND of all values.',
     create: (name) => new Bits(name, (a, b) => a & b),
   },
   {
     names: ['BIT_OR'],
-    summary: 'The bits set in any value.',
+    summary: 'The bitwise OR of all values.',
     create: (name) => new Bits(name, (a, b) => a | b),
   },
   {
     names: ['BIT_XOR'],
-    summary: 'The bits set in an odd number of values.',
+    summary: 'The bitwise XOR of all values.',
     create: (name) => new Bits(name, (a, b) => a ^ b),
   },
   { names: ['PUSH'], summary: 'All values.', create: () => new Push() },
 ];
 
-/** Every function AGGREGATE takes, by upper-case name. */
+/** The functions that AGGREGATE accepts, keyed by upper-case name. */
 export const aggregateTable: ReadonlyMap<string, AggregateFunction> = new Map(
   entries.flatMap(({ names, summary, create }) =>
     names.map((name) => [

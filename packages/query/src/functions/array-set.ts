@@ -1,10 +1,10 @@
 import { compareValues, isArray, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { truthy } from '../expression/convert.ts';
-import { KeySet } from '../expression/key-table.ts';
-import { sortInSteps } from '../expression/merge-sort.ts';
-import { settle, type Steps } from '../expression/steps.ts';
-import { keysOf, type ValueKey } from '../expression/value-key.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { truthy } from '../runtime/convert.ts';
+import { KeySet } from '../runtime/key-table.ts';
+import { sortInSteps } from '../runtime/merge-sort.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
+import { keysOf, type ValueKey } from '../runtime/value-key.ts';
 import type { AqlFunction } from './contract.ts';
 import {
   alias,
@@ -16,13 +16,12 @@ import {
   wrongType,
 } from './define.ts';
 
-// Where ArangoDB leaves the order of results open, the elements stand in the order of their first
-// appearance.
+// Where ArangoDB leaves the result order unspecified, elements are in order of first occurrence.
 
 type Context = EvaluationContext;
 type List = readonly Value[];
 
-/** The different elements. */
+/** The distinct elements. */
 export function* unique(list: List, context: Context): Steps<Value[]> {
   const keys = yield* keysOf(list, context);
   const seen = new KeySet();
@@ -36,7 +35,7 @@ export function* unique(list: List, context: Context): Steps<Value[]> {
   return out;
 }
 
-// What an access to a large set costs, in units of work.
+// The cost of one access to a large set, in units of work.
 const hashUnits = 15;
 
 /** All elements, one list after the other. */
@@ -71,7 +70,7 @@ function* select(list: List, test: (key: ValueKey) => boolean, context: Context)
   return out;
 }
 
-/** A function of arrays only. */
+/** Defines a function whose arguments must all be arrays. */
 function ofArrays(
   name: string,
   summary: string,
@@ -84,7 +83,7 @@ function ofArrays(
   );
 }
 
-/** Accounts for all elements together, which is as much as any result or set has. */
+/** Charges memory for all input elements, which is an upper bound for any result or set. */
 function counted(lists: readonly List[], context: Context): readonly List[] {
   chargeElements(
     lists.reduce((total, list) => total + list.length, 0),
@@ -130,7 +129,7 @@ function* jaccard([first, second]: List, context: Context): Steps {
   return total === 0 ? 1 : shared / total;
 }
 
-/** APPEND(): what is no array counts as one element, null as none. */
+/** APPEND(): a non-array counts as one element, and null as none. */
 function* append(values: List, context: Context): Steps {
   const [list, added, uniqueFlag] = values;
   if (list !== null && !isArray(list)) return wrongType(context, 'APPEND');
@@ -158,7 +157,7 @@ function* sortedUnique(list: List, context: Context): Steps {
 
 const countDistinct = define1(
   'COUNT_DISTINCT(array) → number',
-  'The number of different elements.',
+  'The number of distinct elements.',
   (list, context) =>
     isArray(list)
       ? settle(setOf(list, context), context).size
@@ -166,10 +165,10 @@ const countDistinct = define1(
 );
 
 export const arraySetFunctions: readonly AqlFunction[] = [
-  define1('UNIQUE(array) → array', 'The different elements.', (list, context) =>
+  define1('UNIQUE(array) → array', 'The distinct elements.', (list, context) =>
     isArray(list) ? settle(unique(list, context), context) : arrayExpected(context, 'UNIQUE'),
   ),
-  define1('SORTED_UNIQUE(array) → array', 'The different elements in order.', (list, context) =>
+  define1('SORTED_UNIQUE(array) → array', 'The distinct elements, sorted.', (list, context) =>
     isArray(list)
       ? settle(sortedUnique(list, context), context)
       : arrayExpected(context, 'SORTED_UNIQUE'),
@@ -178,20 +177,24 @@ export const arraySetFunctions: readonly AqlFunction[] = [
   alias('COUNT_UNIQUE', countDistinct),
   defineSteps(
     'APPEND(array, values, unique?) → array',
-    'With the elements of another array added at the end.',
+    'Appends the elements of another array.',
     append,
   ),
-  ofArrays('UNION', 'The elements of all arrays.', joined),
-  ofArrays('UNION_DISTINCT', 'The different elements of all arrays.', function* (lists, context) {
+  ofArrays('UNION', 'Concatenates the arrays, keeping duplicates.', joined),
+  ofArrays('UNION_DISTINCT', 'The distinct elements of all arrays.', function* (lists, context) {
     return yield* unique(yield* joined(lists, context), context);
   }),
-  ofArrays('INTERSECTION', 'The elements in every array.', intersection),
-  ofArrays('OUTERSECTION', 'The elements that appear once in all arrays together.', outersection),
-  ofArrays('MINUS', 'The elements of the first array that are in no other.', minus),
-  defineSteps('REMOVE_VALUES(array, values) → array', 'Without any of the values.', removeValues),
+  ofArrays('INTERSECTION', 'The elements that occur in every array.', intersection),
+  ofArrays('OUTERSECTION', 'The elements that occur exactly once across all arrays.', outersection),
+  ofArrays('MINUS', 'The elements of the first array that occur in no other array.', minus),
+  defineSteps(
+    'REMOVE_VALUES(array, values) → array',
+    'Removes all occurrences of the given values.',
+    removeValues,
+  ),
   defineSteps(
     'JACCARD(first, second) → number',
-    'The Jaccard index of two sets: shared elements by all elements.',
+    'The Jaccard index of two sets: the size of their intersection divided by the size of their union.',
     jaccard,
   ),
 ];

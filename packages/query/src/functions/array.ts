@@ -1,14 +1,14 @@
 import { compareValues, isArray, isObject, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger, toNumber, toNumeric, toText, truthy } from '../expression/convert.ts';
-import { add, subtract } from '../expression/exact.ts';
-import { flatten } from '../expression/expansion.ts';
-import { includesValue, indexOfValue } from '../expression/list-search.ts';
-import { sortInSteps } from '../expression/merge-sort.ts';
-import { checkRangeLength, evaluateRange } from '../expression/range.ts';
-import { settle, type Steps } from '../expression/steps.ts';
-import { keysOf } from '../expression/value-key.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger, toNumber, toNumeric, toText, truthy } from '../runtime/convert.ts';
+import { add, subtract } from '../runtime/exact.ts';
+import { flatten } from '../runtime/flatten.ts';
+import { includesValue, indexOfValue } from '../runtime/list-search.ts';
+import { sortInSteps } from '../runtime/merge-sort.ts';
+import { checkRangeLength, evaluateRange } from '../runtime/range.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
+import { keysOf } from '../runtime/value-key.ts';
 import { characterCount, unitIndex } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import {
@@ -34,7 +34,7 @@ function* reverse(value: Value, context: Context): Steps {
   if (isArray(value)) return value.toReversed();
   if (typeof value !== 'string') return arrayExpected(context, 'REVERSE');
   let out = '';
-  // A piece at a time, cut between characters.
+  // Work in chunks that end on character boundaries.
   for (let from = 0; from < value.length;) {
     const to = unitIndex(value.slice(from, from + piecesMax + 1), piecesMax) + from;
     out = Array.from(value.slice(from, to)).reverse().join('') + out;
@@ -115,7 +115,7 @@ function* replaceNth(values: readonly Value[], context: Context): Steps {
   const wanted = toInteger(positionValue!);
   const at = wanted >= 0 ? wanted : Math.max(0, list.length + wanted);
   if (at > list.length && padding === undefined)
-    throw badPosition('is past the end: give a padding');
+    throw badPosition('is past the end: pass a padding value');
   checkRangeLength(at, context);
   const out = [...list];
   while (out.length < at) {
@@ -141,7 +141,7 @@ function slice(values: readonly Value[], context: Context): Value {
   return list.slice(from, count >= 0 ? from + count : Math.max(0, list.length + count));
 }
 
-/** RANGE(): without a step the whole numbers, as the `..` operator. */
+/** RANGE(): without a step, it returns integers like the `..` operator. */
 function range(values: readonly Value[], context: Context): Value {
   const [start, stop, stepValue] = values;
   if (stepValue === undefined || stepValue === null) return evaluateRange(start!, stop!, context);
@@ -153,11 +153,11 @@ function* steppedRange(start: Value, stop: Value, stepValue: Value, context: Con
   const to = toNumeric(stop);
   const step = toNumeric(stepValue);
   if (step === 0 || (from < to && step < 0) || (from > to && step > 0)) {
-    return wrongType(context, 'RANGE', 'the step does not lead from start to stop.');
+    return wrongType(context, 'RANGE', 'the step must have the same sign as stop - start.');
   }
   checkRangeLength(Math.floor(Number(subtract(to, from)) / Number(step)) + 1, context);
   const out: Value[] = [];
-  // Added up as ArangoDB does, so that rounding is the same.
+  // Accumulate as ArangoDB does, to get the same rounding.
   for (let value = from; step > 0 ? value <= to : value >= to;) {
     if (context.work(1)) yield;
     out.push(value);
@@ -199,17 +199,15 @@ const lengthFunction = define1(
 );
 const positionFunction = define(
   'POSITION(array, search, returnIndex?) → bool',
-  'Whether the array has the element; with returnIndex its position, or -1.',
+  'Whether the array contains the element. With returnIndex, its position or -1.',
   position,
 );
 
 export const arrayFunctions: readonly AqlFunction[] = [
   lengthFunction,
   alias('COUNT', lengthFunction),
-  defineSteps(
-    'REVERSE(value) → array',
-    'The elements or characters backwards.',
-    ([value], context) => reverse(value!, context),
+  defineSteps('REVERSE(value) → array', 'Reverses an array or a string.', ([value], context) =>
+    reverse(value!, context),
   ),
   define1('FIRST(array) → any', 'The first element, or null.', (list, context) =>
     isArray(list) ? (list[0] ?? null) : arrayExpected(context, 'FIRST'),
@@ -227,30 +225,34 @@ export const arrayFunctions: readonly AqlFunction[] = [
   ),
   positionFunction,
   alias('CONTAINS_ARRAY', positionFunction),
-  define('PUSH(array, value, unique?) → array', 'With a value added at the end.', push),
-  define1('POP(array) → array', 'Without the last element.', pop),
-  define('UNSHIFT(array, value, unique?) → array', 'With a value added at the start.', unshift),
-  define1('SHIFT(array) → array', 'Without the first element.', shift),
+  define('PUSH(array, value, unique?) → array', 'Appends a value.', push),
+  define1('POP(array) → array', 'Removes the last element.', pop),
+  define('UNSHIFT(array, value, unique?) → array', 'Prepends a value.', unshift),
+  define1('SHIFT(array) → array', 'Removes the first element.', shift),
   defineSteps(
     'REMOVE_VALUE(array, value, limit?) → array',
-    'Without the elements equal to the value, the first so many of them.',
+    'Removes the elements that equal the value, optionally only up to a limit.',
     removeValue,
   ),
-  define2('REMOVE_NTH(array, position) → array', 'Without the element at a position.', removeNth),
+  define2('REMOVE_NTH(array, position) → array', 'Removes the element at a position.', removeNth),
   defineSteps(
     'REPLACE_NTH(array, position, value, padding?) → array',
-    'With another element at a position; padding fills the way there.',
+    'Replaces the element at a position. If the position is past the end, padding fills the gap.',
     replaceNth,
   ),
   define('SLICE(array, start, length?) → array', 'A part of the array.', slice),
   define('RANGE(start, stop, step?) → array', 'The numbers from start to stop.', range),
   define(
     'FLATTEN(array, depth?) → array',
-    'With so many levels of nesting removed.',
+    'Flattens nested arrays up to the given depth.',
     flattenFunction,
   ),
-  defineSteps('INTERLEAVE(array, more*) → array', 'An element of each array in turn.', interleave),
-  define1('SORTED(array) → array', 'The elements in order.', (list, context) =>
+  defineSteps(
+    'INTERLEAVE(array, more*) → array',
+    'Interleaves the elements of the arrays.',
+    interleave,
+  ),
+  define1('SORTED(array) → array', 'Sorts the elements in ascending order.', (list, context) =>
     isArray(list)
       ? settle(sortInSteps(list, compareValues, context), context)
       : arrayExpected(context, 'SORTED'),

@@ -1,5 +1,5 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import type { AqlFunction } from './contract.ts';
 import { define, define1, wrongType } from './define.ts';
 
@@ -7,7 +7,7 @@ import { define, define1, wrongType } from './define.ts';
 export const bitsMax = 32;
 const valueMax = 0xffff_ffff;
 
-/** The operand, truncated; undefined when it is no number from 0 to 2^32 - 1. */
+/** The truncated operand, or undefined if it is not a number from 0 to 2^32 - 1. */
 export function bitOperand(value: Value | undefined): number | undefined {
   return typeof value === 'number' && value >= 0 && Math.trunc(value) <= valueMax
     ? Math.trunc(value)
@@ -19,7 +19,7 @@ function bitCount(value: Value | undefined, max: number = bitsMax): number | und
   return count !== undefined && count <= max ? count : undefined;
 }
 
-/** The lowest `width` bits; shifts by 32 are none in JavaScript. */
+/** The lowest `width` bits. A width of 32 is special, because JavaScript shifts modulo 32. */
 function mask(value: number, width: number): number {
   return width >= bitsMax ? value >>> 0 : (value & ((1 << width) - 1)) >>> 0;
 }
@@ -83,12 +83,12 @@ function setBits(value: number): number[] {
 }
 
 export const bitFunctions: readonly AqlFunction[] = [
-  combine('BIT_AND', 'The bits set in all of the numbers.', (a, b) => a & b),
-  combine('BIT_OR', 'The bits set in any of the numbers.', (a, b) => a | b),
-  combine('BIT_XOR', 'The bits set in an odd number of them.', (a, b) => a ^ b),
+  combine('BIT_AND', 'The bitwise AND of the numbers.', (a, b) => a & b),
+  combine('BIT_OR', 'The bitwise OR of the numbers.', (a, b) => a | b),
+  combine('BIT_XOR', 'The bitwise XOR of the numbers.', (a, b) => a ^ b),
   define(
     'BIT_NEGATE(value, bits) → number',
-    'The lowest bits inverted.',
+    'Inverts the given number of low bits.',
     ([value, bits], context) => {
       const operand = bitOperand(value);
       const width = bitCount(bits);
@@ -102,38 +102,46 @@ export const bitFunctions: readonly AqlFunction[] = [
     if (operand === undefined || position === undefined) return wrongType(context, 'BIT_TEST');
     return (operand & (1 << position)) !== 0;
   }),
-  define1('BIT_POPCOUNT(value) → number', 'How many bits are set.', (value, context) => {
+  define1('BIT_POPCOUNT(value) → number', 'The number of set bits.', (value, context) => {
     const operand = bitOperand(value);
     return operand === undefined ? wrongType(context, 'BIT_POPCOUNT') : popcount(operand);
   }),
   shift(
     'BIT_SHIFT_LEFT',
-    'Shifted to the left, so many bits kept.',
+    'Shifts left, keeping the given number of bits.',
     (value, count) => value << count,
   ),
   shift(
     'BIT_SHIFT_RIGHT',
-    'Shifted to the right, so many bits kept.',
+    'Shifts right, keeping the given number of bits.',
     (value, count) => value >>> count,
   ),
   define1(
     'BIT_CONSTRUCT(positions) → number',
-    'The number with the bits at these positions.',
+    'The number whose bits are set at the given positions.',
     construct,
   ),
-  define1('BIT_DECONSTRUCT(value) → array', 'The positions of the bits set.', (value, context) => {
+  define1('BIT_DECONSTRUCT(value) → array', 'The positions of the set bits.', (value, context) => {
     const operand = bitOperand(value);
     return operand === undefined ? wrongType(context, 'BIT_DECONSTRUCT') : setBits(operand);
   }),
-  define('BIT_TO_STRING(value, bits) → string', 'In binary digits.', ([value, bits], context) => {
-    const operand = bitOperand(value);
-    const width = bitCount(bits);
-    if (operand === undefined || width === undefined) return wrongType(context, 'BIT_TO_STRING');
-    return width === 0 ? '' : mask(operand, width).toString(2).padStart(width, '0');
-  }),
-  define1('BIT_FROM_STRING(text) → number', 'The number of binary digits.', (text, context) => {
-    const isBinary = typeof text === 'string' && /^[01]{0,32}$/.test(text);
-    if (!isBinary) return wrongType(context, 'BIT_FROM_STRING');
-    return text === '' ? 0 : Number.parseInt(text, 2);
-  }),
+  define(
+    'BIT_TO_STRING(value, bits) → string',
+    'Formats a number as binary digits.',
+    ([value, bits], context) => {
+      const operand = bitOperand(value);
+      const width = bitCount(bits);
+      if (operand === undefined || width === undefined) return wrongType(context, 'BIT_TO_STRING');
+      return width === 0 ? '' : mask(operand, width).toString(2).padStart(width, '0');
+    },
+  ),
+  define1(
+    'BIT_FROM_STRING(text) → number',
+    'Parses a string of binary digits.',
+    (text, context) => {
+      const isBinary = typeof text === 'string' && /^[01]{0,32}$/.test(text);
+      if (!isBinary) return wrongType(context, 'BIT_FROM_STRING');
+      return text === '' ? 0 : Number.parseInt(text, 2);
+    },
+  ),
 ];

@@ -1,10 +1,10 @@
 import type { Value } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { testContext } from '../expression/testing.ts';
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import { functionTable } from './table.ts';
 
-// A query must not be able to take the memory or the time of the server in one call.
+// A single function call must not be able to exhaust the server's memory or time.
 
 const limit = 10_000_000;
 
@@ -22,7 +22,7 @@ function bounded(): EvaluationContext {
 const million = Array.from({ length: 1_000_000 }, (_, i) => i % 7);
 const longText = 'a'.repeat(1_000_000);
 
-describe('memory is asked for before it is taken', () => {
+describe('memory is charged before it is allocated', () => {
   test.each([
     ['UNION', Array.from({ length: 1_000 }, () => million)],
     ['INTERLEAVE', Array.from({ length: 1_000 }, () => million)],
@@ -50,7 +50,7 @@ describe('memory is asked for before it is taken', () => {
   );
 });
 
-test('strings that never occur are not looked for again and again', () => {
+test('strings that do not occur are not searched for repeatedly', () => {
   const searches = ['a', ...Array.from({ length: 50 }, (_, i) => `b${String(i)}`)];
   const call = (name: string, values: readonly Value[]): unknown =>
     functionTable.get(name)!.call(values, testContext());

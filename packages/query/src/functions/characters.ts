@@ -1,5 +1,5 @@
-import type { EvaluationContext } from '../expression/contract.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import type { Steps } from '../runtime/steps.ts';
 
 // Characters are Unicode code points; JavaScript strings count UTF-16 units, which differ past
 // U+FFFF. Strings are well formed, so a high surrogate is always followed by a low one.
@@ -33,7 +33,7 @@ export function unitIndexFromEnd(text: string, count: number): number {
   return unitIndex(text, Math.max(0, characterCount(text) - count));
 }
 
-/** How many characters stand before the unit index. */
+/** The number of characters before a UTF-16 index. */
 export function characterPosition(text: string, index: number): number {
   return characterCount(text.slice(0, index));
 }
@@ -67,8 +67,8 @@ export function* codePoints(text: string, context: EvaluationContext): Steps<num
 const pieceUnits = 0x10000;
 
 /**
- * A text converted piece by piece. Pieces end between two ASCII characters where they can: neither
- * pairs of surrogates nor what is written one way or the other at the end of a word are cut.
+ * Converts a string in chunks. Chunks end between two ASCII characters where possible, so that they split neither
+ * surrogate pairs nor letters whose case mapping depends on the end of a word.
  */
 export function* convertInPieces(
   text: string,

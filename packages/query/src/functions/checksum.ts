@@ -1,20 +1,20 @@
 import { utf8Encode, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toText } from '../expression/convert.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toText } from '../runtime/convert.ts';
+import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps } from './define.ts';
 
-/** A checksum that takes its bytes in several calls. */
+/** An incremental checksum. */
 export interface Checksum {
   update(bytes: Uint8Array): unknown;
   digest(): Uint8Array;
 }
 
 const pieceBytes = 4096;
-// Bytes take more or less time, but for none of the checksums more than this.
+// An upper bound on the work per byte, for all checksums.
 const unitsPerByte = 5;
-// Making one and closing it takes microseconds, however short the text is.
+// Creating and finalizing a checksum takes microseconds, even for a short string.
 const unitsPerChecksum = 400;
 
 /** The checksum of the UTF-8 bytes of a text, in steps. */

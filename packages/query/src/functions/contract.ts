@@ -1,17 +1,19 @@
 import type { Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 
 /**
- * One AQL function: the name is upper case, arguments arrive evaluated. Wrong argument types follow
- * AQL: a warning through `context.warn` and null, unless the manual says otherwise; only wrong
- * argument counts are errors, raised when the query is compiled.
+ * An AQL function. Its name is upper case, and it receives evaluated arguments. An argument of the wrong type raises a
+ * warning through `context.warn` and returns null, unless the manual says otherwise. A wrong argument count is a
+ * compile error.
  */
 export interface AqlFunction {
   readonly name: string;
   readonly argumentsMin: number;
   /** Infinity for variadic ones. */
   readonly argumentsMax: number;
-  /** Same arguments, same result: may be folded at compile time. False for RAND(), and the like. */
+  /**
+   * Whether equal arguments always give the same result, so that calls can be folded. False for RAND(), for example.
+   */
   readonly deterministic: boolean;
   /** One line for completion, hover and the reference page: "UPPER(value) → string: …". */
   readonly signature: string;

@@ -1,6 +1,6 @@
 import { isNumber, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger } from '../expression/convert.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger } from '../runtime/convert.ts';
 import { instantMax, instantMin, tryFormatIso, tryParseDate } from '@themisdb/protocol';
 import { mustZone, toLocal, zoneUnits, type Zone } from './date-zone.ts';
 import { warned, wrongType } from './define.ts';
@@ -16,7 +16,7 @@ export function invalidDate(context: Context, name: string): null {
   );
 }
 
-/** A date argument in milliseconds since 1970; null, with a warning, for what is none. */
+/** Converts a date argument to milliseconds since 1970. An invalid date raises a warning and returns null. */
 export function instantOf(value: Value, context: Context, name: string): number | null {
   if (isNumber(value)) {
     const instant = toInteger(value);
@@ -30,7 +30,7 @@ export function isoOf(instant: number, context: Context, name: string): Value {
   return tryFormatIso(instant) ?? invalidDate(context, name);
 }
 
-/** The zone an optional argument names: undefined when it is absent, null when it is no string. */
+/** Resolves an optional time zone argument. Undefined if it is absent, and null if it is not a string. */
 export function zoneOf(
   value: Value | undefined,
   context: Context,
@@ -42,7 +42,7 @@ export function zoneOf(
   return mustZone(value);
 }
 
-/** A date as the clocks of an optional zone show it, read as if it were UTC. */
+/** The local time of a date in an optional time zone, represented as if it were UTC. */
 export function localInstantOf(
   date: Value,
   zoneValue: Value | undefined,

@@ -1,6 +1,6 @@
 import { isNumber, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger } from '../expression/convert.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger } from '../runtime/convert.ts';
 import type { AqlFunction } from './contract.ts';
 import { instantOf, invalidDate, isoOf, tryUnit, zoneOf, type Unit } from './date-arguments.ts';
 import {
@@ -36,8 +36,8 @@ const unitMillis: Readonly<Record<Exclude<Unit, 'month' | 'year'>, number>> = {
 const yearMillis = 365.2425 * millisPerDay;
 
 /**
- * So many units as months, days and milliseconds. Fractions of years count as months, those of months
- * as days of thirty to the month, as in ArangoDB.
+ * Converts an amount of a unit to months, days and milliseconds. As in ArangoDB, fractional years become months, and
+ * fractional months become days at 30 days per month.
  */
 function durationOf(amount: number, unit: Unit): IsoDuration {
   const whole = Math.trunc(amount);
@@ -57,7 +57,7 @@ function durationOf(amount: number, unit: Unit): IsoDuration {
   }
 }
 
-/** Months and days follow the calendar of the zone; hours and less are lengths of time. */
+/** Adds a duration. Months and days follow the time zone's calendar, and smaller units are elapsed time. */
 function moved(
   instant: number,
   { months, days, millis }: IsoDuration,
@@ -128,7 +128,7 @@ function roundHalfAway(value: number): number {
   return Math.sign(value) * Math.round(Math.abs(value)) + 0;
 }
 
-// From the coarsest on; DATE_COMPARE has no weeks.
+// Ordered from coarsest to finest. DATE_COMPARE does not support weeks.
 const comparedUnits: readonly Unit[] = [
   'year',
   'month',
@@ -145,7 +145,7 @@ function fields(instant: number): readonly number[] {
   return [year, month, day, hour, minute, second, millisecond];
 }
 
-/** The fourth argument is the finer end of the range of units, or a zone already. */
+/** The fourth argument is either the finest unit to compare or a time zone. */
 function compare(values: List, context: Context): Value {
   const name = 'DATE_COMPARE';
   const [first, second, fromUnit, fourth, ...rest] = values;
@@ -190,7 +190,7 @@ function truncate(values: List, context: Context): Value {
   });
 }
 
-/** A date changed as the clocks of an optional zone show it. */
+/** Applies a change to the local time of a date in an optional time zone. */
 function inZone(
   date: Value,
   zoneValue: Value | undefined,
@@ -206,7 +206,7 @@ function inZone(
   return isoOf(zone === undefined ? local : toUtc(local, zone, instant), context, name);
 }
 
-/** Rounds towards 1970 to a multiple of so many units, as ArangoDB's integer division does. */
+/** Rounds towards 1970 to a multiple of the given interval, like ArangoDB's integer division. */
 function round(values: List, context: Context): Value {
   const name = 'DATE_ROUND';
   const [date, amount, unitValue, zoneValue] = values;
@@ -228,26 +228,30 @@ function round(values: List, context: Context): Value {
 }
 
 export const dateArithmeticFunctions: readonly AqlFunction[] = [
-  adding('DATE_ADD', 'A date moved by an amount of a unit, or by an ISO 8601 duration.', 1),
-  adding('DATE_SUBTRACT', 'A date moved back by an amount of a unit or a duration.', -1),
+  adding('DATE_ADD', 'Adds an amount of a unit, or an ISO 8601 duration, to a date.', 1),
+  adding(
+    'DATE_SUBTRACT',
+    'Subtracts an amount of a unit, or an ISO 8601 duration, from a date.',
+    -1,
+  ),
   define(
     'DATE_DIFF(from, to, unit, asFloat?, timezone?, toTimezone?) → number',
-    'The time between two dates in a unit, rounded unless asFloat is true.',
+    'The difference between two dates in the given unit, rounded unless asFloat is true.',
     difference,
   ),
   define(
     'DATE_COMPARE(first, second, unit, toUnit?, timezone?, secondTimezone?) → bool',
-    'Whether two dates agree in the parts from one unit to a finer one.',
+    'Whether two dates are equal in a range of units, such as from years to days.',
     compare,
   ),
   define(
     'DATE_TRUNC(date, unit, timezone?) → string',
-    'A date with all finer parts cut off.',
+    'Truncates a date to the given unit.',
     truncate,
   ),
   define(
     'DATE_ROUND(date, amount, unit, timezone?) → string',
-    'A date cut to a multiple of an amount of a unit.',
+    'Truncates a date to a multiple of the given interval.',
     round,
   ),
   timeBucket,

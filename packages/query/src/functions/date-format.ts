@@ -73,7 +73,7 @@ const placeholderText = new RegExp(
   'g',
 );
 
-/** DATE_FORMAT(): the longest placeholder that fits is taken; all else stays as it is. */
+/** DATE_FORMAT(): replaces the longest matching placeholder and leaves other text unchanged. */
 export function formatDate(format: string, instant: number): string {
   return format.replace(placeholderText, (found) => placeholders.get(found)!(instant));
 }

@@ -1,21 +1,21 @@
 import { millisPerDay } from '@themisdb/protocol';
 import type { Zone } from './date-zone.ts';
 
-/** The version of the time zone database, such as "2025b"; null where the JavaScript engine keeps it. */
+/** The version of the time zone database, such as "2025b", or null if the JavaScript engine does not expose it. */
 export const timeZoneDatabase: string | null =
   (globalThis as { process?: { versions?: { tz?: string } } }).process?.versions?.tz ?? null;
 
-/** Whether the clocks are ahead of the time they show in the other half of the year. */
+/** Whether daylight saving time applies, that is, the offset is greater than in the other half of the year. */
 export function isSummerTime(zone: Zone, instant: number): boolean {
   const offset = zone.offset(instant);
   const others = [-182, 182].map((days) => zone.offset(instant + days * millisPerDay));
   return others.every((other) => other < offset);
 }
 
-// Each of these languages abbreviates the zones of its own part of the world.
+// Each locale only has abbreviations for the time zones of its own region.
 const locales = ['en-US', 'en-GB', 'en-CA', 'en-AU', 'en-NZ', 'en-IN', 'en-ZA', 'ja-JP'];
 
-/** What the time is called, such as "CEST"; the offset, such as "+03", where it has no name. */
+/** The zone's abbreviation, such as "CEST", or its offset, such as "+03", if it has none. */
 export function abbreviationOf(zone: Zone, instant: number): string {
   for (const locale of locales) {
     const parts = new Intl.DateTimeFormat(locale, {

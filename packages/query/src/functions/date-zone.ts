@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache';
 import {
   daysFromCivil,
   millisPerDay,
@@ -8,13 +9,13 @@ import {
 } from '@themisdb/protocol';
 
 /**
- * Time zones by IANA name, from the database the JavaScript engine carries. Only formatting of given
- * numbers is used: nothing here knows what time it is or where the machine stands.
+ * An IANA time zone, backed by the JavaScript engine's database. It only formats given instants, and never reads the
+ * current time or the machine's time zone.
  */
 export class Zone {
   readonly name: string;
   readonly #formatter: Intl.DateTimeFormat | undefined;
-  /** Offsets at the starts of spans, by number of span. */
+  /** Cached offsets at the start of each span, keyed by span number. */
   readonly #offsets = new Map<number, number>();
 
   /** Without a formatter the zone is UTC. */
@@ -31,8 +32,8 @@ export class Zone {
   }
 
   /**
-   * From when to when (excluded) the offset of an instant is in force; undefined where it has no
-   * beginning or no end, as far as a century away.
+   * The half-open period in which an instant's offset applies. A bound is undefined if there is no transition within a
+   * century.
    */
   periodOf(instant: number): {
     readonly begin: number | undefined;
@@ -53,7 +54,7 @@ export class Zone {
     return undefined;
   }
 
-  /** The first instant of the later of the two offsets. */
+  /** Finds the instant of the transition between two offsets. */
   #changeBetween(same: number, other: number, offset: number): number {
     let [low, high] = [Math.min(same, other), Math.max(same, other)];
     const sameIsLow = same < other;
@@ -81,7 +82,7 @@ export class Zone {
   }
 }
 
-// Asking the formatter takes microseconds. Clocks do not change there and back within so few days.
+// Offsets are cached per span, because the formatter is slow. No offset changes and changes back within one span.
 const spanMs = 10 * millisPerDay;
 const spansMax = 20_000;
 const spansSearched = 3_700;
@@ -90,14 +91,13 @@ const spansSearched = 3_700;
 export const zoneUnits = 100;
 
 const zonesMax = 64;
-const zones = new Map<string, Zone>();
+const zones = new LRUCache<string, Zone>({ max: zonesMax });
 
 /** Throws AQL_INVALID_ARGUMENT for a name the engine does not know. */
 export function mustZone(name: string): Zone {
   let zone = zones.get(name);
   if (zone === undefined) {
     zone = makeZone(name);
-    if (zones.size >= zonesMax) zones.delete(zones.keys().next().value!);
     zones.set(name, zone);
   }
   return zone;
@@ -160,15 +160,15 @@ export function toLocal(instant: number, zone: Zone): number {
 }
 
 /**
- * The instant at which the clocks show `local`. When they show it twice, the one with the offset of
- * `near` if that is given, or else the first; when they skip it, the instant had they not been changed.
+ * Converts a local time to an instant. An ambiguous time resolves to the offset of `near` if given, and otherwise to
+ * the earlier instant. A skipped time uses the offset before the transition.
  */
 export function toUtc(local: number, zone: Zone, near?: number): number {
   if (near !== undefined) {
     const offset = zone.offset(near);
     if (zone.offset(local - offset) === offset) return local - offset;
   }
-  // Clocks are never more than a day from UTC, and changes are more than two days apart.
+  // Offsets are always less than a day, and transitions are more than two days apart.
   const before = zone.offset(local - millisPerDay);
   const after = zone.offset(local + millisPerDay);
   const early = local - before;

@@ -123,7 +123,7 @@ const cases: Cases = [
   ['DATE_LOCALTOUTC("2020-10-25T02:30:00", "Europe/Berlin")', '2020-10-25T00:30:00.000Z'],
   ['DATE_LOCALTOUTC("2020-03-29T02:30:00", "Europe/Berlin")', '2020-03-29T01:30:00.000Z'],
   ['DATE_LOCALTOUTC("2020-03-29", 5)', null, T],
-  // In Berlin the hour from 2 to 3 o'clock came twice on this day; each moment stays in its own.
+  // In Berlin, the hour from 2:00 to 3:00 occurred twice on this day. Each instant must keep its offset.
   ['DATE_ADD("2026-10-25T01:30:00Z", 0, "minutes", "Europe/Berlin")', '2026-10-25T01:30:00.000Z'],
   ['DATE_ADD("2026-10-25T00:30:00Z", 1, "hour", "Europe/Berlin")', '2026-10-25T01:30:00.000Z'],
   ['DATE_ADD("2026-10-25T00:30:00Z", "PT2H", "Europe/Berlin")', '2026-10-25T02:30:00.000Z'],

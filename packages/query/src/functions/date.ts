@@ -1,6 +1,6 @@
 import { isNumber, makeObject, objectFrom, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger } from '../expression/convert.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger } from '../runtime/convert.ts';
 import type { AqlFunction } from './contract.ts';
 import { instantOf, invalidDate, isoOf, localInstantOf, zoneOf } from './date-arguments.ts';
 import { formatDate } from './date-format.ts';
@@ -28,7 +28,7 @@ import { define, define1, perRun, wrongType } from './define.ts';
 type Context = EvaluationContext;
 type List = readonly Value[];
 
-/** One date, or year, month, day and so on down to milliseconds; too large parts run over. */
+/** Accepts one date, or its components from the year down to milliseconds. Oversized components carry over. */
 function instantFrom(values: List, context: Context, name: string): number | null {
   if (values.length === 1) return instantOf(values[0]!, context, name);
   if (values.length < 3) return wrongType(context, name, 'a date needs year, month and day.');
@@ -116,7 +116,7 @@ function localToUtc(values: List, context: Context): Value {
     : isoOf(instant, context, name);
 }
 
-/** The answer with `true` as third argument: the date, and what is known of the zone at that moment. */
+/** The result if the third argument is `true`: the date, with information about the time zone at that instant. */
 function withZoneInfo(
   attribute: 'local' | 'utc',
   date: string | undefined,
@@ -155,12 +155,12 @@ export const dateFunctions: readonly AqlFunction[] = [
   ),
   define(
     'DATE_TIMESTAMP(date, month?, day?, hour?, minute?, second?, millisecond?) → number',
-    'Milliseconds since 1970 of a date or of its parts.',
+    'Converts a date or its components to milliseconds since 1970.',
     (values, context) => instantFrom(values, context, 'DATE_TIMESTAMP'),
   ),
   define(
     'DATE_ISO8601(date, month?, day?, hour?, minute?, second?, millisecond?) → string',
-    'A date or its parts as an ISO 8601 string.',
+    'Converts a date or its components to an ISO 8601 string.',
     (values, context) => {
       const instant = instantFrom(values, context, 'DATE_ISO8601');
       return instant === null ? null : isoOf(instant, context, 'DATE_ISO8601');
@@ -168,7 +168,7 @@ export const dateFunctions: readonly AqlFunction[] = [
   ),
   define1(
     'IS_DATESTRING(value) → bool',
-    'Whether it is a string that date functions take.',
+    'Whether the value is a string that the date functions accept.',
     (value) => typeof value === 'string' && tryParseDate(value) !== undefined,
   ),
   part('DATE_YEAR', 'number', 'The year.', (instant) => civilDate(instant).year),
@@ -188,25 +188,25 @@ export const dateFunctions: readonly AqlFunction[] = [
   part('DATE_LEAPYEAR', 'bool', 'Whether the year is a leap year.', (instant) =>
     isLeapYear(civilDate(instant).year),
   ),
-  part('DATE_DAYS_IN_MONTH', 'number', 'How many days the month has.', (instant) => {
+  part('DATE_DAYS_IN_MONTH', 'number', 'The number of days in the month.', (instant) => {
     const { year, month } = civilDate(instant);
     return daysInMonth(year, month);
   }),
   define(
     'DATE_FORMAT(date, format, timezone?) → string',
-    'A date with placeholders such as %yyyy, %mm, %dd, %hh, %ii, %ss.',
+    'Formats a date, using placeholders such as %yyyy, %mm, %dd, %hh, %ii and %ss.',
     format,
   ),
   define(
     'DATE_UTCTOLOCAL(date, timezone, detail?) → string',
-    'What the clocks in a time zone show at an instant.',
+    'Converts a UTC date to local time in a time zone.',
     utcToLocal,
   ),
   define(
     'DATE_LOCALTOUTC(date, timezone, detail?) → string',
-    'The instant at which the clocks in a time zone show a date.',
+    'Converts a local time in a time zone to UTC.',
     localToUtc,
   ),
   define('DATE_TIMEZONE() → string', 'The time zone of the server: always UTC.', () => 'UTC'),
-  define('DATE_TIMEZONES() → array', 'The names of the time zones known.', () => zoneNames()),
+  define('DATE_TIMEZONES() → array', 'The names of all supported time zones.', () => zoneNames()),
 ];

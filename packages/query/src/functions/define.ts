@@ -1,8 +1,8 @@
 import { fromDouble, type Numeric, type Value } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { textTooLong, textUnitsMax, toText } from '../expression/convert.ts';
-import { settle, type Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { textTooLong, textUnitsMax, toText } from '../runtime/convert.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import { convertInPieces } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 
@@ -42,7 +42,7 @@ export function define(signature: string, summary: string, call: Call): AqlFunct
   };
 }
 
-/** As `define`, for functions whose work can be much: they take it in steps. */
+/** Like `define`, for potentially long-running functions, which are written as `Steps`. */
 export function defineSteps(
   signature: string,
   summary: string,
@@ -69,7 +69,7 @@ export function define2(
   return define(signature, summary, (values, context) => call(values[0]!, values[1]!, context));
 }
 
-/** A function of a text, which is converted piece by piece when it is long. */
+/** Defines a string conversion that processes long strings in chunks. */
 export function converting(
   name: string,
   summary: string,
@@ -83,7 +83,9 @@ export function converting(
   });
 }
 
-/** For functions that depend on the run: time, chance, database, or that warn or fail on purpose. */
+/**
+ * Marks a function as nondeterministic: it depends on time, randomness or the database, or deliberately warns or fails.
+ */
 export function perRun(entry: AqlFunction): AqlFunction {
   return { ...entry, deterministic: false };
 }
@@ -91,16 +93,16 @@ export function perRun(entry: AqlFunction): AqlFunction {
 /** The same function under another name. */
 export function alias(name: string, entry: AqlFunction): AqlFunction {
   const signature = name + entry.signature.slice(entry.signature.indexOf('('));
-  return { ...entry, name, signature, summary: `Another name of ${entry.name}().` };
+  return { ...entry, name, signature, summary: `Alias of ${entry.name}().` };
 }
 
-/** Warns, and gives the null that the function then returns. */
+/** Raises a warning and returns null, for use as the function's result. */
 export function warned(context: Context, name: string, code: ErrorCode, what: string): null {
   context.warn(code, `${name}(): ${what}`);
   return null;
 }
 
-/** AQL's answer to an argument of the wrong type. */
+/** Warns about an argument of the wrong type and returns null. */
 export function wrongType(context: Context, name: string, what = 'invalid argument type.'): null {
   return warned(context, name, 'AQL_INVALID_ARGUMENT_TYPE', what);
 }
@@ -109,31 +111,31 @@ export function arrayExpected(context: Context, name: string): null {
   return warned(context, name, 'AQL_ARRAY_EXPECTED', 'an array was expected.');
 }
 
-// Below this, in bytes, what a call makes is not worth the accounting.
+// Allocations below this many bytes are not charged.
 const uncountedMax = 1_024;
 
-/** Accounts for a text before it is made. Errors: LIMIT_EXCEEDED, QUERY_MEMORY. */
+/** Charges memory for a string before it is built. Throws LIMIT_EXCEEDED or QUERY_MEMORY. */
 export function chargeText(units: number, context: Context): void {
   if (units <= uncountedMax) return;
   if (units > textUnitsMax) throw textTooLong();
   context.charge(units);
 }
 
-/** Accounts for text added to one that grows. Errors: LIMIT_EXCEEDED, QUERY_MEMORY. */
+/** Charges memory for appending to a string. Throws LIMIT_EXCEEDED or QUERY_MEMORY. */
 export function chargeGrowth(total: number, added: number, context: Context): void {
   if (total + added > textUnitsMax) throw textTooLong();
   context.charge(pieceBytes + added);
 }
 
-// A text put together from pieces holds them, and what ties them together.
+// The overhead per piece of a concatenated string, which V8 stores as a rope.
 const pieceBytes = 32;
 
-/** Accounts for the elements of an array before it is made. Errors: QUERY_MEMORY. */
+/** Charges memory for an array before it is built. Throws QUERY_MEMORY. */
 export function chargeElements(count: number, context: Context): void {
   if (count * 8 > uncountedMax) context.charge(count * 8);
 }
 
-/** Numbers leave functions finite: what is not becomes null, and -0 becomes 0. */
+/** Normalizes a numeric result: non-finite numbers become null, and -0 becomes 0. */
 export function finite(value: Numeric): Numeric | null {
   if (typeof value === 'bigint') return value;
   return Number.isFinite(value) ? fromDouble(value + 0) : null;

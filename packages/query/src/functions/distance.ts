@@ -1,6 +1,6 @@
 import { isArray, isNumber, type Value } from '@themisdb/base';
 import { cosine, l1Distance, l2Distance, type Measure } from '@themisdb/models';
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import type { AqlFunction } from './contract.ts';
 import { define, define2, finite, warned, wrongType } from './define.ts';
 
@@ -22,7 +22,7 @@ function vectorFunction(name: string, summary: string, measure: Measure): AqlFun
       return wrongType(context, name);
     const result = measure(first, second);
     if (!Number.isNaN(result)) return finite(result);
-    return warned(context, name, 'AQL_INVALID_ARITHMETIC', 'a vector has no length.');
+    return warned(context, name, 'AQL_INVALID_ARITHMETIC', 'a vector has zero magnitude.');
   }
 
   function ofRows(matrix: readonly Value[], vector: readonly Value[], context: Context): Value {
@@ -82,16 +82,24 @@ function decayFunction(
 
 export const distanceFunctions: readonly AqlFunction[] = [
   vectorFunction('COSINE_SIMILARITY', 'The cosine of the angle between two vectors.', cosine),
-  vectorFunction('L1_DISTANCE', 'The sum of the differences of two vectors.', l1Distance),
-  vectorFunction('L2_DISTANCE', 'The Euclidean distance of two vectors.', l2Distance),
-  decayFunction('DECAY_GAUSS', 'How near to the origin, along a bell curve.', (distance, p) =>
-    Math.exp((distance * distance * Math.log(p.decay)) / (p.scale * p.scale)),
+  vectorFunction('L1_DISTANCE', 'The Manhattan distance between two vectors.', l1Distance),
+  vectorFunction('L2_DISTANCE', 'The Euclidean distance between two vectors.', l2Distance),
+  decayFunction(
+    'DECAY_GAUSS',
+    'A score that decays with the distance from the origin along a Gaussian curve.',
+    (distance, p) => Math.exp((distance * distance * Math.log(p.decay)) / (p.scale * p.scale)),
   ),
-  decayFunction('DECAY_EXP', 'How near to the origin, falling exponentially.', (distance, p) =>
-    Math.exp((Math.log(p.decay) / p.scale) * distance),
+  decayFunction(
+    'DECAY_EXP',
+    'A score that decays exponentially with the distance from the origin.',
+    (distance, p) => Math.exp((Math.log(p.decay) / p.scale) * distance),
   ),
-  decayFunction('DECAY_LINEAR', 'How near to the origin, along a straight line.', (distance, p) => {
-    const zero = p.scale / (1 - p.decay);
-    return Math.max(0, (zero - distance) / zero);
-  }),
+  decayFunction(
+    'DECAY_LINEAR',
+    'A score that decays linearly with the distance from the origin.',
+    (distance, p) => {
+      const zero = p.scale / (1 - p.decay);
+      return Math.max(0, (zero - distance) / zero);
+    },
+  ),
 ];

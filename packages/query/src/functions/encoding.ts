@@ -2,10 +2,10 @@ import { md5, sha1 } from '@noble/hashes/legacy.js';
 import { sha256, sha512 } from '@noble/hashes/sha2.js';
 import { crc32c, isThemisError, toHex, utf8Encode, type Value } from '@themisdb/base';
 import { parseJsonInSteps, themisError } from '@themisdb/protocol';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger, toText } from '../expression/convert.ts';
-import { jsonInSteps, jsonOf } from '../expression/json-steps.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger, toText } from '../runtime/convert.ts';
+import { jsonInSteps, jsonOf } from '../runtime/json-steps.ts';
+import type { Steps } from '../runtime/steps.ts';
 import { checksumFunction, checksumOf, type Checksum } from './checksum.ts';
 import type { AqlFunction } from './contract.ts';
 import { converting, define, define1, defineSteps, perRun, wrongType } from './define.ts';
@@ -27,7 +27,7 @@ export function toBase64(bytes: Uint8Array): string {
 // A multiple of 3, so that the pieces of a base64 text can be joined.
 const encodedBytes = 3 * 4096;
 
-/** The bytes of a text, written piece by piece. */
+/** Encodes the bytes of a string in chunks. */
 function* encoded(
   text: string,
   write: (bytes: Uint8Array) => string,
@@ -58,12 +58,12 @@ function* jsonParse([text]: readonly Value[], context: EvaluationContext): Steps
   }
 }
 
-// Small arrays and objects take the most: {} is 3 characters with its comma.
+// The worst case is small arrays and objects: {} takes only 3 characters with its comma.
 const parsedBytesPerUnit = 16;
 // A step takes about a millisecond.
 const parseStepUnits = 30_000;
 
-/** Checksum of bytes that come in several pieces. */
+/** An incremental CRC-32C. */
 class Crc32 implements Checksum {
   #value = 0;
 
@@ -106,7 +106,7 @@ function randomToken(value: Value, context: EvaluationContext): Value {
   const out: string[] = [];
   while (out.length < length) {
     for (const byte of context.randomBytes(length - out.length)) {
-      // 248 is the largest multiple of 62 a byte can hold: no character is likelier than another.
+      // Rejection sampling avoids bias: 248 is the largest multiple of 62 that fits in a byte.
       if (byte < 248) out.push(tokenCharacters[byte % 62]!);
     }
   }
@@ -129,15 +129,19 @@ function uuid(context: EvaluationContext): string {
 }
 
 export const encodingFunctions: readonly AqlFunction[] = [
-  define1('JSON_STRINGIFY(value) → string', 'The JSON text of a value.', (value, context) =>
+  define1('JSON_STRINGIFY(value) → string', 'Serializes a value as JSON.', (value, context) =>
     jsonOf(value, 'plain', context),
   ),
   defineSteps(
     'JSON_PARSE(text) → any',
-    'The value of a JSON text; null and a warning if it is none.',
+    'Parses a JSON string. Invalid JSON returns null with a warning.',
     jsonParse,
   ),
-  converting('ENCODE_URI_COMPONENT', 'Percent-encoded for a URI component.', encodeURIComponent),
+  converting(
+    'ENCODE_URI_COMPONENT',
+    'Percent-encodes a string for use as a URI component.',
+    encodeURIComponent,
+  ),
   defineSteps('TO_BASE64(text) → string', 'The UTF-8 bytes in base64.', ([text], context) =>
     encoded(toText(text!), toBase64, context),
   ),
@@ -149,15 +153,10 @@ export const encodingFunctions: readonly AqlFunction[] = [
   checksumFunction('SHA256', 'The SHA-256 checksum in hexadecimal.', () => sha256.create(), toHex),
   checksumFunction('SHA512', 'The SHA-512 checksum in hexadecimal.', () => sha512.create(), toHex),
   checksumFunction('CRC32', 'The CRC-32C checksum in hexadecimal.', () => new Crc32(), shortHex),
-  checksumFunction(
-    'FNV64',
-    'The FNV-1a hash of 64 bits in hexadecimal.',
-    () => new Fnv64(),
-    shortHex,
-  ),
+  checksumFunction('FNV64', 'The 64-bit FNV-1a hash in hexadecimal.', () => new Fnv64(), shortHex),
   defineSteps(
     'HASH(value) → number',
-    'A hash of 51 bits of any value; equal values have equal hashes.',
+    'A 51-bit hash of any value. Equal values have equal hashes.',
     ([value], context) => hashOf(value!, context),
   ),
   perRun(define1('RANDOM_TOKEN(length) → string', 'Random letters and digits.', randomToken)),

@@ -12,8 +12,9 @@ interface Settings {
 }
 
 /**
- * Joins rankings into one. Reciprocal rank fusion (Cormack, Clarke and Büttcher, 2009) adds weight / (k + rank) over the
- * rankings an entity is in; `weighted` adds the values, each ranking's scaled to 0…1. Of equals the first one met comes first.
+ * Merges rankings. Reciprocal rank fusion (Cormack, Clarke and Büttcher, 2009) sums weight / (k + rank) over the
+ * rankings that contain an entity. `weighted` sums the values after scaling each ranking to 0…1. Ties keep the order of
+ * first occurrence.
  */
 function fuse({ method, k, weights }: Settings, rankings: readonly Ranking[]): Value {
   const scores = new Map<string, number>();
@@ -29,7 +30,7 @@ function fuse({ method, k, weights }: Settings, rankings: readonly Ranking[]): V
   return [...scores].sort(([, a], [, b]) => b - a).map(([id, score]) => objectFrom({ id, score }));
 }
 
-/** What the planner makes of `FUSE`: see `plan/fusion/expand-fusion.ts`. */
+/** The internal function that `FUSE` is rewritten to (see `aql/fusion/expand-fusion.ts`). */
 export const fusionFunction: AqlFunction = define(
   'fuse(settings, ranking, more*) → array',
   '',

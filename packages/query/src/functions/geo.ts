@@ -17,14 +17,14 @@ import {
   type Ellipsoid,
   type GeoShape,
 } from '@themisdb/models';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { settle, type Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define, finite, warned, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
-/** Runs `work` on shapes; what is no shape raises a warning that says why, and gives null. */
+/** Runs `work`. An invalid shape raises a warning with the reason and returns null. */
 function withShapes(name: string, context: Context, work: () => Value): Value {
   try {
     return work();
@@ -38,7 +38,7 @@ function shapeIn(value: Value, context: Context): GeoShape {
   return isCompound(value) ? settleShape(shapeInSteps(value, context), context) : shapeOf(value);
 }
 
-/** Steps may be finished outside of `withShapes`, so their refusal is brought back as a result. */
+/** Suspended steps finish outside `withShapes`, so their validation error is passed back as a result. */
 function settleShape(steps: Steps<GeoShape>, context: Context): GeoShape {
   const outcome = settle(outcomeOf(steps), context);
   if (outcome instanceof NotAShape) throw outcome;
@@ -65,7 +65,7 @@ function shapeArgument(name: string, value: Value, context: Context): GeoShape {
   return shape;
 }
 
-/** Counts the work of going through all positions of a shape. */
+/** Accounts for the work of visiting all positions of a shape. */
 function walked(shape: GeoShape, context: Context): GeoShape {
   context.work(50 * positionCount(shape));
   return shape;
@@ -91,7 +91,7 @@ function ellipsoidOf(value: Value | undefined): Ellipsoid {
   throw new NotAShape('the ellipsoid must be "sphere" or "wgs84"');
 }
 
-/** GeoJSON of a type, checked by reading it. */
+/** Defines a GeoJSON constructor, which validates its result by parsing it. */
 function maker(type: GeoShape['type'], parameter: string, summary: string): AqlFunction {
   const name = `GEO_${type.toUpperCase()}`;
   return define(`${name}(${parameter}) → object`, summary, ([coordinates], context) =>
@@ -105,12 +105,12 @@ function maker(type: GeoShape['type'], parameter: string, summary: string): AqlF
 
 const geoDistance = relation(
   'GEO_DISTANCE(a, b, ellipsoid?) → number',
-  'Metres between the centroids of two shapes, on a sphere or on "wgs84".',
+  'The distance in metres between the centroids of two shapes, on a sphere or on "wgs84".',
   (a, b, [ellipsoid]) => finite(distance(a, b, ellipsoidOf(ellipsoid))),
 );
 const geoContains = relation(
   'GEO_CONTAINS(area, shape) → bool',
-  'Whether a polygon contains all of another shape.',
+  'Whether a polygon completely contains another shape.',
   (a, b, _, context) => {
     if (a.polygons.length > 0) return settle(contains(a, b, context), context);
     throw new NotAShape('only a Polygon or MultiPolygon can contain something');
@@ -118,17 +118,17 @@ const geoContains = relation(
 );
 const geoIntersects = relation(
   'GEO_INTERSECTS(a, b) → bool',
-  'Whether two shapes have a point in common.',
+  'Whether two shapes intersect.',
   (a, b, _, context) => settle(intersects(a, b, context), context),
 );
 const geoEquals = relation(
   'GEO_EQUALS(a, b) → bool',
-  'Whether two shapes are the same.',
+  'Whether two shapes are equal.',
   (a, b, _, context) => equals(walked(a, context), b),
 );
 const geoArea = define(
   'GEO_AREA(shape, ellipsoid?) → number',
-  'Square metres of a polygon, on a sphere or on "wgs84".',
+  'The area of a polygon in square metres, on a sphere or on "wgs84".',
   ([shape, ellipsoid], context) =>
     withShapes('GEO_AREA', context, () =>
       finite(
@@ -168,12 +168,12 @@ export const geoFunctions: readonly AqlFunction[] = [
   geoArea,
   relation(
     'GEO_IN_RANGE(a, b, low, high, includeLow?, includeHigh?) → bool',
-    'Whether the distance of two shapes lies between two bounds, in metres.',
+    'Whether the distance between two shapes is within a range, in metres.',
     (a, b, bounds) => isInRange(distance(a, b), bounds),
   ),
   define(
     'DISTANCE(latitude1, longitude1, latitude2, longitude2) → number',
-    'Metres between two points.',
+    'The distance between two points, in metres.',
     (values, context) =>
       withShapes('DISTANCE', context, () => {
         const [lat1, lon1, lat2, lon2] = values.map((value) => {
@@ -185,7 +185,7 @@ export const geoFunctions: readonly AqlFunction[] = [
   ),
   define(
     'IS_IN_POLYGON(polygon, latitude, longitude?) → bool',
-    'Whether a point is inside. Positions are [latitude, longitude]; with a pair as second argument and true as third, [longitude, latitude].',
+    'Whether a point is inside a polygon. Positions are [latitude, longitude], or [longitude, latitude] if the second argument is a pair and the third is true.',
     ([polygon, second, third = false], context) =>
       withShapes('IS_IN_POLYGON', context, () => {
         const isPair = isArray(second);
@@ -206,7 +206,7 @@ export const geoFunctions: readonly AqlFunction[] = [
   maker('MultiLineString', 'lines', 'A GeoJSON MultiLineString, from arrays of positions.'),
   define(
     'GEO_POLYGON(rings) → object',
-    'A GeoJSON Polygon: one ring, or the outer one and then its holes.',
+    'A GeoJSON Polygon, from one ring or from the outer ring followed by its holes.',
     ([rings], context) =>
       withShapes('GEO_POLYGON', context, () => {
         const first = isArray(rings) && isArray(rings[0]) ? rings[0][0] : undefined;
@@ -222,12 +222,12 @@ export const geoFunctions: readonly AqlFunction[] = [
   alias('ST_CONTAINS', geoContains),
   relation(
     'ST_WITHIN(shape, area) → bool',
-    'Whether a polygon contains all of a shape: GEO_CONTAINS() with its arguments exchanged.',
+    'Whether a shape is completely inside a polygon: GEO_CONTAINS() with its arguments swapped.',
     (a, b, _, context) => settle(contains(b, a, context), context),
   ),
   relation(
     'ST_DWITHIN(a, b, metres) → bool',
-    'Whether two shapes are no further apart than that.',
+    'Whether two shapes are within the given distance of each other.',
     (a, b, [metres]) => isInRange(distance(a, b), [0, metres!]),
   ),
   alias('ST_INTERSECTS', geoIntersects),

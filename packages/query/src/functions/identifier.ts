@@ -27,7 +27,7 @@ function tryUrn(text: string): EntityId | undefined {
   }
 }
 
-/** The collection of an identifier, or a collection name by itself. */
+/** The collection of an identifier, or a plain collection name. */
 function collectionOf(value: Value): string | undefined {
   if (typeof value === 'string' && !value.includes('/') && !looksLikeUrn(value)) return value;
   return tryIdentifier(value)?.collection;
@@ -78,7 +78,7 @@ export const identifierFunctions: readonly AqlFunction[] = [
       return first === second;
     },
   ),
-  define1('IS_KEY(value) → bool', 'Whether it can be the _key of a document.', (value) => {
+  define1('IS_KEY(value) → bool', 'Whether the value is a valid document _key.', (value) => {
     const bytes = typeof value === 'string' ? utf8Encode(value).length : 0;
     return bytes >= 1 && bytes <= keyBytesMax;
   }),

@@ -16,12 +16,12 @@ function tryIpv4(value: Value): number | undefined {
 export const ipFunctions: readonly AqlFunction[] = [
   define1(
     'IPV4_TO_NUMBER(address) → number',
-    'The number of an IPv4 address in dotted decimal.',
+    'Converts an IPv4 address in dotted decimal notation to a number.',
     (address, context) => tryIpv4(address) ?? wrongType(context, 'IPV4_TO_NUMBER'),
   ),
   define1(
     'IPV4_FROM_NUMBER(number) → string',
-    'The IPv4 address of a number from 0 to 4294967295.',
+    'Converts a number from 0 to 4294967295 to an IPv4 address.',
     (value, context) => {
       const number = typeof value === 'number' ? Math.trunc(value) : -1;
       if (number < 0 || number > 0xffffffff) return wrongType(context, 'IPV4_FROM_NUMBER');
@@ -30,7 +30,7 @@ export const ipFunctions: readonly AqlFunction[] = [
   ),
   define1(
     'IS_IPV4(value) → bool',
-    'Whether it is an IPv4 address in dotted decimal.',
+    'Whether the value is an IPv4 address in dotted decimal notation.',
     (value) => tryIpv4(value) !== undefined,
   ),
 ];

@@ -1,8 +1,8 @@
 import { compareValues, isArray, isNumber, isObject, objectFrom, type Value } from '@themisdb/base';
 import { themisError, tryFormatIso, version } from '@themisdb/protocol';
 import { msOfTimestamp, tryTimestamp } from '@themisdb/storage';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger, truthy } from '../expression/convert.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger, truthy } from '../runtime/convert.ts';
 import type { AqlFunction } from './contract.ts';
 import {
   alias,
@@ -26,7 +26,7 @@ function fail(values: readonly Value[]): never {
   });
 }
 
-/** The expressions come first, how many of them must hold comes last. */
+/** The arguments are the conditions, followed by the minimum number that must be true. */
 function minMatch(values: readonly Value[], context: EvaluationContext): Value {
   const needed = values.at(-1)!;
   if (!isNumber(needed)) return wrongType(context, 'MIN_MATCH');
@@ -43,9 +43,9 @@ function inRange(values: readonly Value[], context: EvaluationContext): Value {
   return (includeLow ? fromLow >= 0 : fromLow > 0) && (includeHigh ? fromHigh <= 0 : fromHigh < 0);
 }
 
-const passThrough = define1('PASSTHRU(value) → any', 'The value itself.', (value) => value);
+const passThrough = define1('PASSTHRU(value) → any', 'Returns its argument.', (value) => value);
 
-/** The upper 48 bits of a revision are milliseconds since 1970, the others count within one. */
+/** The upper 48 bits of a revision are milliseconds since 1970. The rest is a counter within that millisecond. */
 function decodeRev(rev: Value, context: EvaluationContext): Value {
   const timestamp = typeof rev === 'string' ? tryTimestamp(rev) : undefined;
   if (timestamp === undefined) return wrongType(context, 'DECODE_REV');
@@ -65,7 +65,7 @@ export const miscFunctions: readonly AqlFunction[] = [
   ),
   define(
     'MIN_MATCH(condition, more*) → bool',
-    'Whether at least so many conditions hold; the number comes last.',
+    'Whether a minimum number of the conditions are true. That number is the last argument.',
     minMatch,
   ),
   define(
@@ -78,7 +78,7 @@ export const miscFunctions: readonly AqlFunction[] = [
   perRun(
     defineSteps(
       'SLEEP(seconds) → null',
-      'Waits for so many seconds.',
+      'Sleeps for the given number of seconds.',
       function* ([seconds], context) {
         if (typeof seconds !== 'number' || seconds < 0) return wrongType(context, 'SLEEP');
         yield seconds * 1000;
@@ -89,21 +89,31 @@ export const miscFunctions: readonly AqlFunction[] = [
   perRun(
     define(
       'CURRENT_USER() → string',
-      'The name of the user; null while there are no users.',
+      'The name of the current user, or null if authentication is disabled.',
       (_values, context) => context.user ?? null,
     ),
   ),
   define('VERSION() → string', 'The version of the server.', () => version),
-  define1('DECODE_REV(rev) → object', 'The date and the count in a _rev.', decodeRev),
-  perRun(define1('NOOPT(value) → any', 'The value itself, not optimised.', (value) => value)),
+  define1('DECODE_REV(rev) → object', 'Decodes a _rev into its date and counter.', decodeRev),
   perRun(
-    define1('NOEVAL(value) → any', 'The value itself, not evaluated early.', (value) => value),
+    define1(
+      'NOOPT(value) → any',
+      'Returns its argument and prevents optimization.',
+      (value) => value,
+    ),
   ),
-  perRun(define('FAIL(reason?) → null', 'Ends the query with an error.', fail)),
+  perRun(
+    define1(
+      'NOEVAL(value) → any',
+      'Returns its argument and prevents early evaluation.',
+      (value) => value,
+    ),
+  ),
+  perRun(define('FAIL(reason?) → null', 'Aborts the query with an error.', fail)),
   perRun(
     define2(
       'ASSERT(condition, message) → bool',
-      'Ends the query with an error unless the condition holds.',
+      'Aborts the query with an error unless the condition is true.',
       (condition, message, context) => {
         if (typeof message !== 'string') return wrongType(context, 'ASSERT');
         if (truthy(condition)) return true;
@@ -114,7 +124,7 @@ export const miscFunctions: readonly AqlFunction[] = [
   perRun(
     define2(
       'WARN(condition, message) → bool',
-      'Warns unless the condition holds.',
+      'Raises a warning unless the condition is true.',
       (condition, message, context) => {
         if (typeof message !== 'string') return wrongType(context, 'WARN');
         if (truthy(condition)) return true;

@@ -2,10 +2,10 @@ import { suggest } from '@themisdb/base';
 import { functionTable } from './table.ts';
 
 /**
- * Functions of ArangoDB 3.12, and those planned for this database, that this version knows of but
- * does not have: the planner says NOT_IMPLEMENTED, or replaces the call (DOCUMENT()).
+ * Functions of ArangoDB 3.12, or planned ones, that are not in the function table. The binder either rewrites the call,
+ * as for DOCUMENT(), or reports NOT_IMPLEMENTED.
  */
-export const knownButAbsent: ReadonlySet<string> = new Set<string>([
+export const unimplementedFunctions: ReadonlySet<string> = new Set<string>([
   // Documents, collections and the server.
   'COLLECTION_COUNT',
   'COLLECTIONS',

@@ -1,10 +1,10 @@
 import { isArray, isNumber, type Value } from '@themisdb/base';
 import { metrics, mustVector, searchOptionsOf, type Metric } from '@themisdb/models';
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define, finite, wrongType } from './define.ts';
 
-/** The metric by which each function compares, and so the one that an index must have to serve it. */
+/** The metric of each function. A vector index can only serve a function with the same metric. */
 export const nearnessMetrics: ReadonlyMap<string, Metric> = new Map([
   ['APPROX_NEAR_COSINE', metricNamed('cosine')],
   ['SIMILARITY', metricNamed('cosine')],
@@ -17,8 +17,8 @@ function metricNamed(name: Metric['name']): Metric {
 }
 
 /**
- * The nearness of a stored vector to one that is searched for. It is exact; what is approximate is which entities a vector
- * index finds for a SORT by it.
+ * Defines a function that compares a stored vector with a query vector. Its value is exact. Only the set of entities
+ * that a vector index finds for a SORT by it is approximate.
  */
 function nearness(name: string, summary: string): AqlFunction {
   const { measure } = nearnessMetrics.get(name)!;
@@ -32,7 +32,7 @@ function nearness(name: string, summary: string): AqlFunction {
       if (!isVector(stored!, target.length)) return otherDimension(context, name, target.length);
       const value = measure(stored.map(Number), target);
       return Number.isNaN(value)
-        ? wrongType(context, name, 'a vector has no length.')
+        ? wrongType(context, name, 'a vector has zero magnitude.')
         : finite(value);
     },
   );
@@ -48,18 +48,18 @@ function otherDimension(context: EvaluationContext, name: string, dimension: num
 
 const cosineNearness = nearness(
   'APPROX_NEAR_COSINE',
-  'The cosine of the angle between two vectors. SORT … DESC with LIMIT finds the nearest by a vector index.',
+  'The cosine similarity of two vectors. SORT … DESC with LIMIT uses a vector index to find the nearest neighbours.',
 );
 
 export const nearnessFunctions: readonly AqlFunction[] = [
   cosineNearness,
   nearness(
     'APPROX_NEAR_INNER_PRODUCT',
-    'The inner product of two vectors. SORT … DESC with LIMIT finds the highest by a vector index.',
+    'The inner product of two vectors. SORT … DESC with LIMIT uses a vector index to find the highest values.',
   ),
   nearness(
     'APPROX_NEAR_L2',
-    'The Euclidean distance of two vectors. SORT with LIMIT finds the nearest by a vector index.',
+    'The Euclidean distance between two vectors. SORT with LIMIT uses a vector index to find the nearest neighbours.',
   ),
   alias('SIMILARITY', cosineNearness),
 ];

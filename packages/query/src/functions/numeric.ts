@@ -1,14 +1,14 @@
-import { toNumber, toNumeric } from '../expression/convert.ts';
-import { add, power, subtract } from '../expression/exact.ts';
+import { toNumber, toNumeric } from '../runtime/convert.ts';
+import { add, power, subtract } from '../runtime/exact.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define, define1, define2, finite, perRun } from './define.ts';
 
-/** A function of one number; what is no finite number becomes null, without a warning. */
+/** Defines a function of one number. A non-finite result becomes null without a warning. */
 function math(name: string, summary: string, calculate: (value: number) => number): AqlFunction {
   return define1(`${name}(value) → number`, summary, (value) => finite(calculate(toNumber(value))));
 }
 
-/** The same for what leaves integers as they are. */
+/** Like `math`, for rounding functions, which return integers unchanged. */
 function rounding(
   name: string,
   summary: string,
@@ -27,13 +27,15 @@ const rand = perRun(
 );
 
 export const numericFunctions: readonly AqlFunction[] = [
-  define1('ABS(value) → number', 'The value without its sign.', (value) => {
+  define1('ABS(value) → number', 'The absolute value.', (value) => {
     const number = toNumeric(value);
     return number < 0 ? subtract(0, number) : add(0, number);
   }),
-  rounding('CEIL', 'The nearest integer that is not smaller.', Math.ceil),
-  rounding('FLOOR', 'The nearest integer that is not greater.', Math.floor),
-  rounding('ROUND', 'The nearest integer; halves go up.', (value) => Math.floor(value + 0.5)),
+  rounding('CEIL', 'Rounds up to an integer.', Math.ceil),
+  rounding('FLOOR', 'Rounds down to an integer.', Math.floor),
+  rounding('ROUND', 'Rounds to the nearest integer. Halves are rounded up.', (value) =>
+    Math.floor(value + 0.5),
+  ),
   math('SQRT', 'The square root.', Math.sqrt),
   define2('POW(base, exponent) → number', 'The power.', (base, exponent) =>
     finite(power(toNumeric(base), toNumeric(exponent))),
@@ -52,8 +54,8 @@ export const numericFunctions: readonly AqlFunction[] = [
   define2('ATAN2(y, x) → number', 'The angle of the point (x, y), in radians.', (y, x) =>
     finite(Math.atan2(toNumber(y), toNumber(x))),
   ),
-  math('DEGREES', 'Radians as degrees.', (value) => value * (180 / Math.PI)),
-  math('RADIANS', 'Degrees as radians.', (value) => value * (Math.PI / 180)),
+  math('DEGREES', 'Converts radians to degrees.', (value) => value * (180 / Math.PI)),
+  math('RADIANS', 'Converts degrees to radians.', (value) => value * (Math.PI / 180)),
   define('PI() → number', 'The number π.', () => Math.PI),
   rand,
   alias('RANDOM', rand),

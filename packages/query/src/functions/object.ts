@@ -8,10 +8,10 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger, toText, truthy } from '../expression/convert.ts';
-import { equal } from '../expression/large-value.ts';
-import { settle, type Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger, toText, truthy } from '../runtime/convert.ts';
+import { equal } from '../runtime/large-value.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define, define1, define2, defineSteps, wrongType } from './define.ts';
 
@@ -22,7 +22,7 @@ function flag(value: Value | undefined): boolean {
   return truthy(value ?? null);
 }
 
-/** A function of an object; anything else warns and gives null. */
+/** Defines a function of an object. Other values raise a warning and return null. */
 function ofObject(
   signature: string,
   summary: string,
@@ -34,7 +34,7 @@ function ofObject(
   );
 }
 
-/** Attribute names, given one by one or as arrays; other arguments name nothing. */
+/** Collects attribute names from strings and arrays of strings. Other arguments contribute no names. */
 function namesFrom(values: List, context: Context, name: string): ReadonlySet<string> {
   const names = new Set<string>();
   for (const value of values) {
@@ -121,7 +121,7 @@ function* mergeInto(
   }
 }
 
-/** Names starting with `_` are the system's. */
+/** System attributes are those that start with `_`. */
 function namesOf(object: ValueObject, removeSystem: boolean): string[] {
   const names = Object.keys(object);
   return removeSystem ? names.filter((name) => !name.startsWith('_')) : names;
@@ -160,7 +160,7 @@ function translate(values: List, context: Context): Value {
   return lookup[toText(value!)] ?? (values.length > 2 ? fallback! : value!);
 }
 
-/** When a key occurs twice, the first counts. */
+/** For a duplicate key, the first value wins. */
 function* zip([keys, values]: List, context: Context): Steps {
   if (!isArray(keys) || !isArray(values) || keys.length !== values.length) {
     return wrongType(context, 'ZIP', 'two arrays of equal length were expected.');
@@ -209,30 +209,36 @@ export const objectFunctions: readonly AqlFunction[] = [
     'Whether the object has the attribute, even if it is null.',
     (object, name) => isObject(object) && object[toText(name)] !== undefined,
   ),
-  selecting('KEEP', 'With the named attributes only.', { keep: true, recursive: false }),
-  selecting('KEEP_RECURSIVE', 'As KEEP(), on all levels.', { keep: true, recursive: true }),
-  selecting('UNSET', 'Without the named attributes.', { keep: false, recursive: false }),
-  selecting('UNSET_RECURSIVE', 'As UNSET(), on all levels.', { keep: false, recursive: true }),
-  merging('MERGE', 'The attributes of all objects; of equal names the last counts.', false),
-  merging('MERGE_RECURSIVE', 'As MERGE(), objects in attributes merged as well.', true),
+  selecting('KEEP', 'Keeps only the named attributes.', { keep: true, recursive: false }),
+  selecting('KEEP_RECURSIVE', 'Like KEEP(), but also in nested objects.', {
+    keep: true,
+    recursive: true,
+  }),
+  selecting('UNSET', 'Removes the named attributes.', { keep: false, recursive: false }),
+  selecting('UNSET_RECURSIVE', 'Like UNSET(), but also in nested objects.', {
+    keep: false,
+    recursive: true,
+  }),
+  merging('MERGE', 'Merges objects. For duplicate attribute names, the last value wins.', false),
+  merging('MERGE_RECURSIVE', 'Like MERGE(), but also merges nested objects.', true),
   define(
     'MATCHES(object, examples, returnIndex?) → bool',
-    'Whether the object is like one of the examples; with returnIndex which, or -1.',
+    'Whether the object matches one of the examples. With returnIndex, the position of that example or -1.',
     matches,
   ),
   define(
     'TRANSLATE(value, lookup, default?) → any',
-    'The value looked up in an object; the default or the value itself when absent.',
+    'Looks up a value in an object. If it is absent, returns the default or the value itself.',
     translate,
   ),
   defineSteps(
     'ZIP(names, values) → object',
-    'The object of an array of names and one of values.',
+    'Builds an object from an array of names and an array of values.',
     zip,
   ),
   define1(
     'CHECK_DOCUMENT(value) → bool',
-    'Whether it is an object without duplicate names.',
+    'Whether the value is an object without duplicate attribute names.',
     (value) => isObject(value),
   ),
 ];

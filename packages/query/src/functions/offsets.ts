@@ -1,14 +1,14 @@
 import { isArray, objectFrom, utf8Encode, type Value } from '@themisdb/base';
-import { analyzerOf, patternOf, placesOf } from '@themisdb/models';
-import type { EvaluationContext } from '../expression/contract.ts';
-import type { Steps } from '../expression/steps.ts';
+import { analyzerOf, patternOf, matchRangesOf } from '@themisdb/models';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps } from './define.ts';
 
 type Search = readonly [pattern: Value, analyzer: Value];
 type Attribute = readonly [name: readonly Value[], value: Value, searches: readonly Search[]];
 
-/** What the planner makes of OFFSET_INFO(). */
+/** The internal function that OFFSET_INFO() is rewritten to. */
 export const offsetsFunction: AqlFunction = defineSteps(
   'offsets(attributes*) → array',
   '',
@@ -32,7 +32,7 @@ function* addOffsets(
   const offsets: Value[] = [];
   for (const [pattern, definition] of searches) {
     const analyzer = analyzerOf(definition);
-    const places = yield* placesOf(
+    const places = yield* matchRangesOf(
       value,
       patternOf(pattern, analyzer),
       { analyzer, joinsPhrases: true },

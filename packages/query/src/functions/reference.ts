@@ -1,4 +1,4 @@
-import { analyses } from '../plan/graph/analyses.ts';
+import { analyses } from './graph-analyses.ts';
 import { aggregateTable } from './aggregates.ts';
 import { functionFamilies, functionTable } from './table.ts';
 
@@ -23,11 +23,11 @@ export function functionReference(): string {
     analysisLines.join('\n'),
     '',
     '## With FOR … IN collection SEARCH\n',
-    'See [searching texts](aql.md#searching-texts). `d` is the variable of the `FOR`.\n',
+    'See [full-text search](aql.md#full-text-search). `d` is the variable of the `FOR`.\n',
     searchLines.join('\n'),
     '',
     '## In SORT … DESC LIMIT\n',
-    'See [several rankings in one](aql.md#several-rankings-in-one).\n',
+    'See [hybrid search](aql.md#hybrid-search).\n',
     fusionLine,
     '',
     '## In AGGREGATE and WINDOW\n',
@@ -36,10 +36,16 @@ export function functionReference(): string {
   ].join('\n');
 }
 
-/** The planner replaces these: a plain function cannot read from the store. */
+/** The binder rewrites these calls, because a plain function cannot read from the store. */
 const lookUps = [
-  line('DOCUMENT(id) → object', 'The document with an _id or URN, or null; an array for an array.'),
-  line('DOCUMENT(collection, key) → object', 'The same by _key.'),
+  line(
+    'DOCUMENT(id) → object',
+    'The document with the given _id or URN, or null. An array of ids returns an array of documents.',
+  ),
+  line(
+    'DOCUMENT(collection, key) → object',
+    'The document with the given _key in a collection, or null.',
+  ),
   line('COLLECTION_COUNT(collection) → number', 'The number of documents, as LENGTH(collection).'),
   line('COLLECTIONS() → array', 'The collections of the namespace, with _id and name.'),
   line('SCHEMA_GET(collection) → object', 'The JSON Schema of a collection, or null.'),
@@ -52,19 +58,22 @@ const analysisLines = Object.values(analyses).map(({ signature, rows }) =>
 const searchLines = [
   line(
     'FULLTEXT(d.text, words, options?) → number',
-    'How well an attribute fits some words: their BM25, 0 where they do not match. Needs no SEARCH. Options: match ("all" or "any" of the words), analyzer.',
+    'The BM25 score of an attribute for the given words, or 0 if they do not match. Does not need SEARCH. Options: match ("all" or "any" of the words), analyzer.',
   ),
   line(
     'OFFSET_INFO(d, attributes) → array',
-    'Where its SEARCH has found something: the name of each text, and the start and length of its hits in bytes.',
+    'The positions of the SEARCH matches: the name of each attribute, and the start and length of its matches in bytes.',
   ),
-  line('BM25(d, k?, b?) → number', 'How well a document fits its SEARCH; higher is better.'),
-  line('TFIDF(d, normalize?) → number', 'The same by TF-IDF.'),
   line(
-    'ANALYZER(condition, analyzer) → bool',
-    'Which analyzer the words in a condition are compared with.',
+    'BM25(d, k?, b?) → number',
+    'The BM25 relevance score of a document for its SEARCH. Higher is better.',
   ),
-  line('BOOST(condition, factor) → bool', 'How much a condition counts for the score.'),
+  line('TFIDF(d, normalize?) → number', 'The TF-IDF relevance score of a document for its SEARCH.'),
+  line('ANALYZER(condition, analyzer) → bool', 'Sets the analyzer for a search condition.'),
+  line(
+    'BOOST(condition, factor) → bool',
+    'Multiplies the contribution of a condition to the score.',
+  ),
   line(
     'EXISTS(d.name, type?) → bool',
     'Whether a document has an attribute, of type "null", "bool", "numeric" or "string".',
@@ -73,7 +82,7 @@ const searchLines = [
 
 const fusionLine = line(
   'FUSE(ranking, more*, {method: "rrf", k: 60, weights, depth}?) → number',
-  'One ranking out of several: FULLTEXT(), nearness of vectors, distances, attributes. The method is "rrf" (by ranks) or "weighted" (by values scaled to 0…1).',
+  'Hybrid search: combines several rankings, such as FULLTEXT(), vector similarity, distances or attributes. The method is "rrf" (reciprocal rank fusion) or "weighted" (values scaled to 0…1).',
 );
 
 function line(signature: string, summary: string): string {

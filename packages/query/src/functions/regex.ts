@@ -1,15 +1,15 @@
 import { isNumber, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger, toText, truthy } from '../expression/convert.ts';
-import { countSearch, tryRegex, type Regex } from '../expression/regex.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger, toText, truthy } from '../runtime/convert.ts';
+import { countSearch, tryRegex, type Regex } from '../runtime/regex.ts';
+import type { Steps } from '../runtime/steps.ts';
 import { charactersOf } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeGrowth, define, defineSteps, warned, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
-/** The expression, ready to search `text`; undefined, with a warning, when it is malformed. */
+/** Compiles a pattern and accounts for searching `text`. A malformed pattern raises a warning and returns undefined. */
 function regexFor(
   text: string,
   pattern: Value,
@@ -26,7 +26,7 @@ function regexTest([value, pattern, ignoreCase]: readonly Value[], context: Cont
   return regexFor(text, pattern!, ignoreCase, context)?.test(text) ?? null;
 }
 
-/** The match and its groups; groups that took no part are "", as in ArangoDB. */
+/** Returns the match and its groups. Unmatched groups are "", as in ArangoDB. */
 function regexMatches(values: readonly Value[], context: Context): Value {
   const text = toText(values[0]!);
   const regex = regexFor(text, values[1]!, values[2], context);
@@ -45,7 +45,12 @@ function* regexReplace(values: readonly Value[], context: Context): Steps {
   const matcher = regex.matcher(text);
   const template = tryTemplate(toText(values[2]!), matcher.groupCount());
   if (template === undefined) {
-    return warned(context, 'REGEX_REPLACE', 'AQL_INVALID_REGEX', 'no such group to replace with.');
+    return warned(
+      context,
+      'REGEX_REPLACE',
+      'AQL_INVALID_REGEX',
+      'the replacement refers to a group that does not exist.',
+    );
   }
   let out = '';
   let from = 0;
@@ -63,8 +68,8 @@ function* regexReplace(values: readonly Value[], context: Context): Steps {
 }
 
 /**
- * A replacement as literal texts and group numbers: `$1` stands for a group, with as many digits as
- * make one that exists, and a backslash takes the next character literally.
+ * Parses a replacement into literal strings and group numbers. `$1` refers to a group, using as many digits as still
+ * name an existing group. A backslash escapes the next character.
  */
 function tryTemplate(text: string, groups: number): readonly (string | number)[] | undefined {
   const parts: (string | number)[] = [];
@@ -114,7 +119,7 @@ function* splitByRegex(regex: Regex, text: string, context: Context): Steps<stri
   let from = 0;
   while (matcher.find()) {
     if (context.work(matchUnits)) yield;
-    // An empty match at the start would make a part out of nothing.
+    // An empty match at the start must not produce an empty part.
     if (
       matcher.end() === 0 ||
       (matcher.end() === matcher.start() && matcher.end() === text.length)
@@ -142,7 +147,7 @@ export const regexFunctions: readonly AqlFunction[] = [
   ),
   defineSteps(
     'REGEX_SPLIT(text, regex, caseInsensitive?, limit?) → array',
-    'The parts between the matches, with captured groups.',
+    'Splits a text at the matches, including captured groups in the result.',
     regexSplit,
   ),
   defineSteps(

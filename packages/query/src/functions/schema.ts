@@ -1,11 +1,11 @@
 import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { compileDocumentSchema, type ValidateDocument } from '@themisdb/models';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { valueBytes } from '../expression/value-bytes.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import type { AqlFunction } from './contract.ts';
 import { define2, wrongType } from './define.ts';
 
-/** A query asks for many documents about the same schema. */
+/** Caches compiled schemas, because a query validates many documents against the same one. */
 const compiled = new WeakMap<ValueObject, ValidateDocument>();
 
 function validatorOf(rule: ValueObject): ValidateDocument {
@@ -30,7 +30,7 @@ function validate(document: Value, schema: Value, context: EvaluationContext): V
 export const schemaFunctions: readonly AqlFunction[] = [
   define2(
     'SCHEMA_VALIDATE(document, schema) → object',
-    'Checks a document against a schema as SCHEMA_GET() gives it: `valid`, and `errorMessage`.',
+    'Validates a document against a schema in the format of SCHEMA_GET(). Returns `valid` and `errorMessage`.',
     validate,
   ),
 ];

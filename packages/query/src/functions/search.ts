@@ -1,9 +1,9 @@
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
 import { analyzerOf, bm25, scoreText, tfidf, type Scoring } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toNumber, truthy } from '../expression/convert.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toNumber, truthy } from '../runtime/convert.ts';
+import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { define, defineSteps, finite } from './define.ts';
 import { fusionFunction } from './fusion.ts';
@@ -12,7 +12,7 @@ import { matches } from './text.ts';
 
 type Context = EvaluationContext;
 
-/** Counts come first, then the options of the score, then the attributes that were searched, four arguments each. */
+/** The arguments are the term statistics, the score options, and then four arguments per searched attribute. */
 function* totalScore(
   counts: Value,
   searched: readonly Value[],
@@ -60,8 +60,8 @@ function exists(object: Value, name: string, type: Value | undefined): boolean {
 }
 
 /**
- * What the planner makes of `SEARCH`, `FUSE` and of the scores of texts. Their names have lower-case letters, so that no
- * query can call them.
+ * Internal functions that `SEARCH`, `FUSE` and relevance scores are rewritten to. Their names are lower case, so
+ * queries cannot call them.
  */
 const planned: readonly AqlFunction[] = [
   fusionFunction,

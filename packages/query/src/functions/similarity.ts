@@ -1,7 +1,7 @@
 import { isNumber, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger, toText } from '../expression/convert.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger, toText } from '../runtime/convert.ts';
+import type { Steps } from '../runtime/steps.ts';
 import { codePoints } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { define1, defineSteps, finite, wrongType } from './define.ts';
@@ -18,7 +18,7 @@ function* editDistance(
   const source = yield* codePoints(a, context);
   const target = yield* codePoints(b, context);
   context.charge(3 * target.length * 8);
-  // Three rows take turns: collecting a long row for each character would hold others up.
+  // Three rows are reused in rotation, because allocating a long row per character would cause GC pauses.
   let older = new Uint32Array(target.length + 1);
   let row = older.slice();
   let last = older.map((_, j) => j);
@@ -52,8 +52,9 @@ function* levenshteinMatch(values: readonly Value[], context: Context): Steps {
 }
 
 /**
- * n-gram similarity (Kondrak, "N-gram similarity and distance", 2005). Positional: the longer text
- * counts, and half-equal n-grams count in part; otherwise the target counts and only equal ones do.
+ * N-gram similarity (Kondrak, "N-gram similarity and distance", 2005). The positional variant is relative to the longer
+ * text and gives partial credit for partly equal n-grams. The other variant is relative to the target and counts only
+ * equal n-grams.
  */
 function* ngramSimilarity(
   values: readonly Value[],
@@ -130,7 +131,7 @@ const soundexCodes: ReadonlyMap<string, string> = new Map(
   soundexGroups.flatMap((group, i) => [...group].map((letter) => [letter, String(i + 1)] as const)),
 );
 
-/** Soundex as ArangoDB has it: every letter without a code separates, h and w included. */
+/** ArangoDB's variant of Soundex: every letter without a code is a separator, including h and w. */
 function soundex(value: Value): string {
   const text = toText(value).toLowerCase();
   const first = text.search(/[a-z]/);
@@ -148,7 +149,7 @@ function soundex(value: Value): string {
 export const similarityFunctions: readonly AqlFunction[] = [
   define1(
     'MINHASH_COUNT(error) → number',
-    'How many hashes a MinHash signature needs for an error.',
+    'The number of hashes that a MinHash signature needs for a given error.',
     (error, context) =>
       typeof error === 'number' && error > 0
         ? finite(Math.ceil(1 / error ** 2 - 1e-9))
@@ -156,7 +157,7 @@ export const similarityFunctions: readonly AqlFunction[] = [
   ),
   define1(
     'MINHASH_ERROR(count) → number',
-    'The error to expect of a MinHash signature of so many hashes.',
+    'The expected error of a MinHash signature with the given number of hashes.',
     (count, context) =>
       typeof count === 'number' && count > 0
         ? finite(1 / Math.sqrt(count))
@@ -164,25 +165,25 @@ export const similarityFunctions: readonly AqlFunction[] = [
   ),
   defineSteps(
     'LEVENSHTEIN_DISTANCE(first, second) → number',
-    'Edits between two strings: insertions, deletions, replacements, swaps of neighbours.',
+    'The edit distance between two strings, counting insertions, deletions, substitutions and transpositions.',
     ([first, second], context) => editDistance(toText(first!), toText(second!), true, context),
   ),
   defineSteps(
     'LEVENSHTEIN_MATCH(text, target, distance, transpositions?, maxTerms?, prefix?) → bool',
-    'Whether two strings are at most so many edits apart.',
+    'Whether two strings are within the given edit distance (fuzzy matching).',
     levenshteinMatch,
   ),
   defineSteps(
     'NGRAM_SIMILARITY(text, target, size) → number',
-    'How much of the n-grams of the target the text has in order, 0 to 1.',
+    "The fraction of the target's n-grams that occur in the text in order, from 0 to 1.",
     (values, context) =>
       ngramSimilarity(values, context, { name: 'NGRAM_SIMILARITY', positional: false }),
   ),
   defineSteps(
     'NGRAM_POSITIONAL_SIMILARITY(text, target, size) → number',
-    'As NGRAM_SIMILARITY(), relative to the longer text, half-equal n-grams in part.',
+    'Like NGRAM_SIMILARITY(), but relative to the longer text and with partial credit for similar n-grams.',
     (values, context) =>
       ngramSimilarity(values, context, { name: 'NGRAM_POSITIONAL_SIMILARITY', positional: true }),
   ),
-  define1('SOUNDEX(text) → string', 'The Soundex code of how a word sounds in English.', soundex),
+  define1('SOUNDEX(text) → string', 'The Soundex code of an English word.', soundex),
 ];

@@ -1,15 +1,15 @@
 import { compareValues, isArray, isNumber, type Numeric, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { add, divide, multiply, subtract } from '../expression/exact.ts';
-import { compareInSteps } from '../expression/large-value.ts';
-import { sortInSteps } from '../expression/merge-sort.ts';
-import { settle, type Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { add, divide, multiply, subtract } from '../runtime/exact.ts';
+import { compareInSteps } from '../runtime/large-value.ts';
+import { sortInSteps } from '../runtime/merge-sort.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, arrayExpected, define1, defineSteps, finite, warned, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
-/** A function of an array; anything else warns and gives null. */
+/** Defines a function of an array. Other values raise a warning and return null. */
 function overArray(
   name: string,
   summary: string,
@@ -54,7 +54,7 @@ function notANumber(context: Context, name: string): null {
     context,
     name,
     'AQL_INVALID_ARITHMETIC',
-    'the array holds something else than numbers.',
+    'the array contains a value that is not a number.',
   );
 }
 
@@ -145,7 +145,7 @@ function interpolated(sorted: readonly Numeric[], p: number): Value {
 
 const average = overArray(
   'AVERAGE',
-  'The mean of the numbers, null left out.',
+  'The arithmetic mean, ignoring nulls.',
   function* (list, context) {
     const numbers = yield* numbersOf(list, context);
     if (numbers === undefined) return arrayExpected(context, 'AVERAGE');
@@ -159,43 +159,43 @@ function sum(numbers: readonly Numeric[], context: Context): Steps<Numeric> {
   return fold<Numeric>(numbers, 0, add, context);
 }
 
-const variancePopulation = spread('VARIANCE_POPULATION', 'The variance of all values.', {
+const variancePopulation = spread('VARIANCE_POPULATION', 'The population variance.', {
   sample: false,
   root: false,
 });
-const deviationPopulation = spread('STDDEV_POPULATION', 'The standard deviation of all values.', {
+const deviationPopulation = spread('STDDEV_POPULATION', 'The population standard deviation.', {
   sample: false,
   root: true,
 });
 
 export const statisticsFunctions: readonly AqlFunction[] = [
-  overArray('SUM', 'The sum of the numbers, null left out.', function* (list, context) {
+  overArray('SUM', 'The sum of the numbers, ignoring nulls.', function* (list, context) {
     const numbers = yield* numbersOf(list, context);
     return numbers === undefined ? null : finite(yield* sum(numbers, context));
   }),
-  overArray('PRODUCT', 'The product of the numbers, null left out.', function* (list, context) {
+  overArray('PRODUCT', 'The product of the numbers, ignoring nulls.', function* (list, context) {
     const numbers = yield* numbersOf(list, context);
     if (numbers === undefined) return null;
     return finite(yield* fold<Numeric>(numbers, 1, multiply, context));
   }),
   average,
   alias('AVG', average),
-  overArray('MIN', 'The smallest value, null left out.', (list, context) =>
+  overArray('MIN', 'The smallest value, ignoring nulls.', (list, context) =>
     extreme(list, -1, context),
   ),
-  overArray('MAX', 'The greatest value.', (list, context) => extreme(list, 1, context)),
-  overArray('MEDIAN', 'The middle of the sorted numbers.', median),
+  overArray('MAX', 'The largest value.', (list, context) => extreme(list, 1, context)),
+  overArray('MEDIAN', 'The median of the numbers.', median),
   defineSteps(
     'PERCENTILE(array, percent, method?) → number',
-    'The value below which so many percent lie, by "rank" or "interpolation".',
+    'The given percentile, by the method "rank" or "interpolation".',
     percentile,
   ),
   variancePopulation,
   alias('VARIANCE', variancePopulation),
-  spread('VARIANCE_SAMPLE', 'The variance estimated from a sample.', { sample: true, root: false }),
+  spread('VARIANCE_SAMPLE', 'The sample variance.', { sample: true, root: false }),
   deviationPopulation,
   alias('STDDEV', deviationPopulation),
-  spread('STDDEV_SAMPLE', 'The standard deviation estimated from a sample.', {
+  spread('STDDEV_SAMPLE', 'The sample standard deviation.', {
     sample: true,
     root: true,
   }),

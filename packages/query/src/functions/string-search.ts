@@ -1,9 +1,10 @@
+import { LRUCache } from 'lru-cache';
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { toInteger, toText, truthy } from '../expression/convert.ts';
-import { findText, findTextLast } from '../expression/find-text.ts';
-import { compileLike, type TextTest } from '../expression/like.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { toInteger, toText, truthy } from '../runtime/convert.ts';
+import { findText, findTextLast } from '../runtime/find-text.ts';
+import { compileLike, type TextTest } from '../runtime/like.ts';
+import type { Steps } from '../runtime/steps.ts';
 import { characterCount, characterPosition, charactersOf, unitIndex } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeGrowth, define, defineSteps, finite, wrongType } from './define.ts';
@@ -35,7 +36,7 @@ function* find(values: readonly Value[], last: boolean, context: EvaluationConte
 
 const likeCacheMax = 256;
 const cachedLengthMax = 1_000;
-const likeCache = new Map<string, TextTest>();
+const likeCache = new LRUCache<string, TextTest>({ max: likeCacheMax });
 
 function likeTest(pattern: string, ignoreCase: boolean): TextTest {
   const key = `${ignoreCase ? 'i' : 's'}${pattern}`;
@@ -43,7 +44,6 @@ function likeTest(pattern: string, ignoreCase: boolean): TextTest {
   if (test === undefined) {
     test = compileLike(pattern, ignoreCase);
     if (key.length > cachedLengthMax) return test;
-    if (likeCache.size >= likeCacheMax) likeCache.delete(likeCache.keys().next().value!);
     likeCache.set(key, test);
   }
   return test;
@@ -108,13 +108,13 @@ interface Found {
 }
 
 /**
- * Finds the first of several strings from a position that only grows; of those at one place the one
- * listed first. Each string is looked for once over the whole text.
+ * Finds the next occurrence of any of several strings, from a position that only increases. The string listed first
+ * wins a tie. Each string is searched in a single pass over the text.
  */
 class Finder {
   readonly #text: string;
   readonly #searches: readonly string[];
-  /** Where each string stands next; undefined before it was looked for. */
+  /** The next position of each string. Undefined until its first search. */
   readonly #positions: (number | undefined)[];
 
   constructor(text: string, searches: readonly string[]) {
@@ -218,7 +218,7 @@ function withoutEmpty(
 export const stringSearchFunctions: readonly AqlFunction[] = [
   defineSteps(
     'CONTAINS(text, search, returnIndex?) → bool',
-    'Whether the text holds the search string; with returnIndex its position, or -1.',
+    'Whether the text contains the search string. With returnIndex, its position or -1.',
     contains,
   ),
   defineSteps(
@@ -233,23 +233,23 @@ export const stringSearchFunctions: readonly AqlFunction[] = [
   ),
   define(
     'LIKE(text, pattern, caseInsensitive?) → bool',
-    'Whether the text matches a pattern of _ (one character) and % (any number).',
+    'Whether the text matches a pattern with the wildcards _ (one character) and % (any number of characters).',
     ([text, pattern, ignoreCase], context) =>
       likeTest(toText(pattern!), truthy(ignoreCase ?? null))(toText(text!), context),
   ),
   define(
     'STARTS_WITH(text, prefixes, minMatchCount?) → bool',
-    'Whether the text starts with the prefix, or with so many of an array of prefixes.',
+    'Whether the text starts with the prefix, or with a minimum number of the prefixes in an array.',
     startsWith,
   ),
   defineSteps(
     'SPLIT(text, separator?, limit?) → array',
-    'The parts between a separator, or between any of several; "" splits into characters.',
+    'Splits a text at a separator, or at any of several. "" splits it into characters.',
     split,
   ),
   defineSteps(
     'SUBSTITUTE(text, search, replace?, limit?) → string',
-    'Replaces strings; search may be an array, or an object from search to replacement.',
+    'Replaces substrings. search may be an array, or an object that maps search strings to replacements.',
     substitute,
   ),
 ];

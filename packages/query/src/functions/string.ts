@@ -1,7 +1,7 @@
 import { isArray, utf8Decode, utf8Encode, type Value } from '@themisdb/base';
-import { toInteger, toText } from '../expression/convert.ts';
-import type { EvaluationContext } from '../expression/contract.ts';
-import { settle, type Steps } from '../expression/steps.ts';
+import { toInteger, toText } from '../runtime/convert.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import { characterCount, isHighSurrogate, unitIndex, unitIndexFromEnd } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeGrowth, converting, define, define1, define2, warned, wrongType } from './define.ts';
@@ -39,7 +39,7 @@ function* joinSteps(
   return out ?? '';
 }
 
-/** `start` and the parts that are not null; undefined when there is none of them. */
+/** Joins `start` and the non-null parts. Returns undefined if there are none. */
 function join(
   start: string | undefined,
   parts: readonly Value[],
@@ -66,7 +66,7 @@ function substring(values: readonly Value[]): string {
   return text.slice(start, unitIndex(text, Math.max(0, toInteger(values[2]!)), start));
 }
 
-/** Positions and length in bytes of UTF-8; characters of context on either side may be asked for. */
+/** Positions and lengths are in UTF-8 bytes. The optional context on either side is in characters. */
 function substringBytes(values: readonly Value[], context: EvaluationContext): Value {
   const [value, offsetValue, lengthValue, leftValue, rightValue] = values;
   if (typeof value !== 'string') return wrongType(context, 'SUBSTRING_BYTES');
@@ -169,12 +169,12 @@ export const stringFunctions: readonly AqlFunction[] = [
   ),
   define(
     'CONCAT(value, more*) → string',
-    'Joins the values as strings, null left out; an only argument may be an array of them.',
+    'Concatenates the values as strings, ignoring nulls. Also accepts a single array.',
     concat,
   ),
   define(
     'CONCAT_SEPARATOR(separator, value, more*) → string',
-    'As CONCAT(), with a separator between the values.',
+    'Like CONCAT(), with a separator between the values.',
     concatSeparator,
   ),
   define2('LEFT(text, count) → string', 'The first characters.', (text, count) => {
@@ -187,30 +187,34 @@ export const stringFunctions: readonly AqlFunction[] = [
   }),
   define(
     'SUBSTRING(text, offset, length?) → string',
-    'A part by character position; a negative offset counts from the end.',
+    'A substring by character position. A negative offset counts from the end.',
     substring,
   ),
   define(
     'SUBSTRING_BYTES(text, offset, length?, left?, right?) → string',
-    'A part by byte position in UTF-8, with so many characters of context on either side.',
+    'A substring by UTF-8 byte position, with optional characters of context on either side.',
     substringBytes,
   ),
-  converting('LOWER', 'In lower case.', (text) => text.toLowerCase()),
-  converting('UPPER', 'In upper case.', (text) => text.toUpperCase()),
+  converting('LOWER', 'Converts to lower case.', (text) => text.toLowerCase()),
+  converting('UPPER', 'Converts to upper case.', (text) => text.toUpperCase()),
   define(
     'TRIM(text, characters?) → string',
-    'Strips white space or the given characters; a number says where: 0 both, 1 start, 2 end.',
+    'Removes white space or the given characters from both ends. A number selects the ends: 0 both, 1 start, 2 end.',
     trimBySecond,
   ),
-  define('LTRIM(text, characters?) → string', 'Strips the start.', (values) =>
-    trim(values[0]!, values[1], { start: true, end: false }),
+  define(
+    'LTRIM(text, characters?) → string',
+    'Removes white space or the given characters from the start.',
+    (values) => trim(values[0]!, values[1], { start: true, end: false }),
   ),
-  define('RTRIM(text, characters?) → string', 'Strips the end.', (values) =>
-    trim(values[0]!, values[1], { start: false, end: true }),
+  define(
+    'RTRIM(text, characters?) → string',
+    'Removes white space or the given characters from the end.',
+    (values) => trim(values[0]!, values[1], { start: false, end: true }),
   ),
   define(
     'REPEAT(text, count, separator?) → string',
-    'The text so many times, with a separator between.',
+    'Repeats a text, with an optional separator.',
     repeat,
   ),
   define1('TO_CHAR(code) → string', 'The character of a Unicode code point.', toChar),

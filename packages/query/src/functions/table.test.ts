@@ -4,7 +4,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { randomValue } from '../expression/random-value.ts';
 import { testContext } from '../expression/testing.ts';
-import { functionFamilies, functionReference, functionTable, knownButAbsent } from './index.ts';
+import {
+  functionFamilies,
+  functionReference,
+  functionTable,
+  unimplementedFunctions,
+} from './index.ts';
 
 test('names are upper case and given once', () => {
   const names = [...functionFamilies.values()].flat().map((entry) => entry.name);
@@ -12,11 +17,11 @@ test('names are upper case and given once', () => {
   for (const name of names) expect(name).toMatch(/^[A-Z][A-Z0-9_]*$/);
 });
 
-test('nothing is both there and absent', () => {
-  expect([...knownButAbsent].filter((name) => functionTable.has(name))).toEqual([]);
+test('no function is both implemented and listed as unimplemented', () => {
+  expect([...unimplementedFunctions].filter((name) => functionTable.has(name))).toEqual([]);
 });
 
-test('every entry says what it takes and does', () => {
+test('every entry has a signature and a summary', () => {
   for (const entry of functionTable.values()) {
     expect(entry.signature, entry.name).toMatch(/^[A-Z0-9_]+\(.*\) → [a-z]+$/);
     expect(entry.summary, entry.name).toMatch(/\.$/);
@@ -33,7 +38,7 @@ test('docs/reference/functions.md is made from the table', () => {
 
 const seed = 4;
 
-// Whatever the arguments: a value that may stand anywhere, or a typed error.
+// For any arguments, a function returns a valid value or throws a typed error.
 test.each([...functionTable.values()].map((entry) => entry.name))(
   `%s copes with any arguments, seed ${String(seed)}`,
   (name) => {

@@ -64,7 +64,7 @@ export const functionTable: ReadonlyMap<string, AqlFunction> = new Map(
   [...functionFamilies.values()].flat().map((entry) => [entry.name, entry]),
 );
 
-/** A function of the table, or one that only the planner calls. */
+/** Looks up a public or internal function. */
 export function findFunction(name: string): AqlFunction | undefined {
   return functionTable.get(name) ?? plannedFunctions.get(name);
 }

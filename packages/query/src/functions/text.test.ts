@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { objectFrom } from '@themisdb/base';
 import { analyzerOf } from '@themisdb/models';
-import { both, bothWays, takeTurns, testContext, type Cases } from '../expression/testing.ts';
+import { both, bothWays, runTimeSliced, testContext, type Cases } from '../expression/testing.ts';
 import { matches } from './text.ts';
 
 const bigram = '{ type: "ngram", properties: { min: 2, max: 2 } }';
@@ -70,7 +70,7 @@ test.each([
   expect(() => bothWays(text)).toThrow(expect.objectContaining({ code }));
 });
 
-// Whatever is hostile: a search says no, or lets others have their turn.
+// For hostile input, a search either fails or yields to the event loop.
 const longText = 'abc '.repeat(250_000);
 
 test.each([
@@ -89,9 +89,9 @@ test.each([
   { LEVENSHTEIN_MATCH: ['xyz', 3, false] },
   { PHRASE: ['abc abc abd'] },
 ])('a text of 1 MB is searched in turns: %j', (pattern) => {
-  const { value, turns } = takeTurns(
+  const { value, turns } = runTimeSliced(
     (context) => matches(longText, objectFrom(pattern), analyzerOf('text_en'), context),
-    { turnUnits: 100_000 },
+    { sliceUnits: 100_000 },
   );
   expect(value).toBe(pattern.LEVENSHTEIN_MATCH !== undefined);
   expect(turns).toBeGreaterThan(20);
@@ -100,9 +100,9 @@ test.each([
 test('one of many values is found', () => {
   const many = Array.from({ length: 5_000 }, (_, i) => (i % 2 === 0 ? `w${i}` : i));
   const search = (value: string | number): unknown =>
-    takeTurns(
+    runTimeSliced(
       (context) => matches(value, objectFrom({ TERMS: many }), analyzerOf('identity'), context),
-      { turnUnits: 100_000 },
+      { sliceUnits: 100_000 },
     ).value;
   expect([search('w4998'), search(4999), search('w1'), search(2)]).toEqual([
     true,

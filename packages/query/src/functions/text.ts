@@ -8,11 +8,11 @@ import {
   MinHash,
   occurrencesOf,
   patternOf,
-  placesOf,
+  matchRangesOf,
   type Analyzer,
 } from '@themisdb/models';
-import type { EvaluationContext } from '../expression/contract.ts';
-import type { Steps } from '../expression/steps.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeText, defineSteps, wrongType } from './define.ts';
 
@@ -44,7 +44,7 @@ function* flattened(values: readonly Value[]): Generator<Value, void> {
   }
 }
 
-/** Whether a text holds what a pattern looks for. */
+/** Whether a text matches a search pattern. */
 export function* matches(
   value: Value,
   pattern: Value,
@@ -73,7 +73,7 @@ function* highlight(text: Value, words: Value, options: Value, context: Context)
     return wrongType(context, 'HIGHLIGHT', `there is no option "${unknown}".`);
   const found = analyzerOf(analyzer ?? defaultTextAnalyzer);
   const pattern = patternOf(objectFrom({ FULLTEXT: words }), found);
-  const places = yield* placesOf(text, pattern, { analyzer: found }, context);
+  const places = yield* matchRangesOf(text, pattern, { analyzer: found }, context);
   chargeText(text.length + places.length * (before.length + after.length), context);
   return yield* marked(text, places, { before, after, length: length ?? undefined }, context);
 }
@@ -92,7 +92,7 @@ export function phraseArguments<T>(given: readonly T[]): {
 export const textFunctions: readonly AqlFunction[] = [
   defineSteps(
     'TOKENS(text, analyzer?) → array',
-    'The tokens an analyzer makes of a text, or of each text in an array.',
+    'Tokenizes a text, or each text in an array, with an analyzer.',
     ([value, analyzer = 'identity'], context) => tokens(value!, analyzerOf(analyzer), context),
   ),
   defineSteps(
@@ -105,7 +105,7 @@ export const textFunctions: readonly AqlFunction[] = [
   ),
   defineSteps(
     'PHRASE(text, phrase, more*) → bool',
-    'Whether words follow each other in a text: phrases, each with the number of words to skip before the next one; the analyzer comes last.',
+    'Whether a text contains a phrase. Phrase parts alternate with the number of words to skip, and the analyzer is the last argument.',
     function* ([value, ...given], context) {
       const { parts, analyzer = defaultTextAnalyzer } = phraseArguments(given);
       return yield* matches(value!, objectFrom({ PHRASE: parts }), analyzerOf(analyzer), context);
@@ -113,7 +113,7 @@ export const textFunctions: readonly AqlFunction[] = [
   ),
   defineSteps(
     'NGRAM_MATCH(text, target, threshold, analyzer?) → bool',
-    'Whether a text has a share of the n-grams of another in their order; 0.7 if the threshold is left out.',
+    'Whether the n-gram similarity of two texts reaches a threshold, which defaults to 0.7.',
     function* ([value, target, ...given], context) {
       const [threshold, analyzer] = given.length === 1 ? [0.7, given[0]!] : given;
       const pattern = objectFrom({ NGRAM_MATCH: [target!, threshold!] });
@@ -122,12 +122,12 @@ export const textFunctions: readonly AqlFunction[] = [
   ),
   defineSteps(
     'HIGHLIGHT(text, words, options?) → string',
-    'The text with what FULLTEXT() finds between marks. Options: before ("<em>"), after ("</em>"), length (only the part with the most marks, of about so many characters), analyzer.',
+    'Marks the FULLTEXT() matches in a text. Options: before ("<em>"), after ("</em>"), length (returns only the best snippet of about this many characters), analyzer.',
     ([text, words, options = null], context) => highlight(text!, words!, options, context),
   ),
   defineSteps(
     'MINHASH(values, count) → array',
-    'The MinHash signature of an array: its smallest hashes, at most so many.',
+    'The MinHash signature of an array, with at most the given number of hashes.',
     function* ([values, count], context) {
       if (!isArray(values)) return wrongType(context, 'MINHASH');
       if (typeof count !== 'number' || !(count >= 1 && count <= 10_000))
@@ -142,7 +142,7 @@ export const textFunctions: readonly AqlFunction[] = [
   ),
   defineSteps(
     'MINHASH_MATCH(text, target, threshold, analyzer) → bool',
-    'Whether the MinHash signatures of two texts have a share in common; the analyzer is of type "minhash".',
+    'Whether the MinHash similarity of two texts reaches a threshold. The analyzer must be of type "minhash".',
     function* ([value, target, threshold, analyzer], context) {
       const pattern = objectFrom({ MINHASH_MATCH: [target!, threshold!] });
       return yield* matches(value!, pattern, analyzerOf(analyzer!), context);

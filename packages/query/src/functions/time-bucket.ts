@@ -1,6 +1,6 @@
 import { isNumber, type Value } from '@themisdb/base';
 import { bucketSizeOf, bucketStart, type BucketSize } from '@themisdb/models';
-import type { EvaluationContext } from '../expression/contract.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 import type { AqlFunction } from './contract.ts';
 import { instantOf, zoneOf } from './date-arguments.ts';
 import { toLocal, toUtc } from './date-zone.ts';
@@ -10,7 +10,7 @@ const name = 'TIME_BUCKET';
 const hint =
   'the size of a bucket is an ISO 8601 duration such as "PT5M", "P1D" or "P1M", or a number of milliseconds.';
 
-/** Sizes parsed so far: a query has one or two, and asks for them once a row. */
+/** Caches parsed bucket sizes. A query has one or two, and uses them for every row. */
 const known = new Map<string, BucketSize | undefined>();
 
 function sizeOf(given: Value): BucketSize | undefined {
@@ -35,6 +35,6 @@ function bucket([time, given, zoneValue]: readonly Value[], context: EvaluationC
 
 export const timeBucket: AqlFunction = define(
   'TIME_BUCKET(date, size, timezone?) → number',
-  'The start of the bucket of time that a date is in, in milliseconds since 1970. The size is an ISO 8601 duration.',
+  'The start of the time bucket that contains a date, in milliseconds since 1970. The size is an ISO 8601 duration.',
   bucket,
 );

@@ -1,7 +1,7 @@
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
-import { toArray, toNumeric, toText, truthy } from '../expression/convert.ts';
-import { jsonOf } from '../expression/json-steps.ts';
-import { isContainer } from '../expression/large-value.ts';
+import { toArray, toNumeric, toText, truthy } from '../runtime/convert.ts';
+import { jsonOf } from '../runtime/json-steps.ts';
+import { isContainer } from '../runtime/large-value.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define1 } from './define.ts';
 
@@ -20,11 +20,15 @@ export function typeName(value: Value): string {
   }
 }
 
-const isArrayFunction = define1('IS_ARRAY(value) → bool', 'Whether it is an array.', (value) =>
-  isArray(value),
+const isArrayFunction = define1(
+  'IS_ARRAY(value) → bool',
+  'Whether the value is an array.',
+  (value) => isArray(value),
 );
-const isObjectFunction = define1('IS_OBJECT(value) → bool', 'Whether it is an object.', (value) =>
-  isObject(value),
+const isObjectFunction = define1(
+  'IS_OBJECT(value) → bool',
+  'Whether the value is an object.',
+  (value) => isObject(value),
 );
 const toArrayFunction = define1(
   'TO_ARRAY(value) → array',
@@ -38,8 +42,10 @@ export const typeFunctions: readonly AqlFunction[] = [
     'Casts to a boolean: null, 0 and "" are false, all else is true.',
     (value) => truthy(value),
   ),
-  define1('TO_NUMBER(value) → number', 'Casts to a number; what holds none becomes 0.', (value) =>
-    toNumeric(value),
+  define1(
+    'TO_NUMBER(value) → number',
+    'Casts to a number. Values that cannot be converted become 0.',
+    (value) => toNumeric(value),
   ),
   define1(
     'TO_STRING(value) → string',
@@ -48,16 +54,16 @@ export const typeFunctions: readonly AqlFunction[] = [
   ),
   toArrayFunction,
   alias('TO_LIST', toArrayFunction),
-  define1('IS_NULL(value) → bool', 'Whether it is null.', (value) => value === null),
+  define1('IS_NULL(value) → bool', 'Whether the value is null.', (value) => value === null),
   define1(
     'IS_BOOL(value) → bool',
-    'Whether it is a boolean.',
+    'Whether the value is a boolean.',
     (value) => typeof value === 'boolean',
   ),
-  define1('IS_NUMBER(value) → bool', 'Whether it is a number.', (value) => isNumber(value)),
+  define1('IS_NUMBER(value) → bool', 'Whether the value is a number.', (value) => isNumber(value)),
   define1(
     'IS_STRING(value) → bool',
-    'Whether it is a string.',
+    'Whether the value is a string.',
     (value) => typeof value === 'string',
   ),
   isArrayFunction,

@@ -1,4 +1,4 @@
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from './expression.ts';
 import { mapOperands } from '../expression/map-node.ts';
 
 /** `variable.a.b` as variable and steps. */
@@ -7,7 +7,7 @@ export interface AttributeAccess {
   readonly steps: readonly string[];
 }
 
-/** The access an expression is, if it is nothing else. A bare variable has no steps. */
+/** Matches an expression that is a plain attribute access. A bare variable has no steps. */
 export function asAccess(node: Expression): AttributeAccess | undefined {
   const steps: string[] = [];
   let current = node;
@@ -18,7 +18,7 @@ export function asAccess(node: Expression): AttributeAccess | undefined {
   return current.type === 'Reference' ? { variable: current.name, steps } : undefined;
 }
 
-/** Calls `visit` with every access in an expression, the longest form of each. */
+/** Calls `visit` for every maximal attribute access in an expression. */
 export function eachAccess(node: Expression, visit: (access: AttributeAccess) => void): void {
   const step = (part: Expression): Expression => {
     const access = asAccess(part);

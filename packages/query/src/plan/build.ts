@@ -1,4 +1,5 @@
 import type { CollectionInfo } from '@themisdb/storage';
+import type { Reference, Span } from './expression.ts';
 import type { PointsAccess, ScanNode } from './node.ts';
 
 const allPoints: PointsAccess = {
@@ -9,7 +10,7 @@ const allPoints: PointsAccess = {
   ends: undefined,
 };
 
-/** The naive way: read all of the collection, whole documents. */
+/** A full scan that reads whole documents: the starting point for optimization. */
 export function scanAll(id: number, variable: string, collection: CollectionInfo): ScanNode {
   return {
     type: 'scan',
@@ -23,4 +24,8 @@ export function scanAll(id: number, variable: string, collection: CollectionInfo
     limit: undefined,
     hint: undefined,
   };
+}
+
+export function reference(name: string, span: Span): Reference {
+  return { type: 'Reference', span, name };
 }

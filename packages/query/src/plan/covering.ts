@@ -1,14 +1,14 @@
 import { isPersistent, type AttributePath, type IndexInfo } from '@themisdb/storage';
 
-/** Where the entries of an index hold an attribute. */
+/** The location of an attribute in an index entry. */
 export interface Covered {
   readonly part: 'values' | 'stored';
   readonly position: number;
-  /** Steps inside the value there. */
+  /** The remaining path inside the indexed value. */
   readonly rest: readonly string[];
 }
 
-/** Where to find an attribute in the entries of an index; undefined when they do not hold it. */
+/** Locates an attribute in the entries of an index. Undefined if the index does not cover it. */
 export function coveredBy(index: IndexInfo, steps: readonly string[]): Covered | undefined {
   for (const [part, paths] of [
     ['values', isPersistent(index) ? index.paths : []],

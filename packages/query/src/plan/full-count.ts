@@ -1,6 +1,6 @@
 import type { Plan } from './node.ts';
 
-/** The plan whose last LIMIT at the top counts all rows it gets. */
+/** Makes the last top-level LIMIT count all of its input rows. */
 export function withFullCount(plan: Plan): Plan {
   const last = plan.root.findLastIndex((node) => node.type === 'limit');
   if (last < 0) return plan;

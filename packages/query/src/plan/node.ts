@@ -1,18 +1,18 @@
 import type { Value, ValueObject } from '@themisdb/base';
-import type { Expression, Span } from '@themisdb/aql';
 import type { IndexPlan } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { Expression, Span } from './expression.ts';
 import type { AnalysisNode } from './graph/analysis.ts';
 import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
 
 /**
- * The plan of a query: a chain of nodes per (sub)query, first to run first. The binder makes it, rules
- * rewrite it, `exec/lower.ts` turns it into operators. Plain immutable data: rules build new nodes.
+ * A node of the logical plan. Each query or subquery is a pipeline of nodes in execution order. The binder builds the
+ * plan, optimizer rules rewrite it, and `exec/lower.ts` turns it into operators. Nodes are immutable plain data, so
+ * rules build new ones.
  *
- * In the expressions of a plan all names are resolved: a `Reference` names a variable that is unique
- * in the whole query (`x~2` is the second variable the query calls `x`), `@name` the value of a bind
- * parameter, `#3` a value the planner hoisted. Subqueries stand as nodes of their own before the node
- * that uses their result, so an expression never waits.
+ * All names in a plan's expressions are resolved. A `Reference` names a variable that is unique in the whole query
+ * (`x~2` is the second variable called `x`), a bind parameter (`@name`) or a hoisted value (`#3`). Subqueries are
+ * separate nodes that precede their use, so expressions are always synchronous.
  */
 export type PlanNode =
   | ScanNode
@@ -25,7 +25,7 @@ export type PlanNode =
   | LetNode
   | SubqueryNode
   | LookupNode
-  | MaterialiseNode
+  | MaterializeNode
   | CountNode
   | SortNode
   | LimitNode
@@ -42,42 +42,42 @@ interface NodeBase {
   readonly id: number;
 }
 
-/** `FOR variable IN collection`, with the way to its rows and the conditions tried on each. */
+/** `FOR variable IN collection`, with its access path and filters. */
 export interface ScanNode extends NodeBase {
   readonly type: 'scan';
   readonly variable: string;
   readonly collection: CollectionInfo;
   readonly access: Access;
-  /** Tried on every row before anything else is read of it. */
+  /** Evaluated on every row before the rest of the record is decoded. */
   readonly filters: readonly Expression[];
-  /** Conditions the access makes true, so that they need not be tried. */
+  /** Conditions that the access path guarantees, and that need no evaluation. */
   readonly covered: readonly Expression[];
   readonly output: ScanOutput;
-  /** Rows wanted of the whole scan, from a LIMIT that follows. */
+  /** The total number of rows needed, from a following LIMIT. */
   readonly limit: Expression | undefined;
   readonly hint: IndexHint | undefined;
 }
 
 /**
- * Runs the first part of a query on every shard, where the entities are, and takes the rows of all. It begins with a
- * scan; a COLLECT at its end has the stage `partial`.
+ * Runs the first part of a query on every shard and concatenates the rows. The body starts with a scan. If it ends with
+ * a COLLECT, that has the stage `partial`.
  */
 export interface GatherNode extends NodeBase {
   readonly type: 'gather';
-  /** The one that is scanned. */
+  /** The scanned collection. */
   readonly collection: CollectionInfo;
   readonly shards: number;
   readonly body: Pipeline;
-  /** What later nodes need: variables, and attributes that stand in registers of their own. */
+  /** The variables that later nodes need. Projected attributes have their own registers. */
   readonly variables: readonly string[];
   readonly projections: readonly { readonly variable: string; readonly steps: readonly string[] }[];
 }
 
-/** What later nodes (and the filters) need of each row. */
+/** The parts of each row that the filters and later nodes need. */
 export interface ScanOutput {
   /**
-   * Whether the whole document goes into the variable's register: before the filters are tried,
-   * after, or (`record`) only when a MaterialiseNode asks for it.
+   * When the whole document is decoded: never, before the filters (`early`), after them (`late`), or in a later
+   * MaterializeNode (`record`).
    */
   readonly document: 'none' | 'early' | 'late' | 'record';
   /** These attributes go into registers of their own. */
@@ -85,7 +85,7 @@ export interface ScanOutput {
 }
 export interface Projection {
   readonly steps: readonly string[];
-  /** Read before the filters are tried, because they need it; the others for rows that pass. */
+  /** Whether the filters need the attribute. Other attributes are only read for rows that pass. */
   readonly early: boolean;
 }
 
@@ -116,9 +116,9 @@ export interface IndexAccess {
   readonly type: 'index';
   readonly ranges: readonly IndexRangePlan[];
   readonly reverse: boolean;
-  /** The index holds all that is needed: records are not read. */
+  /** An index-only scan: the index has all required attributes, so no records are read. */
   readonly covering: boolean;
-  /** The same entity may come up twice and must be given once. */
+  /** Whether an entity can be found twice and must be deduplicated. */
   readonly deduplicate: boolean;
 }
 
@@ -138,50 +138,50 @@ export interface RangeBound {
   readonly inclusive: boolean;
 }
 
-/** An index that its own kind plans and reads. The filters it was made from are still tried. */
+/** An access path that the index kind plans and executes itself. The source filters are still rechecked. */
 export interface KindAccess extends IndexPlan {
   readonly type: 'kind';
   readonly index: IndexInfo;
 }
 
-/** Hits of a resident index, best first. The filters are still tried. */
+/** The hits of an in-memory index, best first. The filters are still rechecked. */
 export interface SearchAccess {
   readonly type: 'search';
   readonly index: IndexInfo;
-  /** What to look for, in terms of the index's kind: `SearchRequest.query`. */
+  /** The query in the format of the index kind (`SearchRequest.query`). */
   readonly query: Expression;
-  /** How many rows are wanted in the end. */
+  /** The number of result rows needed. */
   readonly wanted: Expression | undefined;
   /** The variable that gets the score of each hit; 0 for other rows. */
   readonly score?: string | undefined;
-  /** All other rows of the collection follow: the order begins with the hits, but no filter asks for one. */
+  /** Whether the non-matching rows follow the hits. This is needed if the query sorts by score without filtering. */
   readonly rest?: boolean;
-  /** How many there are, as far as that is known. */
+  /** The estimated number of hits, if known. */
   readonly rows?: number | undefined;
-  /** Those of the filters that the index can test: `SearchRequest.where`. */
+  /** The filters that the index can evaluate (`SearchRequest.where`). */
   readonly where?: Expression | undefined;
-  /** Leads to all that the filters can keep. */
+  /** A pre-filter that includes every row that can pass the filters. */
   readonly within?: SearchLimits | undefined;
-  /** What EXPLAIN says of it: "nearest to @q by cosine". */
+  /** The description in EXPLAIN, such as "nearest to @q by cosine". */
   readonly text: string;
 }
 
-/** What a search is limited to when too many of its hits fail the filters. */
+/** The candidate set that a search is restricted to if too many hits fail the filters. */
 export interface SearchLimits {
   readonly access: IndexAccess;
-  /** It is known to be so little that the search begins with it. */
+  /** Whether the set is small enough to restrict the search from the start. */
   readonly isNarrow: boolean;
 }
 
 /** The points of time series: series by series, each in order of time. */
 export interface PointsAccess {
   readonly type: 'points';
-  /** How the series are found, which are the entities of the collection. */
+  /** The access path for the series, which are the collection's entities. */
   readonly series: FullAccess | IndexAccess;
-  /** Conditions on tags alone: tried once a series. */
+  /** Conditions on tags only, evaluated once per series. */
   readonly seriesFilters: readonly Expression[];
   readonly times: readonly TimeBound[];
-  /** Only so many points of each series are wanted, the earliest or the latest. */
+  /** Limits each series to its earliest or latest `count` points. */
   readonly ends: { readonly count: Expression; readonly latest: boolean } | undefined;
 }
 
@@ -194,7 +194,7 @@ export interface HashAccess {
   readonly type: 'hash';
   /** How the build side is read; does not depend on outer rows. */
   readonly build: FullAccess | IndexAccess;
-  /** Conditions on the inner variable alone, tried while building. */
+  /** Conditions on the inner variable only, evaluated while building the table. */
   readonly buildFilters: readonly Expression[];
   readonly keys: readonly { readonly inner: Expression; readonly outer: Expression }[];
 }
@@ -222,9 +222,9 @@ export interface SubqueryNode extends NodeBase {
   readonly type: 'subquery';
   readonly variable: string;
   readonly body: Pipeline;
-  /** Where this is false the subquery is not run, and its result is empty. */
+  /** A guard. If it is false, the subquery does not run and its result is empty. */
   readonly when: Expression | undefined;
-  /** It depends on no variable of the rows: computed once per execution, when first needed. */
+  /** Whether the subquery is uncorrelated, and therefore computed once per execution on first use. */
   readonly once: boolean;
   readonly modifies: boolean;
 }
@@ -238,13 +238,13 @@ export interface LookupNode extends NodeBase {
   readonly ids: Expression;
 }
 
-/** Decodes the documents of a scan that handed on encoded records. */
-export interface MaterialiseNode extends NodeBase {
-  readonly type: 'materialise';
+/** Decodes the documents of a scan that produced encoded records. */
+export interface MaterializeNode extends NodeBase {
+  readonly type: 'materialize';
   readonly variable: string;
 }
 
-/** COUNT(collection) and the like; with `words` the counts that a score of texts needs. */
+/** COUNT(collection) and similar calls. With `words`, it computes the term statistics for a relevance score. */
 export interface CountNode extends NodeBase {
   readonly type: 'count';
   readonly variable: string;
@@ -253,21 +253,21 @@ export interface CountNode extends NodeBase {
 }
 
 /**
- * For one attribute: documents that have words in it, the number of these words, and for each thing
- * that the pattern looks for the number of documents that have it.
+ * Term statistics for one attribute: the number of documents with tokens, the total number of tokens, and the document
+ * frequency of each term in the pattern.
  */
 export interface CountedWords {
   readonly steps: readonly string[];
   readonly analyzer: Value;
   readonly pattern: Expression;
-  /** Knows the counts; without one all texts are read. */
+  /** The index that provides the statistics. Without one, all texts are scanned. */
   readonly index?: IndexInfo | undefined;
 }
 
 export interface SortNode extends NodeBase {
   readonly type: 'sort';
   readonly keys: readonly PlanSortKey[];
-  /** Only that many of the first rows are wanted (offset + count of a following LIMIT). */
+  /** Makes this a top-k sort. The value is offset + count of a following LIMIT. */
   readonly top: Expression | undefined;
 }
 export interface PlanSortKey {
@@ -279,7 +279,7 @@ export interface LimitNode extends NodeBase {
   readonly type: 'limit';
   readonly offset: Expression | undefined;
   readonly count: Expression;
-  /** Read on after the limit to count all rows. */
+  /** Whether to keep reading after the limit to count all rows. */
   readonly fullCount: boolean;
 }
 
@@ -290,16 +290,13 @@ export interface CollectNode extends NodeBase {
   /** For each row of a group, `value` goes into the array `variable`. */
   readonly into: NamedExpression | undefined;
   readonly count: string | undefined;
-  /**
-   * `hash`: groups in a table, any input order. `sorted`: the input comes grouped. `count`: nothing
-   * but the number of rows.
-   */
+  /** `hash` accepts any input order, `sorted` needs grouped input, and `count` only counts rows. */
   readonly method: 'hash' | 'sorted' | 'count';
-  /** Give the groups in ascending order of their values. */
+  /** Whether to emit the groups in ascending order. */
   readonly ordered: boolean;
   /**
-   * `partial`: gives what its aggregates have gathered, for one of the stage `whole` to put together. Undefined where
-   * one does it all.
+   * For two-stage aggregation: `partial` emits accumulator states, and `whole` merges them. Undefined for a single
+   * stage.
    */
   readonly stage?: 'partial' | 'whole';
 }
@@ -327,13 +324,13 @@ export interface ModifyNode extends NodeBase {
   readonly type: 'modify';
   readonly operation: 'insert' | 'update' | 'replace' | 'remove';
   readonly collection: CollectionInfo;
-  /** Key or document with a key; of update, replace and remove. */
+  /** For update, replace and remove: a key, or a document with a key. */
   readonly key: Expression | undefined;
   readonly document: Expression | undefined;
   readonly options: ModifyOptions;
   readonly old: string;
   readonly new: string;
-  /** Which of the two later nodes use. */
+  /** Whether later nodes use OLD. `newUsed` is the same for NEW. */
   readonly oldUsed: boolean;
   readonly newUsed: boolean;
 }
@@ -350,10 +347,10 @@ export interface ModifyOptions {
 export interface UpsertNode extends NodeBase {
   readonly type: 'upsert';
   readonly collection: CollectionInfo;
-  /** Returns the documents the UPSERT is about; the first one counts. */
+  /** Finds the matching documents. Only the first one is used. */
   readonly search: Pipeline;
   readonly insert: Expression;
-  /** Returns the change to the document found, which it sees as `old`. */
+  /** Computes the update for the matched document, which it sees as `old`. */
   readonly modify: Pipeline;
   readonly modifyKind: 'update' | 'replace';
   readonly options: ModifyOptions;
@@ -367,7 +364,7 @@ export interface ReturnNode extends NodeBase {
   readonly distinct: boolean;
 }
 
-/** Everything the binder found out about a query. */
+/** The logical plan of a query, with the metadata that the binder collected. */
 export interface Plan {
   readonly root: Pipeline;
   readonly modifies: boolean;

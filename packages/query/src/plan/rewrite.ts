@@ -1,4 +1,4 @@
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from './expression.ts';
 import { mapOperands } from '../expression/map-node.ts';
 import type { StepTest } from './graph/graph-node.ts';
 import type { Access, IndexAccess, IndexRangePlan, Pipeline, PlanNode } from './node.ts';
@@ -47,8 +47,8 @@ export function mapExpressions(node: PlanNode, change: Change): PlanNode {
       return { ...node, value: change(node.value) };
     case 'subquery':
       return { ...node, when: maybe(node.when) };
-    case 'materialise':
-    // The last rule makes it; nothing is rewritten later.
+    case 'materialize':
+    // The last rule creates this node, so it is never rewritten.
     case 'gather':
       return node;
     case 'count':
@@ -166,7 +166,7 @@ export function mapPipeline(pipeline: Pipeline, change: Change): Pipeline {
   });
 }
 
-/** The expression with another one in place of a variable; the very same where it is not used. */
+/** Replaces a variable in an expression. Returns the same object if the variable does not occur. */
 export function substitute(
   expression: Expression,
   variable: string,
@@ -178,7 +178,7 @@ export function substitute(
   return change(expression);
 }
 
-/** How often a variable stands in an expression. */
+/** Counts the occurrences of a variable in an expression. */
 export function countUses(expression: Expression, variable: string): number {
   if (!variablesOf(expression).has(variable)) return 0;
   let uses = 0;
@@ -194,4 +194,13 @@ export function countUses(expression: Expression, variable: string): number {
 export function conjuncts(condition: Expression): Expression[] {
   if (condition.type !== 'Binary' || condition.operator !== '&&') return [condition];
   return [...conjuncts(condition.left), ...conjuncts(condition.right)];
+}
+
+/** Resolves a reference to the value of its LET in `before`, if there is one. */
+export function resolveVariable(expression: Expression, before: Pipeline): Expression {
+  if (expression.type !== 'Reference') return expression;
+  for (const node of before) {
+    if (node.type === 'let' && node.variable === expression.name) return node.value;
+  }
+  return expression;
 }

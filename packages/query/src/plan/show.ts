@@ -1,6 +1,7 @@
-import { printExpression, type Expression } from '@themisdb/aql';
+import { printExpression } from '@themisdb/aql';
+import type { Expression } from './expression.ts';
 
-/** The planner's names as they are, not in the quotes the language would want. */
+/** Prints an expression, without quoting the planner's internal names. */
 export function show(node: Expression): string {
   return printExpression(node).replace(/`([@#][\w.]+|[^`]+~\d+)`/g, '$1');
 }

@@ -1,14 +1,6 @@
+import type { Strategy } from '../contract/query-engine.ts';
 import type { Pipeline, PlanNode } from './node.ts';
 import { nestedOf } from './variables.ts';
-
-/** How much of a cluster a query needs. */
-export type Strategy =
-  /** One entity by its key: its shard alone. */
-  | 'single shard'
-  /** All shards at once, whose rows are taken together. */
-  | 'scatter-gather'
-  /** Rows of one shard lead to others. */
-  | 'cross-shard join';
 
 /** Undefined for a query that reads nothing. */
 export function strategyOf(root: Pipeline): Strategy | undefined {

@@ -1,12 +1,12 @@
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from './expression.ts';
 import { eachAccess } from './attribute-access.ts';
 import type { PlanNode } from './node.ts';
 import { expressionsOf, nestedOf } from './variables.ts';
 
-/** The attributes of one variable that some nodes use. */
+/** Collects the attributes of one variable that a set of nodes uses. */
 export class Usage {
   readonly #variable: string;
-  /** The variable itself is used, not only attributes of it. */
+  /** Whether the whole variable is used, not only its attributes. */
   whole = false;
   readonly paths: (readonly string[])[] = [];
 
@@ -34,7 +34,7 @@ export class Usage {
   }
 }
 
-/** Without doubles, and without paths that go on where another one ends. */
+/** Removes duplicate paths, and paths that extend another path. */
 export function shortestPaths(paths: readonly (readonly string[])[]): (readonly string[])[] {
   const sorted = [...paths].sort((a, b) => a.length - b.length);
   const out: (readonly string[])[] = [];

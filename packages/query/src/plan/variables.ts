@@ -1,10 +1,10 @@
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from './expression.ts';
 import { mapOperands } from '../expression/map-node.ts';
 import type { Access, Pipeline, PlanNode } from './node.ts';
 
 const cache = new WeakMap<Expression, ReadonlySet<string>>();
 
-/** The plan variables an expression reads. Names of its own inline parts are left out. */
+/** The free variables of an expression. Variables of its inline expressions are excluded. */
 export function variablesOf(node: Expression): ReadonlySet<string> {
   const known = cache.get(node);
   if (known !== undefined) return known;
@@ -57,7 +57,7 @@ export function expressionsOf(node: PlanNode): readonly Expression[] {
       return [node.value];
     case 'subquery':
       return node.when === undefined ? [] : [node.when];
-    case 'materialise':
+    case 'materialize':
     case 'gather':
       return [];
     case 'count':
@@ -135,7 +135,7 @@ export function nestedOf(node: PlanNode): readonly Pipeline[] {
   return node.type === 'upsert' ? [node.search, node.modify] : [];
 }
 
-/** The variables a node makes. */
+/** The variables that a node defines. */
 export function definitionsOf(node: PlanNode): readonly string[] {
   switch (node.type) {
     case 'scan': {
@@ -176,10 +176,10 @@ export function definitionsOf(node: PlanNode): readonly string[] {
   }
 }
 
-// Nodes never change, so each is looked at once.
+// Nodes are immutable, so the result is cached per node.
 const knownVariables = new WeakMap<PlanNode, ReadonlySet<string>>();
 
-/** Every variable a node reads from the rows it gets, nested pipelines included. */
+/** The variables that a node reads from its input rows, including in nested pipelines. */
 export function variablesOfNode(node: PlanNode): ReadonlySet<string> {
   let variables = knownVariables.get(node);
   if (variables === undefined) knownVariables.set(node, (variables = findVariables(node)));
@@ -198,7 +198,7 @@ function findVariables(node: PlanNode): ReadonlySet<string> {
   return found;
 }
 
-/** What a pipeline reads and does not make itself. */
+/** The free variables of a pipeline. */
 export function variablesOfPipeline(pipeline: Pipeline): ReadonlySet<string> {
   const found = new Set<string>();
   const made = new Set<string>();

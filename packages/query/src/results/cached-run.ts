@@ -2,17 +2,17 @@ import { isArray, isObject, makeObject, type Clock, type Value } from '@themisdb
 import type { CollectionInfo, Transaction } from '@themisdb/storage';
 import { HeldMemory } from '../exec/memory.ts';
 import type { Execution } from '../exec/run.ts';
-import { valueBytes } from '../expression/value-bytes.ts';
-import type { ResultCacheUse } from '../query-engine.ts';
-import type { CachedResult, EditionMap, ResultCache } from './result-cache.ts';
-import { catalogKey } from './result-key.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
+import type { ResultCacheUse } from '../contract/query-engine.ts';
+import type { CachedResult, CollectionVersions, ResultCache } from './result-cache.ts';
+import { catalogKey } from './catalog-key.ts';
 
-export interface CachedRunParts {
+export interface CachedRunDeps {
   readonly cache: ResultCache;
   readonly clock: Clock;
   /** See `requestKey`. */
   readonly request: string;
-  /** The `catalogKey` of what the query was planned with. */
+  /** The `catalogKey` of the catalog that the query was planned with. */
   readonly catalog: string;
   /** The collections that the plan names. */
   readonly reads: readonly CollectionInfo[];
@@ -24,27 +24,27 @@ type Batches = AsyncGenerator<Value[], void>;
 const bookkeepingBytes = 500;
 
 /**
- * One run of a query that asked for the result cache. Nothing is ever invalidated: the run takes its snapshot like any
- * other, and uses a kept result only if each collection behind it has the same edition there. So the result is exactly
- * as fresh as a computed one, and the transaction of the caller checks the rights.
+ * One execution of a query that uses the result cache. Entries are validated on use, never invalidated: the run takes a
+ * snapshot as usual, and uses a cached result only if every source collection has the same version in that snapshot. A
+ * cached result is therefore as fresh as a computed one, and the caller's transaction still checks permissions.
  */
 export class CachedRun {
-  readonly #parts: CachedRunParts;
+  readonly #deps: CachedRunDeps;
   readonly #key: string;
   readonly #read: Set<number>;
-  readonly #editions = new Map<number, string | undefined>();
+  readonly #collectionVersions = new Map<number, string | undefined>();
   #transaction!: Transaction;
   use: ResultCacheUse = 'bypass';
 
-  constructor(parts: CachedRunParts) {
-    this.#parts = parts;
-    this.#key = parts.catalog + parts.request;
-    this.#read = new Set(parts.reads.map(({ id }) => id));
+  constructor(deps: CachedRunDeps) {
+    this.#deps = deps;
+    this.#key = deps.catalog + deps.request;
+    this.#read = new Set(deps.reads.map(({ id }) => id));
   }
 
   /**
-   * The transaction to run the query with. It notes which collections are read, as DOCUMENT() and traversals find some
-   * only while they run. Each method that reads takes its collection first.
+   * Wraps the transaction to record which collections are read, because DOCUMENT() and traversals discover some only at
+   * run time. Relies on every read method taking its collection as the first argument.
    */
   watch(transaction: Transaction): Transaction {
     this.#transaction = transaction;
@@ -60,18 +60,18 @@ export class CachedRun {
     });
   }
 
-  /** The kept result, or else `computed`. `waitFor` waits as long as the query may. */
+  /** Streams the cached result, or `computed` on a miss. `waitFor` bounds a wait by the query's deadline. */
   async *batches(
     execution: Execution,
     computed: Batches,
     waitFor: (flight: Promise<void>) => Promise<void>,
   ): Batches {
-    const { cache, clock } = this.#parts;
-    const editions = await this.#editionsOf(this.#read);
-    if (editions === undefined) return yield* computed;
+    const { cache, clock } = this.#deps;
+    const collectionVersions = await this.#collectionVersionsOf(this.#read);
+    if (collectionVersions === undefined) return yield* computed;
     let result = await this.#find();
-    // It is worth waiting only for a run that sees the same data.
-    const flightKey = `${this.#key}${[...editions.values()].join()}`;
+    // Only coalesce with a run that sees the same collection versions.
+    const flightKey = `${this.#key}${[...collectionVersions.values()].join()}`;
     const flight = cache.flights.get(flightKey);
     if (result === undefined && flight !== undefined) {
       const startMs = clock.monotonicMs();
@@ -86,11 +86,13 @@ export class CachedRun {
   }
 
   async #find(): Promise<CachedResult | undefined> {
-    const result = this.#parts.cache.get(this.#key);
+    const result = this.#deps.cache.get(this.#key);
     if (result === undefined) return undefined;
-    const now = await this.#editionsOf(result.editions.keys());
+    const now = await this.#collectionVersionsOf(result.collectionVersions.keys());
     return now !== undefined &&
-      [...now].every(([id, edition]) => result.editions.get(id) === edition)
+      [...now].every(
+        ([id, collectionVersion]) => result.collectionVersions.get(id) === collectionVersion,
+      )
       ? result
       : undefined;
   }
@@ -106,7 +108,7 @@ export class CachedRun {
   }
 
   async *#compute(execution: Execution, computed: Batches, flightKey: string): Batches {
-    const { flights } = this.#parts.cache;
+    const { flights } = this.#deps.cache;
     const held = new HeldMemory(execution.memory);
     let land!: () => void;
     flights.set(flightKey, new Promise((resolve) => (land = resolve)));
@@ -123,11 +125,11 @@ export class CachedRun {
   }
 
   /**
-   * Computes until the result is whole, and keeps it, or until it is too large. Nothing is delivered before that, so
-   * that nobody waits for a slow reader. Returns the batches so far.
+   * Buffers batches until the result is complete, and then caches it, or until it is too large to cache. No batch is
+   * delivered before then, so that coalesced queries never wait for a slow consumer. Returns the buffered batches.
    */
   async #fill(execution: Execution, computed: Batches, held: HeldMemory): Promise<Value[][]> {
-    const { cache, memoryLimit } = this.#parts;
+    const { cache, memoryLimit } = this.#deps;
     const bytesMax = Math.min(cache.resultBytesMax, memoryLimit / 4);
     const batches: Value[][] = [];
     const values: Value[] = [];
@@ -142,37 +144,41 @@ export class CachedRun {
     }
     const warnings = [...execution.warnings];
     for (const { message } of warnings) bytes += bookkeepingBytes + valueBytes(message);
-    const editions = await this.#editionsOf(this.#read);
-    if (editions === undefined || bytes > bytesMax) return batches;
+    const collectionVersions = await this.#collectionVersionsOf(this.#read);
+    if (collectionVersions === undefined || bytes > bytesMax) return batches;
     this.use = 'miss';
     cache.set(this.#key, {
       values,
       warnings,
       fullCount: execution.counters.fullCount,
-      editions,
+      collectionVersions,
       bytes,
     });
     return batches;
   }
 
-  /** Undefined unless all have one, and the caller still sees the catalog that the query was planned with. */
-  async #editionsOf(collectionIds: Iterable<number>): Promise<EditionMap | undefined> {
+  /** Undefined if a collection has no version, or if the caller's catalog has changed since planning. */
+  async #collectionVersionsOf(
+    collectionIds: Iterable<number>,
+  ): Promise<CollectionVersions | undefined> {
     const { catalog } = this.#transaction;
-    if (catalogKey(catalog) !== this.#parts.catalog) return undefined;
-    const known = this.#editions;
-    const editions = await Promise.all(
+    if (catalogKey(catalog) !== this.#deps.catalog) return undefined;
+    const known = this.#collectionVersions;
+    const collectionVersions = await Promise.all(
       [...collectionIds].map(async (id) => {
         const collection = catalog.byId(id);
         if (!known.has(id))
-          known.set(id, collection && (await this.#transaction.edition(collection)));
+          known.set(id, collection && (await this.#transaction.collectionVersion(collection)));
         return [id, known.get(id)] as const;
       }),
     );
-    return editions.every(([, edition]) => edition !== undefined) ? new Map(editions) : undefined;
+    return collectionVersions.every(([, collectionVersion]) => collectionVersion !== undefined)
+      ? new Map(collectionVersions)
+      : undefined;
   }
 }
 
-/** A program that embeds the database may change the rows that it gets. */
+/** Deep-copies a value, because an embedding program may mutate the rows that it receives. */
 function copyOf(value: Value): Value {
   if (isArray(value)) return value.map(copyOf);
   if (!isObject(value)) return value;

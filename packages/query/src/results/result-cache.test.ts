@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { QueryLimits, QueryOptions } from '../query-engine.ts';
+import type { QueryLimits, QueryOptions } from '../contract/query-engine.ts';
 import { plainValue, TestDatabase } from '../testing/test-database.ts';
 
 const cache = { cache: true };
@@ -66,7 +66,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
     }),
   );
 
-  test('a collection that was not there counts when it comes', () =>
+  test('creating a missing collection invalidates a result', () =>
     withBooks(async (database) => {
       const text = 'RETURN DOCUMENT(@id).n';
       expect(await ask(database, text, { id: 'films/f' })).toEqual(['miss', null]);
@@ -75,7 +75,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect(await ask(database, text, { id: 'films/f' })).toEqual(['miss', 5]);
     }));
 
-  test('new points end a result, and one of points that expire is not kept', () =>
+  test('new points invalidate a result, and results over expiring points are not cached', () =>
     withBooks(async (database) => {
       const text = 'FOR p IN cpu RETURN p.value';
       await database.load('cpu', [{ time: '2026-01-01T00:00:00Z', value: 1 }], [], 'timeseries');
@@ -86,7 +86,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect((await ask(database, text))[0]).toBe('bypass');
     }));
 
-  test('a run that began before a write leaves nothing for those after it', () =>
+  test('a run that began before a write does not serve later runs', () =>
     withBooks(async (database) => {
       const early = await database.start(total, {}, cache);
       await database.query('INSERT { n: 10 } INTO books');
@@ -94,7 +94,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect(await ask(database, total)).toEqual(['miss', 16]);
     }));
 
-  test('what the same data need not give again is not kept', () =>
+  test('nondeterministic results are not cached', () =>
     withBooks(async (database) => {
       for (const text of [
         'RETURN rand()',
@@ -111,7 +111,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
       transaction.rollback();
     }));
 
-  test('a kept result has its warnings and its full count, and obeys the options of who asks', () =>
+  test('a cached result includes warnings and the full count, and obeys the options of each request', () =>
     withBooks(async (database) => {
       const text = 'FOR b IN books SORT b.n LIMIT 2 RETURN { list: [1 / (b.n - 1)] }';
       const options = { ...cache, fullCount: true, batchSize: 1 };
@@ -132,22 +132,22 @@ describe.each([1, 3])('on %i shards', (shards) => {
 
   test('equal queries at the same time are computed once', () =>
     withBooks(async (database) => {
-      const answers = await Promise.all([1, 2, 3, 4].map(() => ask(database, total)));
-      expect(answers.map(([, sum]) => sum)).toEqual([6, 6, 6, 6]);
+      const replayLog = await Promise.all([1, 2, 3, 4].map(() => ask(database, total)));
+      expect(replayLog.map(([, sum]) => sum)).toEqual([6, 6, 6, 6]);
       expect(database.engine.resultCache).toMatchObject({ misses: 1, hits: 3, coalesced: 3 });
     }));
 
   test.each([0, 1])('where query %i of two equal ones is killed, the other has its result', (n) =>
     withBooks(async (database) => {
       const runs = [await database.start(total, {}, cache), await database.start(total, {}, cache)];
-      const answers = Promise.allSettled(runs.map((run) => run.all()));
+      const replayLog = Promise.allSettled(runs.map((run) => run.all()));
       runs[n]!.kill();
-      expect((await answers)[n]).toMatchObject({ reason: { code: 'QUERY_KILLED' } });
-      expect((await answers)[1 - n]).toMatchObject({ value: [6] });
+      expect((await replayLog)[n]).toMatchObject({ reason: { code: 'QUERY_KILLED' } });
+      expect((await replayLog)[1 - n]).toMatchObject({ value: [6] });
     }),
   );
 
-  test('memory is bounded: large results are not kept, and unused ones make room', () =>
+  test('memory is bounded: large results are not cached, and unused ones are evicted', () =>
     withBooks(
       async (database) => {
         const numbers = Array.from({ length: 5000 }, (_, i) => i + 1);

@@ -1,26 +1,26 @@
+import { LRUCache } from 'lru-cache';
 import type { Value } from '@themisdb/base';
-import type { QueryWarning, ResultCacheStats, ResultCacheUse } from '../query-engine.ts';
+import type { QueryWarning, ResultCacheStats, ResultCacheUse } from '../contract/query-engine.ts';
 
-/** Editions by the id of their collection. */
-export type EditionMap = ReadonlyMap<number, string | undefined>;
+/** Collection versions by collection id. */
+export type CollectionVersions = ReadonlyMap<number, string | undefined>;
 
 export interface CachedResult {
   readonly values: readonly Value[];
   readonly warnings: readonly QueryWarning[];
   readonly fullCount: number;
-  /** The editions of all collections that were read: the result holds for whoever sees the same. */
-  readonly editions: EditionMap;
+  /** The versions of all collections that were read. The result is valid in any snapshot with the same versions. */
+  readonly collectionVersions: CollectionVersions;
   readonly bytes: number;
 }
 
 const counterOf = { hit: 'hits', miss: 'misses', bypass: 'bypasses' } as const;
 
-/** The results that one engine keeps; those unused for longest make room. `CachedRun` says when one may be used. */
+/** An engine's LRU cache of query results, bounded in bytes. `CachedRun` decides whether an entry is valid. */
 export class ResultCache {
   readonly #bytesMax: number;
-  /** Oldest use first. */
-  readonly #results = new Map<string, CachedResult>();
-  /** Results that are being computed, by key and editions. Each resolves when that has ended, in whichever way. */
+  readonly #results: LRUCache<string, CachedResult>;
+  /** In-flight computations by key and collection versions. Each promise resolves on success or failure. */
   readonly flights: Map<string, Promise<void>> = new Map<string, Promise<void>>();
   readonly stats: { -readonly [Name in keyof ResultCacheStats]: number } = {
     hits: 0,
@@ -34,36 +34,30 @@ export class ResultCache {
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+    this.#results = new LRUCache({
+      maxSize: Math.max(Math.floor(bytesMax), 1),
+      sizeCalculation: (result) => Math.ceil(result.bytes),
+      dispose: (_result, _key, reason) => {
+        if (reason === 'evict') this.stats.evictions++;
+      },
+    });
   }
 
-  /** A larger result would push out too many others. */
+  /** The size limit for one result. A larger one would evict too many others. */
   get resultBytesMax(): number {
     return this.#bytesMax / 16;
   }
 
   get(key: string): CachedResult | undefined {
-    const result = this.#results.get(key);
-    if (result !== undefined) this.set(key, result);
-    return result;
+    return this.#results.get(key);
   }
 
   set(key: string, result: CachedResult): void {
-    this.#delete(key);
     this.#results.set(key, result);
-    this.stats.bytes += result.bytes;
-    for (const oldest of this.#results.keys()) {
-      if (this.stats.bytes <= this.#bytesMax) break;
-      this.#delete(oldest);
-      this.stats.evictions++;
-    }
+    this.stats.bytes = this.#results.calculatedSize;
   }
 
   count(use: ResultCacheUse): void {
     this.stats[counterOf[use]]++;
-  }
-
-  #delete(key: string): void {
-    this.stats.bytes -= this.#results.get(key)?.bytes ?? 0;
-    this.#results.delete(key);
   }
 }

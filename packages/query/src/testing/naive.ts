@@ -12,9 +12,8 @@ import { compileExpression, truthy, type EvaluationContext } from '../expression
 import { aggregateTable } from '../functions/index.ts';
 
 /**
- * The meaning of a query said as plainly as possible: clause by clause over lists of environments, no
- * planning, no indexes, no batches. What the engine gives is compared with it. Covers what
- * `random-query.ts` makes.
+ * A reference evaluator for differential tests. It evaluates clause by clause over lists of environments, without
+ * planning, indexes or batches. It supports the queries that `random-query.ts` generates.
  */
 export function evaluateNaively(
   clauses: readonly Clause[],

@@ -34,15 +34,15 @@ export function randomGraph(prng: Prng): RandomGraph {
 
 export type Direction = 'OUTBOUND' | 'INBOUND' | 'ANY';
 
-/** One path, said with keys; vertices that do not exist are null. */
+/** A path as a list of keys. Missing vertices are null. */
 export interface NaivePath {
   readonly vertices: readonly string[];
   readonly edges: readonly RandomEdge[];
 }
 
 /**
- * Every path of at most `max` edges from a vertex, by plain recursion. `mayVisit` is asked for each
- * path found; what it refuses is not followed either.
+ * Enumerates all paths of at most `max` edges from a vertex by plain recursion. A path that `mayVisit` rejects is not
+ * extended.
  */
 export function allPaths(
   graph: readonly { readonly edges: readonly RandomEdge[]; readonly direction: Direction }[],

@@ -26,7 +26,7 @@ export function randomDocuments(prng: Prng, count: number): Record<string, unkno
 }
 
 const texts = ['', 'a', 'ab', 'abc', 'b', 'B', 'ä'];
-// No double tells the last two apart.
+// The last two are equal as doubles.
 const numbers = [0, 1, 2, 3, 5, 8, -1, 2.5, 9007199254740992n, 9007199254740993n];
 const scalars: readonly Value[] = [null, false, true, ...numbers, ...texts];
 
@@ -40,7 +40,7 @@ function randomVector(prng: Prng): readonly number[] {
   return Array.from({ length: 3 }, () => prng.float() * 2 - 1);
 }
 
-/** Functions by which vectors are near, with the direction that has the nearest first. */
+/** Vector functions, each with the sort direction that puts the nearest first. */
 const nearness = [
   ['APPROX_NEAR_COSINE', 'DESC'],
   ['APPROX_NEAR_INNER_PRODUCT', 'DESC'],
@@ -159,7 +159,7 @@ class QueryMaker {
     const [name, direction] = this.#prng.pick(nearness);
     const attribute = `${this.#documents[0]!}.v`;
     const score = `${name}(${attribute}, ${JSON.stringify(randomVector(this.#prng))})`;
-    // Entities without a vector are left out, which the naive evaluator does not know.
+    // The engine drops entities without a vector, but the naive evaluator does not.
     const measured = `FILTER ${attribute} != null`;
     return [measured, `SORT ${score} ${direction}`, `LIMIT ${this.#prng.below(8)}`];
   }

@@ -2,17 +2,12 @@ import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { indexKinds as builtInKinds } from '@themisdb/models';
 import { loadTokenHash } from '@themisdb/sharding';
-import {
-  openLocalShards,
-  openStore,
-  type CollectionInfo,
-  type IndexSpec,
-  type Store,
-} from '@themisdb/storage';
+import { openLocalShards } from '@themisdb/coordinator';
+import { openStore, type CollectionInfo, type IndexSpec, type Store } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import { makeQueryEngine } from '../engine.ts';
-import type { QueryEngine, QueryLimits, QueryRequest, QueryRun } from '../query-engine.ts';
+import type { QueryEngine, QueryLimits, QueryRequest, QueryRun } from '../contract/query-engine.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
 await loadTokenHash();
@@ -97,7 +92,7 @@ export class TestDatabase {
   plan(text: string, params: Readonly<Record<string, unknown>> = {}): string {
     const values = toValue(params) as ValueObject;
     const { planText } = this.engine.explain({ text, params: values, namespace: 'default' });
-    // Scripts say the same on any number of shards.
+    // Script output must not depend on the number of shards.
     return planText.replace(/\nstrategy: .*/, '');
   }
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { describeConfig } from '../tracker/config.ts';
 import { describeProgresses } from '../tracker/progress.ts';
 import { ProgressTracker } from '../tracker/tracker.ts';
-import { type ConfChangeSingle, ConfChangeType } from '../types.ts';
+import { type ConfChangeSingle, ConfChangeType } from '../contract/types.ts';
 import { Changer, type ChangeResult } from './changer.ts';
 
 const SEED = 3;

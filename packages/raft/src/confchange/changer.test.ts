@@ -87,7 +87,7 @@ describe('a simple change', () => {
     expect(group.tracker.progress.has(3)).toBe(false);
   });
 
-  test('says of new members whether they learn, before anybody asks the tracker', () => {
+  test('says of new members whether they learn, before the tracker is updated', () => {
     const { tracker } = groupOfThree();
     const result = new Changer(tracker, 5).simple(changes('v4 l5'));
     if (!result.ok) throw new Error(result.reason);

@@ -2,7 +2,7 @@ import { unreachable } from '@themisdb/base';
 import type { TrackerConfig } from '../tracker/config.ts';
 import type { Progress } from '../tracker/progress.ts';
 import type { ProgressTracker } from '../tracker/tracker.ts';
-import { type ConfChangeSingle, ConfChangeType } from '../types.ts';
+import { type ConfChangeSingle, ConfChangeType } from '../contract/types.ts';
 import { Draft } from './draft.ts';
 
 /** A membership together with the progress of its members, ready for `ProgressTracker.reconfigure`. */
@@ -16,12 +16,12 @@ export type ChangeResult =
   | { readonly ok: false; readonly reason: string };
 
 /**
- * Works out what a membership change leads to, without putting it in force (thesis chapter 4): the
- * tracker stays as it is. Members that stay keep their progress.
+ * Computes the result of a membership change (thesis chapter 4) without modifying the tracker. Remaining
+ * members keep their progress.
  */
 export class Changer {
   readonly #tracker: ProgressTracker;
-  /** New members start to be probed here: the end of the leader's log. */
+  /** The index at which new members are first probed: the end of the leader's log. */
   readonly #next: number;
 
   constructor(tracker: ProgressTracker, lastIndex: number) {
@@ -93,7 +93,10 @@ export class Changer {
     }
   }
 
-  /** Counted as heard from: a new member gets an election timeout before it can look dead. */
+  /**
+   * A new member starts as active, so that it has one election timeout to respond before it counts as
+   * dead.
+   */
   #newProgress(isLearner: boolean): Progress {
     return this.#tracker.makeProgress({ next: this.#next, isLearner, recentActive: true });
   }

@@ -6,7 +6,7 @@ import {
   ConfChangeType,
   type Entry,
   EntryType,
-} from '../types.ts';
+} from '../contract/types.ts';
 import { decodeConfChange, encodeConfChange } from './codec.ts';
 
 // What the library's own encoder gives.

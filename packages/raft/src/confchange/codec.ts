@@ -7,7 +7,7 @@ import {
   type ConfChangeV2,
   type Entry,
   EntryType,
-} from '../types.ts';
+} from '../contract/types.ts';
 import { isConfChangeV2 } from './kind.ts';
 import { WireReader, WireWriter } from './wire.ts';
 
@@ -22,7 +22,7 @@ export function encodeConfChange(change: AnyConfChange): { type: EntryType; data
     : { type: EntryType.ConfChange, data: encodeV1(change) };
 }
 
-/** The change an entry carries; undefined where its bytes are none, or it is a normal entry. */
+/** Decodes an entry's configuration change. Returns undefined for a normal or malformed entry. */
 export function decodeConfChange(entry: Entry): AnyConfChange | undefined {
   const data = entry.data ?? new Uint8Array(0);
   if (entry.type === EntryType.ConfChange) return decodeV1(data);

@@ -30,8 +30,8 @@ export class Draft {
   }
 
   /**
-   * A voter that is demoted keeps its progress. While it still votes in the outgoing half it must not
-   * be a learner as well, so that waits until the joint state is left.
+   * Demotes a voter and keeps its progress. A node cannot be both a learner and an outgoing voter, so
+   * the demotion of an outgoing voter is deferred until the joint configuration is left.
    */
   makeLearner(id: number, makeProgress: () => Progress): void {
     if (this.#learners.has(id)) return;
@@ -76,7 +76,7 @@ export class Draft {
     const members = new Set([...incoming.ids, ...outgoing.ids, ...this.#learners]);
     assert(
       members.size === this.#progress.size && [...members].every((id) => this.#progress.has(id)),
-      'membership: every member has a progress and nobody else',
+      'membership: exactly the members have a progress',
     );
     for (const id of this.#learners) {
       assert(!incoming.has(id) && !outgoing.has(id), () => `membership: ${id} votes and learns`);

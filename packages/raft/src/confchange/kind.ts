@@ -3,7 +3,7 @@ import {
   type ConfChange,
   ConfChangeTransition,
   type ConfChangeV2,
-} from '../types.ts';
+} from '../contract/types.ts';
 
 export function isConfChangeV2(change: AnyConfChange): change is ConfChangeV2 {
   return 'changes' in change;
@@ -25,8 +25,8 @@ export type ConfChangeKind =
   | { readonly kind: 'leave' };
 
 /**
- * More than one step always goes through a joint configuration, although some could do without:
- * which ones depends on the configuration they meet.
+ * Classifies a change. Several steps always use a joint configuration, because whether they need one
+ * depends on the configuration they are applied to.
  */
 export function confChangeKind(change: ConfChangeV2): ConfChangeKind {
   const transition = change.transition ?? ConfChangeTransition.Auto;

@@ -2,7 +2,7 @@ import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { isSameConfState } from '../tracker/config.ts';
 import { ProgressTracker } from '../tracker/tracker.ts';
-import { type ConfChangeSingle, ConfChangeType, type ConfState } from '../types.ts';
+import { type ConfChangeSingle, ConfChangeType, type ConfState } from '../contract/types.ts';
 import { Changer } from './changer.ts';
 import { restoreMembership } from './restore.ts';
 

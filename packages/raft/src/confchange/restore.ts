@@ -1,11 +1,11 @@
 import type { ProgressTracker } from '../tracker/tracker.ts';
-import { type ConfChangeSingle, ConfChangeType, type ConfState } from '../types.ts';
+import { type ConfChangeSingle, ConfChangeType, type ConfState } from '../contract/types.ts';
 import { Changer, type ChangeResult } from './changer.ts';
 
 /**
- * Brings an empty tracker to a stored membership, by the changes that would have led there: nothing
- * but `Changer` has to know what a valid membership is. Every member starts to be probed at
- * `lastIndex`. Returns the reason where the stored membership is none.
+ * Restores a stored membership into an empty tracker by replaying equivalent changes, so that only
+ * `Changer` needs to know the validity rules. All members are first probed at `lastIndex`. Returns the
+ * reason if the membership is invalid.
  */
 export function restoreMembership(
   tracker: ProgressTracker,
@@ -23,9 +23,9 @@ export function restoreMembership(
 type Step = (changer: Changer) => ChangeResult;
 
 /**
- * A joint state is reached from its outgoing voters alone. Taking all of them out of the incoming
- * half first makes the order of the rest irrelevant; a voter in both halves is added back, and one to
- * be demoted becomes a learner that waits.
+ * Builds a joint configuration by starting from its outgoing voters and removing them all from the
+ * incoming half, which makes the order of the other steps irrelevant. Voters in both halves are then
+ * added back, and demoted ones become pending learners.
  */
 function stepsTo(state: ConfState): Step[] {
   const incoming = [

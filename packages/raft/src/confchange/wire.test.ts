@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ConfChangeType, type Entry, EntryType } from '../types.ts';
+import { ConfChangeType, type Entry, EntryType } from '../contract/types.ts';
 import { decodeConfChange, encodeConfChange } from './codec.ts';
 import { WireReader, WireWriter } from './wire.ts';
 

@@ -42,7 +42,7 @@ interface WireField {
   readonly value: number | Uint8Array;
 }
 
-/** The fields of one message; of a field given twice the last counts. */
+/** The fields of one message. If a field is repeated, the last value wins. */
 export class WireFields {
   readonly #fields: readonly WireField[];
 
@@ -73,7 +73,7 @@ export class WireReader {
     this.#bytes = bytes;
   }
 
-  /** Undefined where the bytes are no message. */
+  /** Returns undefined if the bytes are not a valid message. */
   fields(): WireFields | undefined {
     const fields: WireField[] = [];
     while (this.#at < this.#bytes.length) {

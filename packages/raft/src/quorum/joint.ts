@@ -24,7 +24,7 @@ export class JointConfig {
     return this.outgoing.size > 0;
   }
 
-  /** One voter in all: its own word is a quorum. */
+  /** Whether there is only one voter, which is a quorum on its own. */
   get isSingleton(): boolean {
     return this.incoming.size === 1 && !this.isJoint;
   }
@@ -33,7 +33,7 @@ export class JointConfig {
     return this.incoming.has(id) || this.outgoing.has(id);
   }
 
-  /** Jointly committed is what both halves have committed. */
+  /** Returns the highest index that both halves have committed. */
   committedIndex(acked: AckedIndex): number {
     const incoming = this.incoming.committedIndex(acked);
     return this.isJoint ? Math.min(incoming, this.outgoing.committedIndex(acked)) : incoming;

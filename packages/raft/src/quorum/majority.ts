@@ -3,12 +3,12 @@
  * change makes a new set, so a configuration can be shared and compared by reference.
  */
 
-/** Where a voter's log is known to reach; `undefined` when nothing is known of it. */
+/** Returns the last index that a voter has acknowledged, or `undefined` if unknown. */
 export type AckedIndex = (voter: number) => number | undefined;
 
 export type VoteResult = 'pending' | 'lost' | 'won';
 
-/** What the empty set has committed: everything. A constant neutral to `Math.min`. */
+/** The committed index of the empty set, which is the identity for `Math.min`. */
 const EVERYTHING = Number.POSITIVE_INFINITY;
 
 export class MajorityConfig {

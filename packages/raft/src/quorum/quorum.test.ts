@@ -43,7 +43,7 @@ describe('a majority', () => {
     expect(new MajorityConfig().committedIndex(() => 5)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  test('a vote of somebody else does not count', () => {
+  test('a vote of a non-member does not count', () => {
     expect(
       new MajorityConfig([1, 2, 3]).voteResult(
         new Map([

@@ -12,13 +12,12 @@ import {
   type Message,
   MessageType,
   type RaftConfig,
-} from '../types.ts';
+} from '../contract/types.ts';
 import { DEFAULTS, entriesFrom, membersOf, type Role } from './values.ts';
 
 /**
- * The core of one node without the door around it: for tests of a single step, of what waits for the
- * disk, and of states that a host would never let last. Nothing is written or applied unless the test
- * does it.
+ * Options for a bare `Raft` core without `RawNode`, for testing single steps and transient states.
+ * Nothing is written or applied unless the test does so.
  */
 export interface CoreSetup extends Partial<Omit<RaftConfig, 'storage'>> {
   readonly members?: Partial<ConfState>;
@@ -30,7 +29,7 @@ export interface CoreSetup extends Partial<Omit<RaftConfig, 'storage'>> {
 
 const THREE: Partial<ConfState> = { voters: [1, 2, 3] };
 
-/** Node 1 of the voters 1, 2, 3 where nothing else is said. */
+/** Creates a core, by default node 1 of the voters 1, 2 and 3. */
 export function makeCore(setup: CoreSetup = {}): Raft {
   invariants.enabled = true;
   const {
@@ -49,12 +48,12 @@ export function makeCore(setup: CoreSetup = {}): Raft {
   return new Raft({ ...DEFAULTS, id: 1, ...config, storage });
 }
 
-/** A core that has just won the election of its next term; what it sent is still there. */
+/** Creates a core that has just won an election. Its outgoing messages are still queued. */
 export function makeLeader(setup: CoreSetup = {}): Raft {
   return enterRole(makeCore(setup), 'leader');
 }
 
-/** Puts a core into a role at once, without asking anybody; a leader makes its first appends. */
+/** Forces a core into a role without an election. A leader queues its first appends. */
 export function enterRole(core: Raft, role: Role, lead = 2): Raft {
   if (role === 'follower') becomeFollower(core, Math.max(core.term, 1), lead);
   if (role === 'pre-candidate') becomePreCandidate(core);
@@ -66,14 +65,14 @@ export function enterRole(core: Raft, role: Role, lead = 2): Raft {
   return core;
 }
 
-/** The promises that wait for the disk, taken out. */
+/** Dequeues the messages that wait for a disk write. */
 export function takePromises(core: Raft): Message[] {
   const promises = core.messagesAfterAppend;
   core.messagesAfterAppend = [];
   return promises;
 }
 
-/** The disk has everything: gives the core its own promises, until it makes no more to itself. */
+/** Simulates completed disk writes by stepping the core's messages to itself until there are none left. */
 export function keepPromises(core: Raft): void {
   while (core.messagesAfterAppend.length > 0) {
     for (const promise of takePromises(core)) deliverOrQueue(core, promise);
@@ -85,7 +84,7 @@ export function deliverOrQueue(core: Raft, message: Message): void {
   else core.messages.push(message);
 }
 
-/** Everything for other nodes, once our own disk has everything. */
+/** Completes all disk writes and returns the messages for other nodes. */
 export function takeMessages(core: Raft): Message[] {
   keepPromises(core);
   const messages = core.messages;
@@ -93,14 +92,14 @@ export function takeMessages(core: Raft): Message[] {
   return messages;
 }
 
-/** The single message there is. */
+/** Returns the only outgoing message. */
 export function takeOne(core: Raft): Message {
   const [message, ...others] = takeMessages(core);
   if (message === undefined || others.length > 0) throw new Error('not exactly one message');
   return message;
 }
 
-/** Writes what is unstable to the storage and tells the core; returns the entries written. */
+/** Persists the unstable entries, notifies the core, and returns them. */
 export function write(core: Raft, storage: MemoryStorage): readonly Entry[] {
   const entries = core.log.unstable.nextEntries();
   storage.append(entries);
@@ -126,7 +125,7 @@ export function acknowledge(core: Raft, from: number, index: number): void {
   step(core, MessageType.AppResp, { from, term: core.term, index });
 }
 
-/** What a follower that takes an append would answer. */
+/** Builds the response of a follower that accepts an append. */
 export function acceptanceOf({ from, to, term, index, entries }: Message): Message {
   return makeMessage(MessageType.AppResp, {
     from: to,

@@ -14,7 +14,7 @@ import {
   type ReadState,
   type Ready,
   type Snapshot,
-} from '../types.ts';
+} from '../contract/types.ts';
 import type { ProgressView } from '../tracker/progress.ts';
 import { DEFAULTS, entriesFrom, type Role, roleOf, textOf } from './values.ts';
 
@@ -54,7 +54,7 @@ export class Member {
   readonly reads: ReadState[] = [];
   readonly readys: Ready[] = [];
   readonly outbox: Message[] = [];
-  /** Orders to the disk and to the application that are not done yet. */
+  /** Pending requests to the disk and to the application. */
   readonly writes: Message[] = [];
   readonly applications: Message[] = [];
   holdsWrites = false;
@@ -134,7 +134,7 @@ export class Member {
     for (let at = 0; at < count; at++) this.node.tick();
   }
 
-  /** Does all the work there is, save what is held back; what is for other nodes goes to `outbox`. */
+  /** Processes all work that is not held back. Messages for other nodes go to `outbox`. */
   work(): void {
     for (let count = 0; this.#workOnce(); count++) {
       assert(count < READYS_MAX, () => `${this.id} does not come to rest`);
@@ -146,13 +146,13 @@ export class Member {
     const order = this.writes.shift();
     assert(order !== undefined, () => `${this.id} has nothing to write`);
     const { entries, term, vote, commit, snapshot } = order;
-    // All zero where the order brings no hard state.
+    // The fields are all zero if the request has no hard state.
     if (term !== 0) this.storage.setHardState({ term, vote, commit });
     this.#store(entries, snapshot);
     this.#respond(order);
   }
 
-  /** The application finishes its oldest order. */
+  /** Completes the oldest apply request. */
   finishApplying(): void {
     const order = this.applications.shift();
     assert(order !== undefined, () => `${this.id} has nothing to apply`);
@@ -160,7 +160,7 @@ export class Member {
     this.#respond(order);
   }
 
-  /** Starts again from what is written; orders not done are lost. */
+  /** Restarts from the persisted state. Pending requests are lost. */
   restart(options: Partial<RaftConfig> = {}): void {
     this.writes.length = 0;
     this.applications.length = 0;

@@ -1,14 +1,13 @@
 import { assert, invariants } from '@themisdb/base';
-import type { ConfState, Message, MessageType, Snapshot, StepOutcome } from '../types.ts';
+import type { ConfState, Message, MessageType, Snapshot, StepOutcome } from '../contract/types.ts';
 import { Member, type MemberOptions } from './member.ts';
 import { bytes, idsUpTo, type Role, snapshotAt } from './values.ts';
 
 const ROUNDS_MAX = 1_000;
 
 /**
- * Members of one group and the wires between them. Messages are delivered in the order they were sent,
- * without time passing: `settle` runs until nobody has anything left to do or to say. A wire that is
- * cut, a message type that is ignored or a message the filter turns away is lost for good.
+ * The members of a test group and their network. Messages are delivered in order and without delay, and
+ * `settle` runs until all members are idle. Messages that are cut off, ignored or filtered are lost.
  */
 export class Network {
   readonly members = new Map<number, Member>();
@@ -57,7 +56,7 @@ export class Network {
     this.#cuts.add(`${from}>${to}`);
   }
 
-  /** Cuts one member off from everybody. */
+  /** Isolates one member from all others. */
   isolate(id: number): void {
     for (const other of this.members.keys()) if (other !== id) this.cut(id, other);
   }
@@ -66,7 +65,7 @@ export class Network {
     for (const type of types) this.#ignored.add(type);
   }
 
-  /** Mends every wire and lets every message pass again. */
+  /** Removes all cuts and lets every message pass again. */
   heal(): void {
     this.#cuts.clear();
     this.#ignored.clear();
@@ -75,7 +74,7 @@ export class Network {
 
   // Events.
 
-  /** Puts a message on its wire, whoever is said to have sent it, and lets the group settle. */
+  /** Injects messages with any sender and lets the group settle. */
   send(...messages: Message[]): void {
     for (const message of messages) this.#deliver(message);
     this.settle();
@@ -100,7 +99,7 @@ export class Network {
     return outcome;
   }
 
-  /** Asks at one member for a read, under a context of one's own. */
+  /** Starts a ReadIndex request on one member. */
   read(id: number, context: string): void {
     this.at(id).node.readIndex(bytes(context));
     this.settle();
@@ -148,12 +147,12 @@ export class Network {
     return [...this.members.values()].map(({ commit }) => commit);
   }
 
-  /** What arrived of one type since `mark`, a former length of `delivered`. */
+  /** Returns the delivered messages of one type since `mark`, an earlier length of `delivered`. */
   arrived(type: MessageType, mark = 0): Message[] {
     return this.delivered.slice(mark).filter((message) => message.type === type);
   }
 
-  /** Every member works and what it says is delivered; false where nobody had anything to say. */
+  /** Lets every member work and delivers its messages. Returns false if there were none. */
   #round(): boolean {
     const messages: Message[] = [];
     for (const member of this.members.values()) {

@@ -6,7 +6,7 @@ import {
   type RaftConfig,
   type Snapshot,
   StateType,
-} from '../types.ts';
+} from '../contract/types.ts';
 
 /** Values that tests write often. */
 

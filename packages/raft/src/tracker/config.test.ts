@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { membersOf } from '../testing/values.ts';
-import type { ConfState } from '../types.ts';
+import type { ConfState } from '../contract/types.ts';
 import { isSameConfState } from './config.ts';
 import { ProgressTracker } from './tracker.ts';
 

@@ -1,6 +1,6 @@
 import { JointConfig } from '../quorum/joint.ts';
 import { MajorityConfig } from '../quorum/majority.ts';
-import type { ConfState } from '../types.ts';
+import type { ConfState } from '../contract/types.ts';
 
 /**
  * A membership as the core uses it; immutable.

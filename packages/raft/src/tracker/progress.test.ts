@@ -15,7 +15,7 @@ function replicating(match: number): Progress {
 }
 
 describe('probing', () => {
-  test('one append with entries pauses it, an answer or a heartbeat resumes', () => {
+  test('one append with entries pauses it, a response or a heartbeat resumes', () => {
     const progress = makeProgress(0, 5);
     progress.sentEntries(0, 0);
     expect(progress.isPaused).toBe(false);

@@ -4,7 +4,7 @@ import type { Inflights } from './inflights.ts';
 /**
  * How the leader deals with a follower:
  *
- * - `probe`: where the logs agree is unknown; one append at a time feels for it.
+ * - `probe`: the match position is unknown, so one append at a time is sent to find it.
  * - `replicate`: the position is known; appends are pipelined within the window of `inflights`.
  * - `snapshot`: the entries the follower needs are compacted away; nothing is sent until it has
  *   installed a snapshot.
@@ -17,7 +17,7 @@ const STATE_NAMES: Readonly<Record<ProgressState, string>> = {
   snapshot: 'StateSnapshot',
 };
 
-/** What a new progress starts from. */
+/** The initial values of a `Progress`. */
 export interface ProgressInit {
   readonly match: number;
   readonly next: number;
@@ -27,12 +27,12 @@ export interface ProgressInit {
 }
 
 /**
- * One follower in the leader's eyes (`matchIndex` and `nextIndex` of the Raft paper, figure 2, plus
+ * The leader's view of one follower (`matchIndex` and `nextIndex` of the Raft paper, figure 2, plus
  * flow control).
  *
  * Invariant 1: match < next. Everything up to `match` is known to be in the follower's log; entries
  * in (match, next) have been sent and not acknowledged.
- * Invariant 2: in `snapshot`, next = pendingSnapshot + 1 at the moment the state is entered.
+ * Invariant 2: in `snapshot`, next = pendingSnapshot + 1 when the state is entered.
  */
 export class Progress {
   match: number;
@@ -43,8 +43,8 @@ export class Progress {
   /** Heard from since the last quorum check. */
   recentActive: boolean;
   /**
-   * No further append until the follower answers or a heartbeat comes back: set by an append while
-   * probing, or by filling the window while replicating.
+   * Blocks appends until the follower responds to an append or a heartbeat. Set by an append while
+   * probing, or by a full window while replicating.
    */
   appendsPaused = false;
   isLearner: boolean;
@@ -95,7 +95,7 @@ export class Progress {
     this.appendsPaused = this.inflights.full;
   }
 
-  /** Would telling the follower `commit` let it commit more than what it was told before? */
+  /** Whether sending `commit` would let the follower commit more than the last commit index sent. */
   canBumpCommit(commit: number): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.next - 1;
   }
@@ -104,7 +104,7 @@ export class Progress {
     this.#sentCommit = commit;
   }
 
-  /** Takes an acknowledgement up to `index`; false for a late one that tells nothing new. */
+  /** Records an acknowledgement up to `index`. Returns false if it is stale. */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -123,7 +123,7 @@ export class Progress {
       this.#rewindTo(this.match + 1);
       return true;
     }
-    // While probing there is one append under way, and it followed entry next - 1.
+    // While probing, only one append is in flight, and it follows entry next - 1.
     if (this.next - 1 !== rejected) return false;
     this.#rewindTo(Math.max(Math.min(rejected, hint + 1), this.match + 1));
     this.appendsPaused = false;
@@ -135,7 +135,7 @@ export class Progress {
     return this.state === 'snapshot' || this.appendsPaused;
   }
 
-  /** A copy with a window of its own left out: for status reports. */
+  /** Returns a copy for status reports, without the in-flight window. */
   snapshot(): ProgressView {
     return {
       match: this.match,
@@ -164,12 +164,12 @@ export class Progress {
   #rewindTo(next: number): void {
     assert(next > this.match, () => `progress: next ${next} must be above match ${this.match}`);
     this.next = next;
-    // Commit indexes told with appends past `next` may have been lost with them.
+    // Commit indexes sent with appends beyond `next` may have been lost.
     this.#sentCommit = Math.min(this.#sentCommit, next - 1);
   }
 }
 
-/** A progress at one moment, as plain data. */
+/** A point-in-time copy of a `Progress`, as plain data. */
 export interface ProgressView {
   readonly match: number;
   readonly next: number;

@@ -1,5 +1,5 @@
 import type { VoteResult } from '../quorum/majority.ts';
-import type { ConfState } from '../types.ts';
+import type { ConfState } from '../contract/types.ts';
 import { confStateOf, EMPTY_CONFIG, type TrackerConfig } from './config.ts';
 import { Inflights } from './inflights.ts';
 import { Progress } from './progress.ts';
@@ -16,8 +16,7 @@ export interface VoteTally {
 }
 
 /**
- * The active membership, the progress of each of its members, and the votes of the election under
- * way.
+ * The active membership, the progress of each member, and the votes of the current election.
  *
  * Invariant: exactly the members (voters of both halves, learners) have a progress; it keeps the
  * order of ascending ids, so that messages leave in a fixed order.
@@ -49,14 +48,14 @@ export class ProgressTracker {
     return this.#config.voters.isSingleton;
   }
 
-  /** Puts another membership in force; `progress` covers exactly its members. */
+  /** Activates a new membership. `progress` must cover exactly its members. */
   reconfigure(config: TrackerConfig, progress: ReadonlyMap<number, Progress>): void {
     this.#config = config;
     this.#progress = new Map([...progress].sort(([a], [b]) => a - b));
     for (const [id, member] of this.#progress) member.isLearner = config.learners.includes(id);
   }
 
-  /** Starts every member's progress anew at the end of our log, as any change of role does. */
+  /** Resets every member's progress to the end of our log, as required on each role change. */
   resetProgress(self: number, lastIndex: number): void {
     const next = lastIndex + 1;
     const fresh = [...this.#progress].map(([id, { isLearner }]): [number, Progress] => [
@@ -82,7 +81,7 @@ export class ProgressTracker {
     return this.#config.voters.committedIndex((id) => this.#progress.get(id)?.match);
   }
 
-  /** Has a quorum been heard from since the marks were last cleared? */
+  /** Whether a quorum has been active since the last quorum check. */
   quorumActive(): boolean {
     const active = new Map<number, boolean>();
     for (const [id, { isLearner, recentActive }] of this.#progress) {
@@ -95,7 +94,7 @@ export class ProgressTracker {
     this.#votes.clear();
   }
 
-  /** The first word of a voter counts; it cannot be changed in the same election. */
+  /** Records a vote. Only a voter's first response in an election counts. */
   recordVote(id: number, granted: boolean): void {
     if (!this.#votes.has(id)) this.#votes.set(id, granted);
   }

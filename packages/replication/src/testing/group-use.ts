@@ -28,8 +28,8 @@ export async function put({ store }: Replica, key: string, n: number): Promise<b
   const c = collectionOf(store);
   try {
     const uuid = uuidOfKey(c.uuidNamespace, key);
-    const there = await t.get(c, uuid);
-    if (there === undefined) await t.insert(c, doc({ _key: key, n }));
+    const existing = await t.get(c, uuid);
+    if (existing === undefined) await t.insert(c, doc({ _key: key, n }));
     else await t.update(c, uuid, doc({ n }));
     return await t.commit();
   } finally {
@@ -47,7 +47,7 @@ export async function get({ store }: Replica, key: string): Promise<unknown> {
   }
 }
 
-/** Replicas 1 to 3, one of them leading a collection with an index and one entity in it. */
+/** Runs `body` with three replicas that hold a collection with one index and one document. */
 export async function withTrio(
   seed: number,
   body: (group: SimGroup, leader: Replica) => Promise<void>,
@@ -63,7 +63,10 @@ export async function withTrio(
   });
 }
 
-/** Once all have applied the same, they hold the same, and are sound in themselves. */
+/**
+ * Waits until all replicas have applied the same index, then checks that their states are equal and
+ * consistent.
+ */
 export async function expectEqual(
   group: SimGroup,
   ids: readonly number[],
@@ -79,7 +82,7 @@ export async function expectEqual(
   for (const id of ids) expect((await verify(group.replica(id, shard).store)).faults).toEqual([]);
 }
 
-/** All keys of the shard but this node's own statistics. */
+/** Returns all keys of the shard except the node-local statistics. */
 async function stateOf(group: SimGroup, id: number, shard: number): Promise<Map<string, string>> {
   const state = new Map<string, string>();
   for await (const batch of group.member(id).engine.scan({})) {

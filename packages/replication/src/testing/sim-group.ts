@@ -12,11 +12,11 @@ import type { ReplicaOptions } from '../open.ts';
 await loadTokenHash();
 
 export type SimOptions = Partial<NodeReplicasOptions & Omit<ReplicaOptions, 'shard'>> & {
-  /** The shards of which the node opens replicas, 1 among them. Default: 1 alone. */
+  /** The shards to open, which must include shard 1. Default `[1]`. */
   readonly shards?: readonly number[];
 };
 
-/** One replica with its world. `replica` is undefined while it is down. */
+/** One simulated node. `replica` is undefined while the node is down. */
 export interface SimMember {
   readonly id: number;
   readonly env: SimEnv;
@@ -24,27 +24,27 @@ export interface SimMember {
   wal: Wal | undefined;
   /** All replicas of the node. */
   node: NodeReplicas | undefined;
-  /** That of shard 1. */
+  /** The replica of shard 1. */
   replica: Replica | undefined;
 }
 
 /**
- * A group of replicas in one virtual time, on wires that deliver after a millisecond or so, in any order,
- * unless they are cut. Messages travel as bytes.
+ * A Raft group in virtual time. The network delivers encoded messages after about a millisecond, in any
+ * order, unless it is partitioned.
  */
 export class SimGroup {
   readonly scheduler = new SimScheduler();
   readonly members = new Map<number, SimMember>();
-  /** So many fetches of a snapshot break off. */
+  /** The number of upcoming snapshot fetches to interrupt. */
   breakSnapshots = 0;
-  /** That many chunks of a fetch that breaks off arrive, the head among them. */
+  /** The number of chunks, including the header, that arrive before an interruption. */
   chunksBeforeBreak = 1;
   onSend: (from: number, batch: RaftBatch, to: number) => void = () => {};
   onFetch: (to: number, request: SnapshotRequest) => void = () => {};
-  /** A chunk that arrived. */
+  /** Called for each delivered snapshot chunk. */
   onChunk: (to: number, bytes: Uint8Array) => void = () => {};
   readonly #cut = new Set<string>();
-  /** Until when the loop of a replica stands still. */
+  /** When each node's event loop stall ends. */
   readonly #stalledToMs = new Map<number, number>();
   #wiped = 0;
   readonly #sent = new Map<number, number>();
@@ -64,7 +64,7 @@ export class SimGroup {
     for (const id of ids) await this.open(id, ids);
   }
 
-  /** Opens a replica for the first time, or again on what is left of it. */
+  /** Starts a node, or restarts it on its surviving data. */
   async open(
     id: number,
     first: readonly number[] = [],
@@ -118,7 +118,7 @@ export class SimGroup {
     return this.#sent.get(id) ?? 0;
   }
 
-  /** An orderly end. */
+  /** Shuts a node down gracefully. */
   async stop(id: number): Promise<void> {
     const member = this.member(id);
     const { node, wal } = member;
@@ -127,7 +127,10 @@ export class SimGroup {
     member.replica = member.wal = member.node = undefined;
   }
 
-  /** Power is cut: unsynced bytes are lost in part, the engine falls back to some earlier batch. */
+  /**
+   * Simulates a power failure: some unsynced bytes are lost, and the engine rolls back to an earlier
+   * batch.
+   */
   crash(id: number): void {
     const member = this.member(id);
     member.env.crash();
@@ -135,7 +138,7 @@ export class SimGroup {
     member.replica = member.wal = member.node = undefined;
   }
 
-  /** Each batch of its engine takes so long from now on. */
+  /** Delays each of the node's engine writes by `ms` from now on. */
   slowDown(id: number, ms: number): void {
     const { engine } = this.member(id);
     const write = engine.write.bind(engine);
@@ -145,12 +148,15 @@ export class SimGroup {
     };
   }
 
-  /** Nothing of it runs for so long; then its timers do that are due, and after them what arrived. */
+  /**
+   * Blocks the node's event loop for `ms`. Afterwards its due timers run first, then the messages that
+   * arrived.
+   */
   stall(id: number, ms: number): void {
     this.#stalledToMs.set(id, this.scheduler.nowMs + ms);
   }
 
-  /** Its engine has no space for so long. */
+  /** Makes the node's engine writes fail with DISK_FULL for `ms`. */
   fillEngine(id: number, ms: number): void {
     const { engine } = this.member(id);
     const endMs = this.scheduler.nowMs + ms;
@@ -161,7 +167,7 @@ export class SimGroup {
     };
   }
 
-  /** The process ends, the machine does not: what was written to files is there. */
+  /** Kills the process but not the machine, so unsynced file writes survive. */
   kill(id: number): void {
     const member = this.member(id);
     member.env.kill();
@@ -169,12 +175,12 @@ export class SimGroup {
     member.replica = member.wal = member.node = undefined;
   }
 
-  /** Damages the engine of a replica that is down; its log stays whole. */
+  /** Empties the engine of a stopped node and leaves its WAL intact. */
   loseEngine(id: number): void {
     this.member(id).engine = makeMemoryEngine({ crashable: true });
   }
 
-  /** All there was on its disk is gone. */
+  /** Crashes a node and erases its disk. */
   wipe(id: number): void {
     this.crash(id);
     this.#wiped++;
@@ -194,12 +200,12 @@ export class SimGroup {
     this.#cut.clear();
   }
 
-  /** All others are told that their connections to it broke. */
+  /** Tells all other nodes that their connection to this one broke. */
   hangUp(id: number): void {
     for (const [other, transport] of this.#transports) if (other !== id) transport.peerDown?.(id);
   }
 
-  /** The replica that leads and knows it has a quorum: waits for one. */
+  /** Waits for a leader that a quorum confirms. */
   async leader(among?: readonly number[], shard = 1): Promise<Replica> {
     for (;;) {
       for (const { id, node } of this.members.values()) {
@@ -241,7 +247,7 @@ export class SimGroup {
           this.#transports.get(to)?.receive(id, decodeBatch(bytes));
         });
       },
-      fetchSnapshot: (from, request, signal) => this.#carry(id, from, request, signal),
+      fetchSnapshot: (from, request, signal) => this.#streamSnapshot(id, from, request, signal),
     };
   }
 
@@ -251,7 +257,7 @@ export class SimGroup {
     return Math.max(0, (this.#stalledToMs.get(id) ?? 0) - this.scheduler.nowMs);
   }
 
-  /** A turn of the event loop begins with timers. */
+  /** Defers timers during a stall. They run before messages, as in a real event loop. */
   #letStall(id: number, { timers }: SimEnv): void {
     const after = timers.after.bind(timers);
     timers.after = (delayMs, run) => {
@@ -272,7 +278,7 @@ export class SimGroup {
     });
   }
 
-  async *#carry(
+  async *#streamSnapshot(
     to: number,
     from: number,
     request: Parameters<RaftTransport['fetchSnapshot']>[1],

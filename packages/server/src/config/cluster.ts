@@ -2,7 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import { isAddress } from './peers.ts';
 import type { ServerConfig } from './server-config.ts';
 
-/** Whether the node only passes requests on. */
+/** Whether the node is a pure router, which only proxies requests. */
 export function isRouter({ roles }: Pick<ServerConfig, 'roles'>): boolean {
   return roles.every((role) => role === 'router');
 }
@@ -24,13 +24,13 @@ export function checkCluster(
     throw refused(
       'cluster.peers',
       sources,
-      'a router needs one node or more to ask for the others',
+      'a router needs at least one node from which to discover the others',
     );
   }
   if (cluster.node === 0) return mustBeUnused(sources);
   const { listen, electionMs, heartbeatMs, tickMs, leaseMs } = cluster;
   if (!isAddress(listen)) {
-    throw refused('cluster.listen', sources, 'a node of a cluster needs an address host:port here');
+    throw refused('cluster.listen', sources, 'a cluster node needs an address host:port');
   }
   if (heartbeatMs < tickMs) {
     throw refused('cluster.heartbeatMs', sources, 'it must not be below cluster.tickMs');
@@ -43,15 +43,19 @@ export function checkCluster(
   }
 }
 
-/** Settings that a node with several shards uses even if it runs alone. */
+/** The cluster settings that also apply to a standalone node with several shards. */
 const usedAlone = ['node', 'shards', 'manageMs', 'moveLatencyMs', 'diskReserveBytes'];
 
-/** Refuses cluster settings without `cluster.node`, with which the node would silently run alone. */
+/** Rejects cluster settings without `cluster.node`, because the node would silently run standalone. */
 function mustBeUnused(sources: Readonly<Record<string, string>>): void {
   for (const [name, source] of Object.entries(sources)) {
     if (!name.startsWith('cluster.') || source === 'default') continue;
     if (usedAlone.includes(name.slice('cluster.'.length))) continue;
-    throw refused(name, sources, 'cluster.node is needed with it: which node is this, from 1?');
+    throw refused(
+      name,
+      sources,
+      'cluster.node is needed with it: set the ID of this node, 1 or higher',
+    );
   }
 }
 

@@ -15,7 +15,7 @@ function file(text: string): string {
   return path;
 }
 
-test('flags win over variables, variables over the file, the file over defaults', () => {
+test('flags override variables, variables override the file, and the file overrides defaults', () => {
   const path = file('{"port":1,"data":"/from/file","hosts":["a.example"],"limits":{"depthMax":7}}');
   const { config, sources } = loadConfig({
     file: path,
@@ -66,7 +66,7 @@ describe('refused', () => {
       { variables: { THEMIS_LIMITS_BODY_BYTES_MAX: '5 parsecs' } },
       'as 65536, 64KiB, 16MiB or 1GiB',
     ],
-    [{ flags: { data: '' } }, 'a text that is not empty'],
+    [{ flags: { data: '' } }, 'a non-empty string'],
     [{ file: '/nonexistent/themis.json' }, 'it cannot be read'],
   ])('%j', (input, message) => {
     expect(() => loadConfig(input)).toThrow(
@@ -125,7 +125,7 @@ test('loopback names and addresses', () => {
     expect(isLoopbackHost(host), host).toBe(false);
 });
 
-test('what other programs and Kubernetes set is left alone', () => {
+test('variables of other programs and of Kubernetes are ignored', () => {
   const variables = {
     THEMIS_URL: 'http://x',
     THEMIS_SERVICE_HOST: '10.0.0.1',
@@ -142,7 +142,7 @@ describe('a cluster', () => {
   ];
   const good = { node: 1, listen: '127.0.0.1:7001', peers };
 
-  test('is told by file, or in short by flag and variable', () => {
+  test('is configured in a file, or in short form by flag or variable', () => {
     const { cluster } = loadConfig({ file: file(JSON.stringify({ cluster: good })) }).config;
     expect(cluster).toMatchObject({ ...good, id: 'themis', join: false });
     const short = '1=127.0.0.1:7001=http://127.0.0.1:8001, 2=127.0.0.1:7002=http://127.0.0.1:8002/';
@@ -151,7 +151,7 @@ describe('a cluster', () => {
     expect(given).toEqual(cluster);
   });
 
-  test('is absent unless this node has a number in it', () => {
+  test('requires cluster.node', () => {
     expect(makeConfig().cluster.node).toBe(0);
   });
 
@@ -178,7 +178,7 @@ describe('a cluster', () => {
     );
   });
 
-  test('may be told the number of shards, as may a node alone', () => {
+  test('accepts a number of shards, as does a standalone node', () => {
     expect(makeConfig({ 'cluster-shards': 4 }).cluster.shards).toBe(4);
   });
 

@@ -5,7 +5,7 @@ import { themisError } from '@themisdb/protocol';
 import { configKeys, configNames, flagOf, variableOf, type ConfigName } from './keys.ts';
 import { checkCluster } from './cluster.ts';
 import { checkAddresses } from './loopback.ts';
-import { checkOutside } from './outside.ts';
+import { checkExternalUrls } from './external-urls.ts';
 import type { ServerConfig } from './server-config.ts';
 import { readSetting, type Setting } from './settings.ts';
 import { readStructuredFile } from './structured-file.ts';
@@ -26,8 +26,12 @@ export interface LoadedConfig {
 }
 
 /**
- * Flags win over variables, variables over the file, the file over defaults. An unknown name or a
- * value outside its bounds is CONFIG_INVALID and names its source.
+ * Loads the configuration. In order of precedence, its sources are flags, environment variables, the
+ * file and the defaults.
+ *
+ * @throws CONFIG_INVALID for an unknown setting or an invalid value. The message names the source.
+ * @example
+ * const { config } = loadConfig({ variables: process.env, file: 'themis.yaml' });
  */
 export function loadConfig(input: ConfigInput = {}): LoadedConfig {
   const file = input.file ?? input.variables?.['THEMIS_CONFIG'];
@@ -51,11 +55,14 @@ export function loadConfig(input: ConfigInput = {}): LoadedConfig {
   const config = build(values);
   checkCluster(config, sources);
   checkAddresses(config, sources);
-  checkOutside(config);
+  checkExternalUrls(config);
   return { config, sources };
 }
 
-/** The defaults with some values replaced: for tests and embedders. Checked like any other. */
+/**
+ * Builds a validated configuration from the defaults and the given overrides, for tests and embedding
+ * programs.
+ */
 export function makeConfig(flags: ConfigInput['flags'] = {}): ServerConfig {
   return loadConfig({ flags }).config;
 }
@@ -68,7 +75,10 @@ interface Given {
   readonly where?: () => string;
 }
 
-/** Commands find a person's certificate by THEMIS_CERTS. A node started in the same shell keeps that of its file. */
+/**
+ * Detects a THEMIS_CERTS that points to a client certificate for the command line. A node started in the
+ * same shell ignores it.
+ */
 function isForClients({ source, value }: Given): boolean {
   return source === 'variable THEMIS_CERTS' && !existsSync(join(value as string, 'node.crt'));
 }

@@ -7,15 +7,17 @@ import type { ServerConfig } from './server-config.ts';
 const commandTimeoutMs = 30_000;
 
 /**
- * Reads the keys for encrypted attributes, if the settings name any. The result reads a file again at each call; a
- * command runs only once. CONFIG_INVALID.
+ * Returns a function that provides the keys for encrypted attributes, if any are configured. A key file
+ * is reread on each call; a key command runs only once.
+ *
+ * @throws CONFIG_INVALID
  */
 export function readEncryptionKeys({
   encryptionKeys: path,
   encryptionKeysCommand: command,
 }: Pick<ServerConfig, 'encryptionKeys' | 'encryptionKeysCommand'>): (() => RootKeys) | undefined {
   if (path !== '' && command !== '')
-    throw invalid('encryptionKeys', 'there is encryptionKeysCommand, too; give one of them');
+    throw invalid('encryptionKeys', 'encryptionKeysCommand is also set; give one of them');
   if (path !== '') {
     const read = (): RootKeys => parsed('encryptionKeys', readPrivate(path));
     read();

@@ -1,6 +1,6 @@
 import { roles, shardsMax } from '@themisdb/cluster';
 import { defaultTiming } from '@themisdb/replication';
-import { processesMax } from '../processes/numbers.ts';
+import { processesMax } from './process-ids.ts';
 import type {
   ClusterConfig,
   OidcConfig,
@@ -10,7 +10,7 @@ import type {
   StoreConfig,
 } from './server-config.ts';
 
-/** One setting: its name in a configuration file; flags and variables follow from it. */
+/** The definition of one setting. The names of its flag and environment variable derive from its key. */
 export interface ConfigKey {
   readonly type:
     'text' | 'texts' | 'integer' | 'bytes' | 'duration' | 'choice' | 'switch' | 'peers';
@@ -18,7 +18,7 @@ export interface ConfigKey {
   readonly min?: number;
   readonly max?: number;
   readonly choices?: readonly string[];
-  /** A word that an integer takes beside numbers. */
+  /** A keyword that an integer setting also accepts, such as `auto`. */
   readonly word?: string;
   readonly summary: string;
 }
@@ -38,7 +38,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 8080,
     min: 0,
     max: 65_535,
-    summary: 'Port to listen on; 0 takes a free one.',
+    summary: 'Port to listen on; 0 picks a free port.',
   },
   data: { type: 'text', default: './data', summary: 'Folder that holds all data.' },
   engine: {
@@ -54,15 +54,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: processesMax,
     word: 'auto',
     summary:
-      'Number of processes that share the port, the memory and the data, to use more cores; fixed when the data is created, and the same on every node. `auto`: as many as the data has, and one for every two cores for new data.',
+      'Number of server processes, to use more CPU cores. They share the port, memory and data. It is fixed when the data is created and must be the same on every node. `auto` keeps the existing number, or uses one process per two cores for new data.',
   },
   cacheBytes: {
     type: 'bytes',
     default: 0,
     min: 0,
     max: 64 * GiB,
-    summary:
-      'Memory for the read cache over RocksDB; 0 takes an eighth of the machine, at most 1GiB.',
+    summary: 'Size of the RocksDB read cache; 0 uses an eighth of the system memory, at most 1GiB.',
   },
   indexMemoryBytes: {
     type: 'bytes',
@@ -70,19 +69,20 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 1024 * GiB,
     summary:
-      'Memory for text and vector indexes, and the adjacency lists of graphs; 0 takes a quarter of the machine.',
+      'Memory for full-text indexes, vector indexes and graph adjacency lists; 0 uses a quarter of the system memory.',
   },
   roles: {
     type: 'texts',
     default: roles,
     choices: roles,
     summary:
-      'What this node does in a cluster with shards. `shard`: it holds data. `manager`: it may place replicas and run jobs. `router` alone: it keeps nothing, and passes each request on to the best node. Every node answers every request.',
+      'Roles of this node in a sharded cluster. `shard` stores data. `manager` may place replicas and run jobs. `router`, as the only role, stores nothing and proxies each request to the best node. Every node can serve every request.',
   },
   hosts: {
     type: 'texts',
     default: [],
-    summary: 'Host names this server answers to besides loopback ones.',
+    summary:
+      'Host names that this server accepts in the Host header, in addition to loopback names.',
   },
   origins: {
     type: 'texts',
@@ -94,58 +94,57 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     type: 'text',
     default: '',
     summary:
-      'Folder with the certificates of this node, as `themisdb secure` makes it. With it every connection is encrypted, everybody has to prove who they are, and `host` and `cluster.listen` may be any address.',
+      'Folder with the TLS certificates of this node, as created by `themisdb secure`. If set, all connections are encrypted, all clients must authenticate, and `host` and `cluster.listen` may be non-loopback addresses.',
   },
   encryptionKeys: {
     type: 'text',
     default: '',
     summary:
-      'File with the keys for encrypted attributes, one a line, the same on all nodes: `openssl rand -base64 32` makes one.',
+      'File with the keys for encrypted attributes, one per line and identical on all nodes. Generate a key with `openssl rand -base64 32`.',
   },
   encryptionKeysCommand: {
     type: 'text',
     default: '',
     summary:
-      'Command that prints these keys when the server starts, for example out of a vault, instead of a file.',
+      'Command that prints the encryption keys at startup, for example from a vault. An alternative to `encryptionKeys`.',
   },
   'oidc.issuer': {
     type: 'text',
     default: '',
     summary:
-      'Address of the OpenID Connect issuer whose access tokens are accepted, exactly as in their claim `iss`.',
+      'URL of the OpenID Connect issuer for single sign-on. It must match the `iss` claim of the access tokens exactly.',
   },
   'oidc.audience': {
     type: 'text',
     default: '',
-    summary: 'What the claim `aud` of these tokens must hold.',
+    summary: 'Required value of the `aud` claim in access tokens.',
   },
   'oidc.nameClaim': {
     type: 'text',
     default: 'sub',
-    summary:
-      'The claim that holds the name of the user. Take one that people cannot choose themselves.',
+    summary: 'Claim that holds the user name. Use a claim that users cannot set themselves.',
   },
   'oidc.require': {
     type: 'texts',
     default: [],
     summary:
-      'What each token must also say, as `claim=value`: `scope=themisdb`, or `amr=mfa` for a second factor.',
+      'Additional claims that every access token must have, as `claim=value`: for example `scope=themisdb`, or `amr=mfa` to require a second factor.',
   },
   'audit.url': {
     type: 'text',
     default: '',
-    summary: 'An https address to which the node posts its audit log, as JSON lines.',
+    summary: 'HTTPS URL to which the node posts its audit log as JSON lines.',
   },
   'audit.authorizationFile': {
     type: 'text',
     default: '',
-    summary: 'File with the value of the header Authorization for `audit.url`.',
+    summary: 'File with the value of the Authorization header for `audit.url`.',
   },
   logLevel: {
     type: 'choice',
     default: 'info',
     choices: ['debug', 'info', 'warn', 'error'],
-    summary: 'Lowest level that is logged.',
+    summary: 'Minimum level of log messages.',
   },
   'limits.bodyBytesMax': {
     type: 'bytes',
@@ -159,64 +158,63 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 128,
     min: 1,
     max: 1000,
-    summary: 'Nesting of arrays and objects in a body.',
+    summary: 'Maximum nesting depth of arrays and objects in a request body.',
   },
   'limits.attributesMax': {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    summary: 'Attributes of one object in a body.',
+    summary: 'Maximum number of attributes per object in a request body.',
   },
   'limits.batchItemsMax': {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    summary: 'Items of one /batch request.',
+    summary: 'Maximum number of items in a /batch request.',
   },
   'limits.requestTimeoutMs': {
     type: 'duration',
     default: 300_000,
     min: 100,
     max: 86_400_000,
-    summary:
-      'Time limit of a request, and the most that X-Request-Timeout may ask for. Imports are exempt.',
+    summary: 'Request timeout, and the maximum value of X-Request-Timeout. Imports are exempt.',
   },
   'limits.receiveTimeoutMs': {
     type: 'duration',
     default: 60_000,
     min: 100,
     max: 86_400_000,
-    summary: 'Time a client may take to send a request, and to take a piece of an answer.',
+    summary: 'Time allowed for a client to send a request, or to read one chunk of a response.',
   },
   'limits.connectionsMax': {
     type: 'integer',
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    summary: 'Open connections.',
+    summary: 'Maximum number of open connections.',
   },
   'limits.cursorsMax': {
     type: 'integer',
     default: 1000,
     min: 1,
     max: 1_000_000,
-    summary: 'Open cursors.',
+    summary: 'Maximum number of open cursors.',
   },
   'limits.cursorIdleMs': {
     type: 'duration',
     default: 60_000,
     min: 100,
     max: 86_400_000,
-    summary: 'A cursor nobody reads is closed after this time.',
+    summary: 'Idle time after which a cursor is closed.',
   },
   'limits.transactionsMax': {
     type: 'integer',
     default: 1000,
     min: 1,
     max: 1_000_000,
-    summary: 'Open transactions.',
+    summary: 'Maximum number of open transactions.',
   },
   'limits.transactionIdleMs': {
     type: 'duration',
@@ -224,28 +222,28 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 100,
     max: 86_400_000,
     summary:
-      'A transaction nobody uses is rolled back after this time; a request may ask for less.',
+      'Idle time after which a transaction is rolled back. A request may specify a shorter time.',
   },
   'limits.transactionLifeMs': {
     type: 'duration',
     default: 600_000,
     min: 100,
     max: 86_400_000,
-    summary: 'No transaction lives longer.',
+    summary: 'Maximum lifetime of a transaction.',
   },
   'limits.changefeedWaitMs': {
     type: 'duration',
     default: 60_000,
     min: 0,
     max: 3_600_000,
-    summary: 'Longest time a changefeed request waits for a change.',
+    summary: 'Maximum time that a change feed request waits for a change.',
   },
   'limits.changefeedHeartbeatMs': {
     type: 'duration',
     default: 15_000,
     min: 100,
     max: 3_600_000,
-    summary: 'Interval between heartbeats on a stream of changes that has no news.',
+    summary: 'Interval between heartbeats on an idle change stream.',
   },
   'limits.passwordCost': {
     type: 'integer',
@@ -253,27 +251,27 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 10,
     max: 20,
     summary:
-      'Work for checking a password: one more doubles it. 15 takes 32 MiB and some tenths of a second. Passwords that are set later get the new cost.',
+      'Cost of password checking (scrypt); each increment doubles it. 15 takes 32 MiB and a few tenths of a second. A new cost applies only to passwords set afterwards.',
   },
   'limits.firstPasswordMs': {
     type: 'duration',
     default: 604_800_000,
     min: 0,
     summary:
-      'With certificates: how long a generated password lasts unless its user chooses another. 0: for ever.',
+      'Lifetime of a generated password that its user has not changed; 0 means unlimited. Applies only with `certs`.',
   },
   'limits.loginIdleMs': {
     type: 'duration',
     default: 3_600_000,
     min: 120_000,
-    summary: 'A login ends when it was not used for so long. API keys do not.',
+    summary: 'Idle time after which a login expires. API keys are not affected.',
   },
   'limits.userRequestsPerSecond': {
     type: 'integer',
     default: 0,
     min: 0,
     summary:
-      'Requests that a node takes from one user in a second, with all their keys. 0: any number.',
+      'Rate limit per user and node, in requests per second across all API keys of the user; 0 means unlimited.',
   },
   'limits.stallMs': {
     type: 'duration',
@@ -281,42 +279,35 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 86_400_000,
     summary:
-      'A server whose event loop one computation holds for so long ends with exit code 75, to be started again. Only processor time counts. 0: never.',
+      'If one computation blocks the event loop for this much CPU time, the server exits with code 75 so that it can be restarted; 0 disables this.',
   },
   'query.memoryBytesMax': {
     type: 'bytes',
     default: GiB,
     min: MiB,
     max: 1024 * GiB,
-    summary: 'Memory one query may hold.',
+    summary: 'Maximum memory per query.',
   },
   'query.runtimeMsMax': {
     type: 'duration',
     default: 300_000,
     min: 1,
     max: 86_400_000,
-    summary: 'Time one query may run.',
+    summary: 'Maximum run time per query.',
   },
   'query.rowsMax': {
     type: 'integer',
     default: 100_000_000,
     min: 1,
     max: Number.MAX_SAFE_INTEGER,
-    summary: 'Rows one query may deliver.',
+    summary: 'Maximum number of rows that a query returns.',
   },
   'query.resultCacheBytes': {
     type: 'bytes',
     default: 64 * MiB,
     min: 0,
     max: GiB,
-    summary: 'Memory for the results of queries with the option `cache`; 0 keeps none.',
-  },
-  'store.thread': {
-    type: 'choice',
-    default: 'main',
-    choices: ['main', 'worker'],
-    summary:
-      'Thread that runs storage and queries. With `worker`, only HTTP stays on the main thread: connections are served while a query computes, but each request takes slightly longer.',
+    summary: 'Size of the result cache for queries with the option `cache`; 0 disables it.',
   },
   'store.historyMs': {
     type: 'duration',
@@ -324,14 +315,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 10 * 365 * 24 * hourMs,
     summary:
-      'How long earlier versions of documents are kept, for reads of the past (`asOf`) and backups of changes. With 0 deleting frees disk at the next checkpoint.',
+      'Retention period of old document versions, for time-travel reads (`asOf`) and incremental backups. With 0, deletes free disk space at the next checkpoint.',
   },
   'store.changesMs': {
     type: 'duration',
     default: 24 * hourMs,
     min: 0,
     max: 10 * 365 * 24 * hourMs,
-    summary: 'How long the change feed reaches back.',
+    summary: 'Retention period of the change feed.',
   },
   'cluster.node': {
     type: 'integer',
@@ -339,12 +330,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 1_000_000_000,
     summary:
-      'Number of this node in its cluster, from 1. Never change it, and never give it to another machine while this one may come back. 0: the node runs alone.',
+      'ID of this node in its cluster, 1 or higher; 0 runs the node standalone. Never change it, and never reuse it on another machine while this one might return.',
   },
   'cluster.id': {
     type: 'text',
     default: 'themis',
-    summary: 'Name of the cluster; nodes of other clusters are refused.',
+    summary: 'Name of the cluster. Connections from nodes of other clusters are rejected.',
   },
   'cluster.listen': {
     type: 'text',
@@ -355,13 +346,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     type: 'peers',
     default: [],
     summary:
-      'The nodes of the cluster, with or without this one: a list of `id`, `address` (their `cluster.listen`) and `url` (their HTTP address), and optionally `datacenter`, `rack` and `machine`. Without it, nodes are added by `themisdb add-shard` or `themisdb node add`. In a flag or variable `2=127.0.0.1:7002=http://127.0.0.1:8002`, separated by commas.',
+      'Nodes of the cluster, optionally including this one. Each has an `id`, an `address` (its `cluster.listen`), a `url` (its HTTP address), and optionally `datacenter`, `rack` and `machine`. Without this list, add nodes with `themisdb add-shard` or `themisdb node add`. In a flag or variable, write comma-separated entries like `2=127.0.0.1:7002=http://127.0.0.1:8002`.',
   },
   'cluster.join': {
     type: 'switch',
     default: false,
     summary:
-      'Set for a new node that joins a running cluster; it waits to be added. Without it, a new node and all its peers are the first members.',
+      'Makes a new node wait to be added to a running cluster. Otherwise a new node and its peers form a new cluster.',
   },
   'cluster.shards': {
     type: 'integer',
@@ -369,7 +360,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: shardsMax,
     summary:
-      'Number of shards into which the data is split, the same on every node. A higher one adds shards, as `themisdb add-shard` does; they get their part by `themisdb rebalance`. 0: as many as the data has, and one for new data.',
+      'Number of shards, the same on every node. Raising it adds empty shards, like `themisdb add-shard`; `themisdb rebalance` then moves data to them. 0 keeps the existing number, or uses one shard for new data.',
   },
   'cluster.replicas': {
     type: 'integer',
@@ -377,13 +368,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 1,
     max: 7,
     summary:
-      'Number of nodes that hold each of several shards, the same on every node. With one shard, all nodes hold it.',
+      'Replication factor: the number of nodes that hold each shard, the same on every node. A single shard is replicated to all nodes.',
   },
   'cluster.metadata': {
     type: 'text',
     default: 'embedded',
     summary:
-      'Where the manager keeps nodes, jobs and the shard map, the same on every node: `embedded`, `etcd://host:2379,host:2379` or `postgres://user:password@host/database`.',
+      'Metadata store for nodes, jobs and the shard map, the same on every node: `embedded`, `etcd://host:2379,host:2379` or `postgres://user:password@host/database`.',
   },
   'cluster.manageMs': {
     type: 'duration',
@@ -391,7 +382,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 50,
     max: hourMs,
     summary:
-      'Time between two looks of the manager at replicas, leaders and load. Load is judged over ten of them.',
+      'Interval at which the manager checks replicas, leaders and load. Load is measured over ten intervals.',
   },
   'cluster.replaceAfterMs': {
     type: 'duration',
@@ -399,15 +390,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 365 * 24 * hourMs,
     summary:
-      'The replicas of a node that has not answered for so long are made anew on the others, if those are enough. It gets its share again when it returns. 0: never.',
+      'Time after which the replicas of an unreachable node are rebuilt on other nodes, if enough remain; 0 disables this. The node gets replicas again when it returns.',
   },
   'cluster.diskReserveBytes': {
     type: 'bytes',
     default: 128 * MiB,
     min: 0,
     max: 1024 * 1024 * GiB,
-    summary:
-      'A node with less free disk space counts as full: neither ranges nor replicas move to it.',
+    summary: 'Minimum free disk space. No ranges or replicas are moved to a node that has less.',
   },
   'cluster.moveLatencyMs': {
     type: 'duration',
@@ -415,7 +405,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: hourMs,
     summary:
-      'Ranges move more gently while the latency of requests at the 99th percentile is above this, and twice what it was before. 0: only the rate limit counts.',
+      'Range moves are throttled while the 99th percentile request latency is above this value and twice its earlier level. With 0, only the rate limit applies.',
   },
   'cluster.hotRequestsPerSecond': {
     type: 'integer',
@@ -423,13 +413,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 1,
     max: 1_000_000_000,
     summary:
-      'A split is suggested for a shard that gets more requests than this, and twice as many as the others.',
+      'Request rate above which a split is suggested for a shard, if it also has twice the load of the others.',
   },
   'cluster.autoReshard': {
     type: 'switch',
     default: false,
     summary:
-      'Whether the manager carries out the splits and merges that `themisdb rebalance-status` suggests.',
+      'Whether the manager automatically performs the splits and merges that `themisdb rebalance-status` suggests.',
   },
   'cluster.tickMs': {
     type: 'duration',
@@ -451,7 +441,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 10,
     max: 600_000,
     summary:
-      'A node that has heard from no leader for this time, or up to twice as long, starts an election.',
+      'Election timeout. A node starts an election after hearing from no leader for one to two times this period.',
   },
   'cluster.leaseMs': {
     type: 'duration',
@@ -459,14 +449,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 600_000,
     summary:
-      'How long the leader may serve reads after hearing from a majority, without asking again; 0: it always asks. Assumes that the clocks of all nodes run at about the same speed.',
+      'Leader lease: how long the leader may serve reads after contact with a majority, without another leadership check. 0 checks on every read. Leases assume that all node clocks run at about the same rate.',
   },
   'cluster.leaderWaitMs': {
     type: 'duration',
     default: 5000,
     min: 0,
     max: 600_000,
-    summary: 'Longest time a request waits for a leader to be elected.',
+    summary: 'Maximum time that a request waits for a leader to be elected.',
   },
   'cluster.snapshotBytesPerSecond': {
     type: 'bytes',

@@ -20,8 +20,10 @@ type Addresses = Pick<ServerConfig, 'host' | 'certs'> & {
 };
 
 /**
- * Checks that others are reached only over encrypted connections. UNSAFE_BIND; CONFIG_INVALID for peers
- * without `https:` in a secured cluster.
+ * Checks that all traffic that leaves this machine is encrypted.
+ *
+ * @throws UNSAFE_BIND for a non-loopback address without certificates.
+ * @throws CONFIG_INVALID for a peer without `https:` in a secured cluster.
  */
 export function checkAddresses(
   { host, certs, cluster }: Addresses,
@@ -47,7 +49,7 @@ function mustBeLoopback(setting: string, host: string, source?: string): void {
   if (isLoopbackHost(host)) return;
   const from = source === undefined ? '' : ` (${source})`;
   throw themisError('UNSAFE_BIND', {
-    message: `${setting} ${JSON.stringify(host)}${from} is refused: without certificates the server listens on loopback only (127.0.0.1, ::1, localhost), since others could read and change everything. themisdb secure makes them`,
+    message: `${setting} ${JSON.stringify(host)}${from} is refused: without certificates the server listens on loopback only (127.0.0.1, ::1, localhost), because anyone on the network could read and change all data. Create certificates with: themisdb secure`,
     ...(source === undefined ? {} : { details: { source } }),
   });
 }

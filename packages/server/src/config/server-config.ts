@@ -35,9 +35,12 @@ export interface ServerConfig {
   readonly origins: readonly string[];
   readonly oidc: OidcConfig;
   readonly audit: { readonly url: string; readonly authorizationFile: string };
-  /** The folder with the certificates; empty in the open state. */
+  /** The certificate folder; empty if the server runs without TLS. */
   readonly certs: string;
-  /** The file with the keys for encrypted attributes, or the command that prints them; empty without. */
+  /**
+   * The file that holds the keys for encrypted attributes, or the command that prints them; empty if
+   * unset.
+   */
   readonly encryptionKeys: string;
   readonly encryptionKeysCommand: string;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
@@ -47,7 +50,7 @@ export interface ServerConfig {
   readonly store: StoreConfig;
 }
 
-/** The issuer of tokens for single sign-on; `issuer` is empty without one. */
+/** The single sign-on settings. `issuer` is empty if single sign-on is off. */
 export interface OidcConfig {
   readonly issuer: string;
   readonly audience: string;
@@ -56,7 +59,6 @@ export interface OidcConfig {
 }
 
 export interface StoreConfig {
-  readonly thread: 'main' | 'worker';
   readonly historyMs: number;
   readonly changesMs: number;
 }
@@ -65,16 +67,16 @@ export interface StoreConfig {
 export interface ClusterConfig extends ManagerSettings {
   readonly id: string;
   /**
-   * The number of this node, from 1. With 0 there is no cluster, and the other settings have no effect, but
-   * for `shards`.
+   * The ID of this node, 1 or higher. With 0 the node runs standalone and ignores most other cluster
+   * settings.
    */
   readonly node: number;
   readonly listen: string;
   readonly peers: readonly NodeAddress[];
   readonly join: boolean;
-  /** The number of shards of new data. 0: as many as the data has already, and one in a new folder. */
+  /** The number of shards. 0 keeps the existing number, or uses one shard in a new folder. */
   readonly shards: number;
-  /** How many nodes hold each of several shards. */
+  /** The replication factor, if there are several shards. */
   readonly replicas: number;
   /** `embedded`, or the URL of etcd or PostgreSQL. */
   readonly metadata: string;

@@ -84,8 +84,8 @@ function allowed(key: ConfigKey): string {
     case 'switch':
       return 'true, false';
     case 'texts':
-      return 'texts, separated by commas';
+      return 'strings, separated by commas';
     default:
-      return 'a text that is not empty';
+      return 'a non-empty string';
   }
 }

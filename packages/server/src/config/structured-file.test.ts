@@ -28,7 +28,7 @@ date: 2026-01-01
 yes: no
 `;
 
-test('YAML is read as values of the JSON kind', () => {
+test('YAML is parsed into JSON values', () => {
   const { value } = readStructuredFile(file(peers));
   expect(value).toEqual({
     peers: [
@@ -42,7 +42,7 @@ test('YAML is read as values of the JSON kind', () => {
   });
 });
 
-test('and says where each of them stands, in JSON as well', () => {
+test('reports the position of each value, in JSON as well', () => {
   const { place } = readStructuredFile(file(peers));
   expect(place([])).toBe('line 2, column 1');
   expect(place(['peers'])).toBe('line 2, column 1');
@@ -68,11 +68,11 @@ describe('refused', () => {
   test.each<[string, string | Uint8Array, string]>([
     ['a name twice', 'port: 1\ndata: x\nport: 2', 'line 3, column 1: Map keys must be unique'],
     ['a name twice in a flow', 'limits: { depthMax: 1, depthMax: 2 }', 'line 1, column 24'],
-    ['an alias', 'a: 1\nb: *x', 'line 2, column 4: aliases (*name) are not taken'],
-    ['an anchor', 'a: 1\nb: &x 1', 'line 2, column 7: anchors (&name) are not taken'],
+    ['an alias', 'a: 1\nb: *x', 'line 2, column 4: aliases (*name) are not supported'],
+    ['an anchor', 'a: 1\nb: &x 1', 'line 2, column 7: anchors (&name) are not supported'],
     ['a bomb of aliases', ['l0: &l0 "lol"', ...laughs].join('\n'), 'line 1, column 9: anchors'],
     ['a tag of nobody', 'a: !exec "rm -rf"', 'line 1, column 4: Unresolved tag: !exec'],
-    ['a tag of YAML', 'a: !!str 5', 'column 10: tags (tag:yaml.org,2002:str) are not taken'],
+    ['a tag of YAML', 'a: !!str 5', 'column 10: tags (tag:yaml.org,2002:str) are not supported'],
     ['binary', 'a: !!binary aGk=', 'Unresolved tag: tag:yaml.org,2002:binary'],
     ['another version', '%YAML 1.1\n---\na: yes', 'directives'],
     ['a prefix of tags', '%TAG ! tag:example.org,2026:\n---\na: 1', 'directives'],
@@ -104,7 +104,7 @@ describe('refused', () => {
     );
   });
 
-  test('a file that is not there', () => {
+  test('a missing file', () => {
     expect(() => readStructuredFile(join(folder, 'none.yaml'))).toThrow(
       /cannot be read \(ENOENT\)/,
     );

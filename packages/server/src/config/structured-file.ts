@@ -7,13 +7,13 @@ import { parseYaml, placesOf } from './yaml.ts';
 export interface StructuredFile {
   readonly path: string;
   readonly value: ValueObject;
-  /** `line 3, column 5`: where the value at a path of names and positions in lists begins. */
+  /** Returns the position of the value at a path of keys and list indexes, such as `line 3, column 5`. */
   place(steps: Steps): string;
 }
 
 export type Steps = readonly (string | number)[];
 
-/** The maximum size of a file; nobody writes a larger one by hand. */
+/** The maximum file size, which is ample for a handwritten file. */
 const bytesMax = 256 * 1024;
 
 /**
@@ -47,7 +47,7 @@ function parse(path: string, text: string): Value {
   return explained(path, hint, () => parseJson(text));
 }
 
-/** Turns an error of a parser into one that names the file. */
+/** Runs a parser and adds the file name to its errors. */
 function explained<Result>(path: string, hint: string, run: () => Result): Result {
   try {
     return run();

@@ -40,7 +40,7 @@ export function parseYaml(text: string): Value {
   const fault = document.errors[0] ?? document.warnings[0];
   if (fault !== undefined) throw refused(lines, fault.pos[0], fault.message);
   if (document.directives?.yaml.explicit === true || hasTagDirective(document)) {
-    throw refused(lines, 0, 'directives (%YAML, %TAG) are not taken');
+    throw refused(lines, 0, 'directives (%YAML, %TAG) are not supported');
   }
   return valueOf(document.contents, lines);
 }
@@ -95,10 +95,11 @@ function childrenOf(token: CST.Token): CST.Token[] {
 function valueOf(node: unknown, lines: LineCounter): Value {
   const offset = (node as Node | null)?.range?.[0] ?? 0;
   if (node === null) return null;
-  if (isAlias(node)) throw refused(lines, offset, 'aliases (*name) are not taken: write it out');
+  if (isAlias(node))
+    throw refused(lines, offset, 'aliases (*name) are not supported: write the value out');
   const { tag, anchor } = node as { tag?: string; anchor?: string };
-  if (anchor !== undefined) throw refused(lines, offset, 'anchors (&name) are not taken');
-  if (tag !== undefined) throw refused(lines, offset, `tags (${tag}) are not taken`);
+  if (anchor !== undefined) throw refused(lines, offset, 'anchors (&name) are not supported');
+  if (tag !== undefined) throw refused(lines, offset, `tags (${tag}) are not supported`);
   if (isMap(node)) {
     return Object.fromEntries(
       (node.items as Pair[]).map(({ key, value }) => [
@@ -120,7 +121,7 @@ function scalarOf(value: unknown, lines: LineCounter, offset: number): Value {
     }
     case 'number':
       if (Number.isFinite(value)) return value;
-      throw refused(lines, offset, 'infinity and not-a-number are not taken');
+      throw refused(lines, offset, 'infinity and not-a-number are not supported');
     case 'string':
       if (!/\p{Surrogate}/u.test(value)) return value;
       throw refused(lines, offset, 'the text holds a lone surrogate');

@@ -5,11 +5,12 @@ import { join } from 'node:path';
 import type { Env } from '@themisdb/base';
 import { uriOf, type Profile } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
+import { LRUCache } from 'lru-cache';
 import type { ServerConfig } from '../config/server-config.ts';
 import { Certificates } from './certificates.ts';
-import { misfitOf, type NodeSettings } from './node-profile.ts';
+import { mismatchOf, type NodeSettings } from './node-profile.ts';
 
-const shownMax = 1000;
+const peerCertificatesMax = 1000;
 const pollMs = 1000;
 const watched = [
   'node.crt',
@@ -23,7 +24,10 @@ const watched = [
   'crl.pem',
 ];
 
-/** How long a connection may last that a certificate was shown for. */
+/**
+ * The peer certificate of a connection. The connection is closed when the certificate expires or is
+ * revoked.
+ */
 interface Watched {
   readonly certificate: X509Certificate;
   readonly serial: string;
@@ -31,8 +35,9 @@ interface Watched {
 }
 
 /**
- * The certificates of this node as they are now, and the connections that others have proved themselves on. New files are taken without a restart as soon as they fit
- * together; until then the old ones stay in force.
+ * This node's current certificates, and the connections authenticated against them. Changed files are
+ * reloaded without a restart as soon as they are consistent; until then the old certificates stay in
+ * use.
  */
 export class CertificateFolder {
   readonly #folder: string;
@@ -41,19 +46,21 @@ export class CertificateFolder {
   #current: Certificates;
   #seen: string;
   #settings: NodeSettings | undefined;
-  /** The profile that each other member has shown last, by its number in the cluster. */
+  /** The profile in the certificate that each other member presented last, by node ID. */
   readonly members: Map<number, Profile> = new Map<number, Profile>();
   #isClosed = false;
   readonly #connections = new Map<Socket, Watched>();
-  readonly #shown = new Map<string, X509Certificate>();
-  /** Tells whether a certificate was revoked, by its serial number. */
+  readonly #peerCertificates = new LRUCache<string, X509Certificate>({ max: peerCertificatesMax });
+  /** Whether the certificate with this serial number is revoked. */
   readonly isRevoked = (serial: string): boolean =>
-    this.#current.revoked.has(serial) || this.isRevokedByOrder(serial);
-  isRevokedByOrder: (serial: string) => boolean = () => false;
-  /** Told of each certificate that the other end of a connection shows; `who` is undefined if it is refused. */
+    this.#current.revoked.has(serial) || this.isRevokedByCluster(serial);
+  isRevokedByCluster: (serial: string) => boolean = () => false;
+  /**
+   * Called for each certificate that a peer presents; `who` is undefined if the certificate is rejected.
+   */
   onHandshake: (socket: Socket, who: string | undefined) => void = () => undefined;
 
-  /** CONFIG_INVALID if the files cannot be used. */
+  /** @throws CONFIG_INVALID if the files cannot be used. */
   constructor(folder: string, env: Pick<Env, 'clock' | 'timers' | 'log'>) {
     this.#folder = folder;
     this.#env = env;
@@ -66,21 +73,23 @@ export class CertificateFolder {
     return this.#current;
   }
 
-  /** The certificate that each other holder has shown last. */
-  get shown(): Iterable<X509Certificate> {
-    return this.#shown.values();
+  /** The certificate that each peer presented last. */
+  get peerCertificates(): Iterable<X509Certificate> {
+    return [...this.#peerCertificates.values()].reverse();
   }
 
-  /** Ends the connection when the certificate that the other end has shown expires or is revoked. */
+  /** Registers a connection, so that it is closed when the peer's certificate expires or is revoked. */
   watch(socket: Socket, certificate: X509Certificate): void {
     const { serialNumber: serial, validTo } = certificate;
     this.#connections.set(socket, { certificate, serial, expiresMs: Date.parse(validTo) });
-    this.#shown.set(/URI:[^,]+/.exec(certificate.subjectAltName ?? '')?.[0] ?? serial, certificate);
-    if (this.#shown.size > shownMax) this.#shown.delete(this.#shown.keys().next().value!);
+    this.#peerCertificates.set(
+      /URI:[^,]+/.exec(certificate.subjectAltName ?? '')?.[0] ?? serial,
+      certificate,
+    );
     socket.once('close', () => this.#connections.delete(socket));
   }
 
-  /** Ends the connections whose certificates count no more. */
+  /** Closes the connections whose certificates have expired or are revoked. */
   endInvalid(): void {
     const now = this.#env.clock.nowMs();
     for (const [socket, { serial, expiresMs }] of this.#connections) {
@@ -93,7 +102,10 @@ export class CertificateFolder {
     this.#listeners.push(listener);
   }
 
-  /** The folder of the setting `certs`, checked against the cluster settings; undefined without one. */
+  /**
+   * Opens the folder in the setting `certs` and checks it against the cluster settings. Returns
+   * undefined if it is unset.
+   */
   static of(
     config: NodeSettings & Pick<ServerConfig, 'certs'>,
     env: Pick<Env, 'clock' | 'timers' | 'log'>,
@@ -101,10 +113,10 @@ export class CertificateFolder {
     if (config.certs === '') return undefined;
     const folder = new CertificateFolder(config.certs, env);
     folder.#settings = config;
-    const misfit = misfitOf(folder.current.identity, config);
-    if (misfit === undefined) return folder;
+    const mismatch = mismatchOf(folder.current.identity, config);
+    if (mismatch === undefined) return folder;
     folder.close();
-    throw themisError('CONFIG_INVALID', { message: `certs: ${config.certs} ${misfit}` });
+    throw themisError('CONFIG_INVALID', { message: `certs: ${config.certs} ${mismatch}` });
   }
 
   close(): void {
@@ -114,13 +126,13 @@ export class CertificateFolder {
   #poll(): void {
     this.#env.timers.after(pollMs, () => {
       if (this.#isClosed) return;
-      this.#look();
+      this.#checkForChanges();
       this.endInvalid();
       this.#poll();
     });
   }
 
-  #look(): void {
+  #checkForChanges(): void {
     const stamp = this.#stamp();
     if (stamp === this.#seen) return;
     this.#seen = stamp;
@@ -130,8 +142,8 @@ export class CertificateFolder {
       const next = Certificates.read(this.#folder);
       const [old, named] = [uriOf(this.#current.identity), uriOf(next.identity)];
       if (named !== old) throw new Error(`node.crt is for ${named}, and this is ${old}`);
-      const misfit = this.#settings && misfitOf(next.identity, this.#settings);
-      if (misfit !== undefined) throw new Error(`node.crt ${misfit}`);
+      const mismatch = this.#settings && mismatchOf(next.identity, this.#settings);
+      if (mismatch !== undefined) throw new Error(`node.crt ${mismatch}`);
       this.#current = next;
     } catch (error) {
       log.write('warn', 'the new certificates cannot be used; the old ones stay in force', {
@@ -142,7 +154,8 @@ export class CertificateFolder {
     const expires = new Date(this.#current.expiresMs).toISOString();
     log.write('info', 'new certificates are in force', { expires });
     for (const listener of this.#listeners) listener(this.#current);
-    // An authority may have been taken out. Other nodes learn of new limits only by a handshake.
+    // A certificate authority may have been removed, and other nodes see new restrictions only in a new
+    // handshake.
     const hasNewLimits = JSON.stringify(this.#current.identity) !== before;
     for (const [socket, { certificate }] of this.#connections) {
       const kind = this.#current.identify(certificate)?.kind;
@@ -150,7 +163,7 @@ export class CertificateFolder {
     }
   }
 
-  /** Differs whenever a file was written. */
+  /** Returns a fingerprint that changes whenever a file is written. */
   #stamp(): string {
     const times = watched.map((name) => {
       const stats = statSync(join(this.#folder, name), { throwIfNoEntry: false });

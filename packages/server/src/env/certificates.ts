@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import {
-  faultOfNode,
+  nodeProfileError,
   identityOf,
   isIssuedBy,
   readCertificates,
@@ -13,7 +13,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import { isPrivateFile } from './private-file.ts';
 
-/** Which authority has to have issued the certificates of each kind. */
+/** The file of the certificate authority that must have issued each kind of certificate. */
 const authorityFiles: Readonly<Record<Identity['kind'], string>> = {
   node: 'nodes.crt',
   operator: 'operators.crt',
@@ -21,8 +21,8 @@ const authorityFiles: Readonly<Record<Identity['kind'], string>> = {
 };
 
 /**
- * The folder of the setting `certs`: the certificate and key of this node, the root, and the three
- * authorities below it. The file of an authority may hold several, as while one is replaced.
+ * The contents of the `certs` folder: this node's certificate and key, the root CA and the three
+ * intermediate CAs. A CA file may hold several certificates, for example during a rotation.
  */
 export class Certificates {
   readonly identity: Identity;
@@ -30,7 +30,7 @@ export class Certificates {
   readonly hosts: readonly string[];
   readonly expiresMs: number;
   readonly serial: string;
-  /** Everything TLS needs for both ends of a connection. */
+  /** The TLS options for both incoming and outgoing connections. */
   readonly context: SecureContextOptions;
   /** The serial numbers in `crl.pem`, and the size of that file. */
   readonly revoked: ReadonlySet<string>;
@@ -55,7 +55,7 @@ export class Certificates {
     this.serial = certificate.serialNumber;
     this.own = certificate;
     this.roots = all('root.crt');
-    // With the authorities known, the other end need not send its chain.
+    // The intermediates are trusted directly, so peers need not send their chain.
     const ca = [this.roots, ...Object.values(this.authorities)].flat().map(String);
     this.context = { ...own, ca: [...new Set(ca)], minVersion: 'TLSv1.3' };
     contextOf(folder, 'node.crt', this.context);
@@ -69,17 +69,20 @@ export class Certificates {
     const crl = has('crl.pem') ? readText(folder, 'crl.pem') : undefined;
     const serials = crl === undefined ? [] : readRevokedSerials(crl);
     if (serials === undefined)
-      throw invalid(folder, 'crl.pem', 'it is no revocation list in PEM form');
+      throw invalid(folder, 'crl.pem', 'it is not a revocation list in PEM form');
     this.revoked = new Set(serials);
     this.crlBytes = crl?.length ?? 0;
   }
 
-  /** CONFIG_INVALID if a file is missing, damaged or does not fit the others. */
+  /** @throws CONFIG_INVALID if a file is missing, damaged or inconsistent with the others. */
   static read(folder: string): Certificates {
     return new Certificates(folder);
   }
 
-  /** `http.crt` of a public authority, for clients that ask for a name which only that certificate has. */
+  /**
+   * Returns the context of the publicly issued `http.crt` if only that certificate covers the requested
+   * server name (SNI).
+   */
   publicContext(name: string): SecureContext | undefined {
     if (this.#ownHosts.includes(name) || !/^[\w.-]+$/.test(name)) return undefined;
     return this.#public?.certificate.checkHost(name) === undefined
@@ -87,7 +90,10 @@ export class Certificates {
       : this.#public.context;
   }
 
-  /** Finds out whose a certificate is. Undefined if no authority for its kind issued it. Dates are not looked at. */
+  /**
+   * Returns a certificate's holder, or undefined unless the CA for its kind issued it. Validity dates
+   * are not checked.
+   */
   identify(certificate: X509Certificate): Identity | undefined {
     const identity = identityOf(certificate);
     if (identity === undefined || identity.cluster !== this.identity.cluster) return undefined;
@@ -103,7 +109,7 @@ function hostsOf({ subjectAltName = '' }: X509Certificate): readonly string[] {
     .flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
 }
 
-/** serverAuth and clientAuth: a node is at both ends of connections. */
+/** serverAuth and clientAuth, because a node both accepts and opens connections. */
 const nodeUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 const clockLeewayMs = 60_000;
 
@@ -115,7 +121,7 @@ function faultOf(
   const { validFrom, validTo } = certificate;
   const usages = (certificate.keyUsage as string[] | undefined) ?? nodeUsages;
   if (identity?.kind !== 'node') {
-    return 'it is not the certificate of a node, which is no authority and has exactly one URI, urn:themis:node:<cluster>:<number>';
+    return 'it is not the certificate of a node, which must not be a CA and must have exactly one URI, urn:themis:node:<cluster>:<number>';
   }
   if (!authorities.some((one) => isIssuedBy(certificate, one)))
     return `${authorityFiles.node} did not issue it`;
@@ -127,7 +133,7 @@ function faultOf(
   if (Date.parse(validFrom) > Date.now() + clockLeewayMs) {
     return `it is not valid before ${validFrom}; compare the clocks of this machine and of the authority`;
   }
-  return faultOfNode(identity);
+  return nodeProfileError(identity);
 }
 
 function readPair(
@@ -145,7 +151,10 @@ function readPair(
   throw invalid(folder, `${name}.crt`, `${name}.key belongs to another one`);
 }
 
-/** OpenSSL has more demands, such as the length of keys. A renewal must not find that out in a listening server. */
+/**
+ * Builds the context early, so that OpenSSL's own checks, such as key length, cannot fail later in a
+ * listening server.
+ */
 function contextOf(folder: string, name: string, options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);
@@ -165,7 +174,7 @@ function readText(folder: string, name: string): string {
 function parse(folder: string, name: string, text: string): X509Certificate[] {
   const certificates = readCertificates(text);
   if (certificates !== undefined) return certificates;
-  throw invalid(folder, name, 'it is not a certificate in PEM form, or it is cut short');
+  throw invalid(folder, name, 'it is not a certificate in PEM form, or it is truncated');
 }
 
 function mustBePrivate(folder: string, name: string): void {

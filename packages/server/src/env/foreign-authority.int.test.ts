@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { sleep } from '../testing/test-cluster.ts';
-import { signedOrder } from '../testing/test-orders.ts';
+import { signedRequest } from '../testing/test-signed-requests.ts';
 import { startTestServer, testClient, type TestServer } from '../testing/test-server.ts';
 import { Certificates } from './certificates.ts';
 
@@ -63,7 +63,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
     rmSync(folder, { recursive: true });
   });
 
-  test('log in and sign orders, until the revocation list of that program names them', async () => {
+  test('can log in and sign requests until they appear in the revocation list', async () => {
     // The capabilities are a sequence of one text, "revoke".
     const olga = issue('olga', [
       named('test/operator/olga'),
@@ -72,7 +72,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
     const client = testClient(server.url, olga);
     const path = '/api/admin/revocations';
     expect(
-      (await client.send('POST', path, signedOrder(olga, path, { serial_number: 'AA' }))).status,
+      (await client.send('POST', path, signedRequest(olga, path, { serial_number: 'AA' }))).status,
     ).toBe(200);
     expect((await client.send('GET', '/collections')).code).toBe('PERMISSION_DENIED');
     for (const action of ['-revoke olga.crt', '-gencrl -crldays 1 -out crl.pem']) {
@@ -157,7 +157,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
     },
   );
 
-  test('files of a node that cannot work are named, with the reason', () => {
+  test('unusable node certificate files are reported with the reason', () => {
     const start = (): unknown => Certificates.read(folder);
     issue('node', [node, 'extendedKeyUsage=serverAuth']);
     expect(start).toThrow(/node.crt: it needs both usages/);
@@ -167,7 +167,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
     expect(start).toThrow(/shards are named like shard-002/);
     const { cert, key } = issue('node', [node]);
     write('node.crt', cert + cert.slice(0, 200));
-    expect(start).toThrow(/node.crt: .*cut short/);
+    expect(start).toThrow(/node.crt: .*truncated/);
     write('node.crt', cert);
     write('node.key', key.slice(0, 100));
     expect(start).toThrow(/node.key: it is not a key/);

@@ -8,7 +8,6 @@ import { nodeTimers } from './node-timers.ts';
 export { makeNodeDisk } from './node-disk.ts';
 export { makeJsonLog, type JsonLogOptions } from './node-log.ts';
 export { nodeNetwork } from './node-network.ts';
-export { channelPort } from './node-port.ts';
 export { isPrivateFile } from './private-file.ts';
 
 export interface NodeEnvOptions {
@@ -18,7 +17,10 @@ export interface NodeEnvOptions {
   readonly log?: Log;
 }
 
-/** The real outside world: system clock, timers, secure random numbers, files under one folder. */
+/**
+ * Creates the production `Env`: the system clock, timers, secure random numbers, and files under one
+ * folder.
+ */
 export function makeNodeEnv(options: NodeEnvOptions): Env {
   return {
     clock: nodeClock,

@@ -35,11 +35,14 @@ describe('errors of the operating system', () => {
     }
   });
 
-  test.skipIf(!existsSync('/proc/self'))('a place without folders is refused at once', () => {
-    expect(() => makeNodeDisk('/proc/nowhere/data')).toThrow(/no folder can be created there/);
-  });
+  test.skipIf(!existsSync('/proc/self'))(
+    'a location where folders cannot be created is rejected at once',
+    () => {
+      expect(() => makeNodeDisk('/proc/nowhere/data')).toThrow(/no folder can be created there/);
+    },
+  );
 
-  test('more space than there is rejects with DISK_FULL, and takes none', async () => {
+  test('allocating more than the free space rejects with DISK_FULL and uses no space', async () => {
     const file = await makeNodeDisk(root).open('f', { create: true });
     const full = { code: 'DISK_FULL', kind: 'exhausted', retryable: true };
     await expect(file.allocate(2 ** 52)).rejects.toMatchObject(full);

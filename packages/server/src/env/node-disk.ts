@@ -69,7 +69,7 @@ const folderFaults: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only',
 };
 
-/** With `recursive`, mkdirSync never returns where the system allows no new folders, as in /proc. */
+/** Avoids `mkdirSync` with `recursive`, which hangs where folders cannot be created, such as in /proc. */
 function makeFolders(path: string): void {
   if (isFolder(path)) return;
   const parent = dirname(path);
@@ -77,7 +77,7 @@ function makeFolders(path: string): void {
   try {
     mkdirSync(path);
   } catch (error) {
-    // Another process may have made it meanwhile.
+    // Another process may have created the folder in the meantime.
     if (!isFolder(path)) throw error;
   }
 }
@@ -141,12 +141,15 @@ class NodeFile implements DiskFile {
   }
 
   /**
-   * Zeros are written and synced. Measured on ext4 (64 MiB file, 6.4 kB writes each followed by
-   * fdatasync, p50): file that grows 0.28 ms, ftruncate 0.22 ms, zeros 0.15 ms; the zeros themselves
-   * take 60-240 ms. With ftruncate alone the first write to each block changes metadata, which the sync
-   * must commit too, and the space is not reserved, so that disk full would strike a later write.
-   * Each MiB is synced by itself: syncs of another file meanwhile took at most 15 ms, against 40 ms with
-   * one sync at the end, for 30 % more time in all.
+   * Preallocates space by writing and syncing zeros. With ftruncate alone, the space is not reserved, so
+   * a later write could hit a full disk, and the first write to each block changes metadata that the
+   * sync must commit too.
+   *
+   * Median latency on ext4 of a 6.4 kB write plus fdatasync in a 64 MiB file: 0.28 ms in a growing file,
+   * 0.22 ms after ftruncate, 0.15 ms after zeros. Writing the zeros takes 60 to 240 ms.
+   *
+   * Each MiB is synced separately. That takes 30% longer in total, but delays concurrent syncs of other
+   * files by at most 15 ms instead of 40 ms.
    */
   async allocate(length: number): Promise<void> {
     const handle = this.#open();

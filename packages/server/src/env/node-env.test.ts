@@ -39,7 +39,7 @@ describe('timers', () => {
     await expect(nodeTimers.sleep(0, controller.signal)).rejects.toThrow('enough');
   });
 
-  test('yield lets pending input and output have its turn', async () => {
+  test('yield lets pending I/O run', async () => {
     let turns = 0;
     setImmediate(() => turns++);
     await nodeTimers.yield();
@@ -66,7 +66,7 @@ describe('the log', () => {
     return { log: makeJsonLog(level === undefined ? { write } : { write, level }), out };
   }
 
-  test('is one JSON object a line, from its level up', () => {
+  test('writes one JSON object per line, at or above its level', () => {
     const { log, out } = lines('warn');
     log.write('info', 'dropped');
     log.write('error', 'kept', { count: 3n, level: 'not this' });

@@ -9,7 +9,10 @@ export interface JsonLogOptions {
   readonly write?: (line: string) => void;
 }
 
-/** One JSON object a line: `time` (ISO 8601, UTC), `level`, `message`, then the fields. */
+/**
+ * Creates a log that writes one JSON object per line: `time` (ISO 8601, UTC), `level`, `message`, then
+ * the fields.
+ */
 export function makeJsonLog(options: JsonLogOptions = {}): Log {
   const lowest = ranks[options.level ?? 'info'];
   const write = options.write ?? ((line: string): void => void process.stderr.write(line));

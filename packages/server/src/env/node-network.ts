@@ -36,15 +36,15 @@ export const socketOptions: Pick<
 /** A TCP address, or the path of a Unix socket. */
 type Endpoint = { readonly host: string; readonly port: number } | { readonly path: string };
 
-/** How sockets are made, with or without TLS. */
+/** A socket factory, with or without TLS. */
 export interface Sockets {
   makeServer(onSocket: (socket: Socket) => void): Server;
   connect(endpoint: Endpoint): Socket;
   /** Emitted once an outgoing socket can be used. */
   readonly connectEvent: 'connect' | 'secureConnect';
   /**
-   * Finds out which node is at the other end; sockets for which it returns undefined are destroyed. Without
-   * it everybody is let in.
+   * Authenticates the peer node. If it returns undefined, the socket is destroyed. Default: all peers
+   * are accepted.
    */
   readonly prove?: (socket: Socket) => ProvenNode | undefined;
 }
@@ -78,7 +78,7 @@ export const nodeNetwork: Network = networkOver({
 function listening(server: Server, address: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (error) => reject(socketFailure(address, error)));
-    // One of several processes would otherwise have its supervisor listen for it.
+    // Without `exclusive`, `node:cluster` would make the supervisor listen on behalf of a child process.
     server.listen({ ...parseAddress(address), exclusive: true }, () => {
       server.removeAllListeners('error');
       resolve();

@@ -3,12 +3,12 @@ import { shardNumberOf, type Identity, type Profile } from '@themisdb/pki';
 import { tokensEnd } from '@themisdb/sharding';
 import { isRouter } from '../config/cluster.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import { nodeIdsOf } from '../processes/numbers.ts';
+import { nodeIdsOf } from '../config/process-ids.ts';
 import type { CertificateFolder } from './certificate-folder.ts';
 
 export type NodeSettings = Pick<ServerConfig, 'cluster' | 'processes' | 'roles'>;
 
-/** Looks the limits of a node up in the certificate that it has shown last. */
+/** Returns a function that looks up a node's restrictions in the certificate that it presented last. */
 export function nodeLimits(
   certificates: CertificateFolder,
   processes: ServerConfig['processes'],
@@ -37,8 +37,8 @@ function limitsIn({
   };
 }
 
-/** Why a node with these settings cannot run under this certificate, if that is so. */
-export function misfitOf(identity: Identity, settings: NodeSettings): string | undefined {
+/** Returns the reason why a node with these settings cannot use this certificate, if any. */
+export function mismatchOf(identity: Identity, settings: NodeSettings): string | undefined {
   const { cluster, processes } = settings;
   const isAlone = cluster.node === 0;
   const ids = nodeIdsOf(Number(identity.name), processes);

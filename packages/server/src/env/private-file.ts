@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 
-/** Whether others cannot read the file of a key. Windows has no such modes. */
+/** Whether a key file is unreadable to other users. Windows has no such file modes. */
 export function isPrivateFile(path: string): boolean {
   if (process.platform === 'win32') return true;
   const { mode, uid } = statSync(path);

@@ -56,7 +56,7 @@ async function tryConnect(network: Network): Promise<readonly NetworkConnection[
   return accepted;
 }
 
-test('certificates of another authority or cluster, and connections without TLS, get nowhere', async () => {
+test('rejects certificates of another authority or cluster, and connections without TLS', async () => {
   const foreign = new TestCertificates(join(root, 'foreign'), makeAuthorities('test', Date.now()));
   expect(await tryConnect(networkOf(foreign.node(2)))).toEqual([]);
   const other = new TestCertificates(join(root, 'other'), certificates.authorities);
@@ -71,7 +71,7 @@ test('certificates of another authority or cluster, and connections without TLS,
   await plain.close();
 });
 
-test('people are not let in at the port of the nodes', async () => {
+test('rejects client certificates on the cluster port', async () => {
   const listener = await first.listen('127.0.0.1:0', () => expect.unreachable());
   const port = Number(listener.address.split(':')[1]);
   for (const kind of ['operator', 'user'] as const) {
@@ -86,7 +86,7 @@ test('people are not let in at the port of the nodes', async () => {
   await listener.close();
 });
 
-test('a node cannot speak under the number of another one', async () => {
+test('a node cannot impersonate another node', async () => {
   const second = networkOf(certificates.node(2));
   const identity = (nodeId: number) => ({ nodeId, clusterId: 'test', role: 'node' });
   const answers: Promise<unknown>[] = [];
@@ -111,7 +111,7 @@ test('a node cannot speak under the number of another one', async () => {
   await listener.close();
 });
 
-test('a revoked certificate ends what was open, and opens nothing new', async () => {
+test('revoking a certificate closes its connections and prevents new ones', async () => {
   const folder = new CertificateFolder(certificates.node(1), env);
   folders.push(folder);
   const accepted: NetworkConnection[] = [];
@@ -125,7 +125,7 @@ test('a revoked certificate ends what was open, and opens nothing new', async ()
     connection.start({ data: () => undefined, close: () => resolve() }),
   );
   while (accepted.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
-  folder.isRevokedByOrder = (serial) => serial === serialNumber;
+  folder.isRevokedByCluster = (serial) => serial === serialNumber;
   folder.endInvalid();
   await ended;
   const again = await networkOf(peer).connect(listener.address);
@@ -136,7 +136,7 @@ test('a revoked certificate ends what was open, and opens nothing new', async ()
   await listener.close();
 });
 
-test('new certificates are taken without a restart, unless they do not fit', async () => {
+test('new certificates are loaded without a restart, unless they are inconsistent', async () => {
   const folder = certificates.node(5);
   const logged: string[] = [];
   const log = { write: (_: unknown, message: string) => void logged.push(message) };

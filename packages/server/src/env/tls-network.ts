@@ -1,18 +1,21 @@
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { Network, ProvenNode } from '@themisdb/base';
-import { faultOfNode, nodeProfile } from '@themisdb/pki';
+import { nodeProfileError, nodeProfile } from '@themisdb/pki';
 import type { ServerConfig } from '../config/server-config.ts';
-import { nodeIdsOf } from '../processes/numbers.ts';
+import { nodeIdsOf } from '../config/process-ids.ts';
 import type { CertificateFolder } from './certificate-folder.ts';
 import { networkOver, socketOptions } from './node-network.ts';
 
 const handshakeTimeoutMs = 10_000;
-/** A router gets neither Raft messages nor snapshots, and reaches shards only by requests of users. */
+/**
+ * The operations that a router may call. It receives no Raft messages or snapshots, and reaches shards
+ * only by proxying requests.
+ */
 const routerOperations = ['routes', 'request'];
 
 /**
- * The network between the nodes of a secured cluster: TLS 1.3, in which both ends show the certificate of a
- * node. Others are disconnected before a byte is read.
+ * Creates the network of a secured cluster: mutual TLS 1.3 with node certificates. Any other peer is
+ * disconnected before its data is read.
  */
 export function makeTlsNetwork(
   certificates: CertificateFolder,
@@ -40,7 +43,7 @@ export function makeTlsNetwork(
         ...socketOptions,
         ...certificates.current.context,
         ...endpoint,
-        // The issuer and the number of the node are checked instead of its host name.
+        // The issuer and node ID are verified instead of the host name.
         checkServerIdentity: () => undefined,
       }),
     connectEvent: 'secureConnect',
@@ -52,7 +55,10 @@ export function makeTlsNetwork(
   });
 }
 
-/** The node that the certificate of the other end names; undefined if it is not one of this cluster. */
+/**
+ * Returns the node identified by the peer's certificate; undefined if it does not belong to this
+ * cluster.
+ */
 function nodeOf(
   socket: TLSSocket,
   certificates: CertificateFolder,
@@ -63,7 +69,7 @@ function nodeOf(
     return undefined;
   }
   const identity = certificates.current.identify(certificate);
-  if (identity?.kind !== 'node' || faultOfNode(identity) !== undefined) return undefined;
+  if (identity?.kind !== 'node' || nodeProfileError(identity) !== undefined) return undefined;
   certificates.watch(socket, certificate);
   const nodeId = Number(identity.name);
   const processIds = nodeIdsOf(nodeId, processes);

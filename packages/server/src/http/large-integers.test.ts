@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 
-// Integers of 64 bits go through every way in and out with all their digits. Answers are compared as
+// 64-bit integers keep all their digits on every input and output path. Responses are compared as
 // text, since JSON.parse would round them.
 
 let server: TestServer;
@@ -57,7 +57,7 @@ test('written one by one, in a batch and by an import, they come back as they we
   expect(rows).toEqual(ids.map((id) => `{"row":${id}}`));
 });
 
-test('an index finds, orders and tells apart what doubles do not', async () => {
+test('an index finds, orders and distinguishes integers that doubles cannot', async () => {
   expect(await results('FOR p IN people SORT p.id RETURN p.id')).toBe(`[${ids.join()}]`);
   for (const id of ids) {
     const found = 'FOR p IN people FILTER p.id == @id RETURN p.id';
@@ -101,7 +101,7 @@ test('what the database computed can be read, written back, imported and compare
   expect(await results('RETURN @n == 2 * 1e19', `{"n":${JSON.stringify(2e19)}}`)).toBe('[true]');
 });
 
-test('longer integers are refused by name, with the way out', async () => {
+test('longer integers are rejected with a hint', async () => {
   const { json } = await server.send('PUT', '/entity/people%2Fy', {
     body: '{"id":123456789012345678901}',
   });

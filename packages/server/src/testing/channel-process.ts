@@ -5,7 +5,7 @@ import { nodeNetwork } from '../env/node-network.ts';
 import { nodeTimers } from '../env/node-timers.ts';
 import { farEnd } from './far-end.ts';
 
-/** A process that serves a channel to the first who connects. Prints the address at which it listens. */
+/** A process that prints its address and serves a channel on the first connection. */
 let channel: ShardChannel;
 const listener = await nodeNetwork.listen('127.0.0.1:0', (connection) => {
   void listener.close();

@@ -1,8 +1,8 @@
-// A process that writes as fast as it can until it is killed, and says on standard output what was
+// A process that writes as fast as it can until it is killed, and prints each write that was
 // acknowledged. Arguments: data folder, first number. Each writer owns its keys and works one
 // operation at a time, so at most one operation of each is in doubt.
 import { writeSync } from 'node:fs';
-import { open } from '../node-data/open.ts';
+import { open } from '../node/storage/open.ts';
 
 export const writers = 16;
 

@@ -2,7 +2,10 @@ import type { Network, NetworkConnection } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { nodeNetwork } from '../env/index.ts';
 
-/** Real TCP of one node, that can be cut: all connections break, and none can be made until it is mended. */
+/**
+ * A node's TCP network that can be partitioned: all connections break, and new ones fail until it is
+ * healed.
+ */
 export class CuttableNetwork implements Network {
   #isCut = false;
   readonly #open = new Set<NetworkConnection>();
@@ -13,7 +16,7 @@ export class CuttableNetwork implements Network {
     this.#open.clear();
   }
 
-  mend(): void {
+  heal(): void {
     this.#isCut = false;
   }
 

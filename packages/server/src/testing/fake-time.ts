@@ -3,7 +3,7 @@ import { makeNodeEnv } from '../env/index.ts';
 
 export interface FakeTime {
   readonly env: Env;
-  /** Moves the clock on and runs what became due, in order. */
+  /** Advances the clock and runs the timers that became due, in order. */
   advance(ms: number): void;
 }
 
@@ -12,7 +12,7 @@ interface Due {
   readonly run: () => void;
 }
 
-/** The real world but for time, which stands still until it is told to move. */
+/** Creates a real `Env` whose clock only moves when the test advances it. */
 export function makeFakeTime(dataRoot: string): FakeTime {
   const real = makeNodeEnv({ dataRoot, log: silentLog });
   const start = real.clock.nowMs();

@@ -6,14 +6,14 @@ import { farCallsMax, farDeathCode, type Seen } from './far-end.ts';
 
 export interface Near {
   readonly channel: ShardChannel;
-  /** The exit code of the far thread or process. */
+  /** The exit code of the remote process. */
   readonly ended: Promise<number>;
 }
 
-/** Limits of the near end: the carrier tells that the other side is gone, not silence. */
+/** Long timeouts, so that the tests detect a dead peer through the transport and not through silence. */
 export const patientLimits = { helloTimeoutMs: 600_000, deadAfterMs: 600_000 } as const;
 
-/** What the contract of channels promises, where handlers are in another thread or process than the test. */
+/** Tests the channel contract against handlers in another process. */
 export function runFarEndTests(
   name: string,
   open: (handlers: ChannelHandlers) => Promise<Near>,
@@ -41,12 +41,12 @@ export function runFarEndTests(
       }
     }
 
-    test('is called, streams, and takes as much as it gives', async () => {
+    test('serves calls and streams in both directions', async () => {
       const { channel } = near;
       expect(channel.peer).toEqual({ nodeId: 2, clusterId: 'test', role: 'far' });
       const body = Uint8Array.from({ length: 3_000_000 }, (_, i) => i % 251);
-      const answer = await channel.call('reverse', body);
-      expect(Buffer.compare(answer, body.slice().reverse())).toBe(0);
+      const response = await channel.call('reverse', body);
+      expect(Buffer.compare(response, body.slice().reverse())).toBe(0);
       let total = 0;
       for await (const chunk of channel.stream('count', Uint8Array.of(100))) total += chunk.length;
       expect(total).toBe(1_000_000);
@@ -58,7 +58,7 @@ export function runFarEndTests(
       expect(at).toBe(parts.length);
     });
 
-    test('is called back before it answers, and hears messages in their order', async () => {
+    test('can call back before it responds, and receives messages in order', async () => {
       const { channel } = near;
       expect(await channel.call('askBack', Uint8Array.of(21))).toEqual(Uint8Array.of(42));
       for (let n = 0; n < 50; n++) expect(channel.send('note', Uint8Array.of(n))).toBe(true);
@@ -66,7 +66,7 @@ export function runFarEndTests(
       expect(notes).toEqual(Array.from({ length: 50 }, (_, n) => n));
     });
 
-    test('gives errors as they were thrown, and of a defect no word', async () => {
+    test('passes errors through, but hides the details of a bug', async () => {
       const { channel } = near;
       const full = { code: 'DISK_FULL', message: 'no space', details: { free: 0 } };
       await expect(channel.call('refuse', emptyBytes)).rejects.toMatchObject(full);
@@ -77,7 +77,7 @@ export function runFarEndTests(
       await expect(channel.call('other', emptyBytes)).rejects.toMatchObject(missing);
     });
 
-    test('is told when a call is cancelled, or late', async () => {
+    test('aborts a handler when its call is cancelled or times out', async () => {
       const { channel } = near;
       const leaving = new AbortController();
       const { signal } = leaving;
@@ -92,10 +92,10 @@ export function runFarEndTests(
       expect(['REQUEST_CANCELLED', 'REQUEST_TIMEOUT']).toContain(aborted[1]);
     });
 
-    test('makes no more of a stream than is read, and learns when nobody reads on', async () => {
+    test('applies backpressure to a stream, and ends it when the reader stops', async () => {
       const iterator = near.channel.stream('endless', emptyBytes)[Symbol.asyncIterator]();
       await iterator.next();
-      // As much as one window, 256 KiB, and no more however long nothing is read.
+      // The producer fills one 256 KiB window and then waits for the reader.
       await untilSeen(({ chunksMade }) => chunksMade > 20);
       await sleep(50);
       expect((await seen()).chunksMade).toBeLessThan(40);
@@ -105,7 +105,7 @@ export function runFarEndTests(
       await untilSeen(({ streamsLeft }) => streamsLeft === 1);
     });
 
-    test('is not asked more than it said it takes', async () => {
+    test('receives no more concurrent calls than it announced', async () => {
       const { channel } = near;
       const leaving = new AbortController();
       const { signal } = leaving;
@@ -121,7 +121,7 @@ export function runFarEndTests(
       expect(await channel.call('reverse', Uint8Array.of(1, 2))).toEqual(Uint8Array.of(2, 1));
     });
 
-    test('is told of an orderly close, and ends', async () => {
+    test('exits after a graceful close', async () => {
       await near.channel.close();
       expect(await near.ended).toBe(0);
     });

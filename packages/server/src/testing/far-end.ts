@@ -3,9 +3,9 @@ import { utf8Encode } from '@themisdb/base';
 import type { CallContext, ChannelHandlers, ChannelOptions, ShardChannel } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
 
-/** What the far end saw so far; the call `seen` tells it as JSON. */
+/** The events that the remote end has observed. The call `seen` returns them as JSON. */
 export interface Seen {
-  /** Codes of the errors with which signals of handlers aborted. */
+  /** The error codes with which handlers were aborted. */
   readonly aborted: string[];
   readonly notes: number[];
   chunksMade: number;
@@ -15,7 +15,7 @@ export interface Seen {
 export const farCallsMax = 8;
 export const farDeathCode = 3;
 
-/** A channel's end in another thread or process, for `runFarEndTests`: what it serves, and its limits. */
+/** The handlers and limits of the remote channel end in `runFarEndTests`. */
 export function farEnd(channel: () => ShardChannel): Omit<ChannelOptions, 'env'> {
   const seen: Seen = { aborted: [], notes: [], chunksMade: 0, streamsLeft: 0 };
   return {

@@ -1,12 +1,12 @@
 import { expect } from 'vitest';
-import type { TestAnswer, TestClient } from './test-server.ts';
+import type { TestResponse, TestClient } from './test-server.ts';
 
 export const root: Record<string, string> = {
   authorization: `Basic ${btoa('root:correct horse')}`,
 };
 export const carla: Record<string, string> = { authorization: `Basic ${btoa('carla:let me see')}` };
 
-/** Carla writes `open` and reads `shown`; there is also `hidden`, with an edge into it. */
+/** Sets up Carla, who may write `open` and read `shown`, and a collection `hidden` with an edge into it. */
 export async function addHiddenCollection(server: TestClient): Promise<void> {
   for (const name of ['open', 'shown', 'hidden']) {
     await server.send('POST', '/collections', { json: { name } });
@@ -19,7 +19,7 @@ export async function addHiddenCollection(server: TestClient): Promise<void> {
     const edgeDefinitions = [{ collection, from: ['open'], to: ['shown', 'hidden'] }];
     await server.send('POST', '/graphs', { json: { name: `by-${collection}`, edgeDefinitions } });
   }
-  const add = (name: string, password: string, grants: object[]): Promise<TestAnswer> =>
+  const add = (name: string, password: string, grants: object[]): Promise<TestResponse> =>
     server.send('POST', '/api/admin/users', { json: { name, password, grants }, headers: root });
   await add('root', 'correct horse', [{ role: 'admin', namespaces: ['*'] }]);
   const made = await add('carla', 'let me see', [
@@ -29,14 +29,14 @@ export async function addHiddenCollection(server: TestClient): Promise<void> {
   expect(made.status, made.text).toBe(201);
 }
 
-/** Tries each way into `hidden` as Carla. */
+/** Checks that Carla cannot reach `hidden` by any route. */
 export async function expectHidden(server: TestClient): Promise<void> {
-  const get = (path: string): Promise<TestAnswer> => server.send('GET', path, { headers: carla });
-  const post = (path: string, json: object): Promise<TestAnswer> =>
+  const get = (path: string): Promise<TestResponse> => server.send('GET', path, { headers: carla });
+  const post = (path: string, json: object): Promise<TestResponse> =>
     server.send('POST', path, { json, headers: carla });
-  const aql = (query: string, params?: object): Promise<TestAnswer> =>
+  const aql = (query: string, params?: object): Promise<TestResponse> =>
     post('/query/aql', { query, params });
-  // Somebody else has had the same query planned.
+  // Another user has already put the same query in the plan cache.
   const query = 'FOR d IN hidden RETURN d';
   await server.send('POST', '/query/aql', { json: { query }, headers: root });
   for (const refused of [
@@ -57,7 +57,7 @@ export async function expectHidden(server: TestClient): Promise<void> {
     { name: 'by-links', edgeDefinitions: [{ to: ['shown'] }] },
   ]);
   expect((await get('/graphs/by-ties')).code).toBe('GRAPH_NOT_FOUND');
-  const keyed = (who: typeof root): Promise<TestAnswer> =>
+  const keyed = (who: typeof root): Promise<TestResponse> =>
     server.send('POST', '/query/aql', {
       json: { query: 'LET d = DOCUMENT("hidden/k") INSERT {} INTO open RETURN d' },
       headers: { ...who, 'idempotency-key': 'shared' },
@@ -80,7 +80,7 @@ export async function expectHidden(server: TestClient): Promise<void> {
     { error: { code: 'COLLECTION_NOT_FOUND' } },
     { entity: { of: 'open' } },
   ]);
-  const answers = [
+  const responses = [
     await keyed(carla),
     await get('/graphs/by-links'),
     await aql('RETURN DOCUMENT(@id)', { id: 'hidden/k' }),
@@ -89,6 +89,6 @@ export async function expectHidden(server: TestClient): Promise<void> {
     await aql('FOR d IN hiden RETURN d'),
     await get('/changefeed'),
   ];
-  for (const { text } of answers)
+  for (const { text } of responses)
     expect(text).not.toMatch(/"of":\s*"hidden"|"hidden"|did you mean/);
 }

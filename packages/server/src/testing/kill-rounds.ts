@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Prng } from '@themisdb/base';
 import { spawnSource } from '@themisdb/testing/spawn-source';
 import type { Database } from '@themisdb/database';
-import { open } from '../node-data/open.ts';
+import { open } from '../node/storage/open.ts';
 
 export interface KillRoundsOptions {
   readonly folder: string;
@@ -13,14 +13,14 @@ export interface KillRoundsOptions {
 
 export interface KillRoundsResult {
   readonly acknowledged: number;
-  /** What must not be: each a sentence. */
+  /** A description of each violation found. */
   readonly faults: readonly string[];
 }
 
 /**
- * Kills a writing process with SIGKILL at a random moment, opens its folder again and checks:
- * every acknowledged write is there; a transaction left both its documents or none; both indexes
- * lead to exactly the documents there are. Every fifth round the kill comes while it still recovers.
+ * Kills a writing process with SIGKILL at a random time, reopens its folder, and checks that every
+ * acknowledged write exists, that transactions are atomic, and that both indexes match the documents. In
+ * every fifth round, the process is killed during recovery.
  */
 export async function runKillRounds(options: KillRoundsOptions): Promise<KillRoundsResult> {
   const prng = new Prng(options.seed);
@@ -43,7 +43,7 @@ export async function runKillRounds(options: KillRoundsOptions): Promise<KillRou
   return { acknowledged: acknowledged.size, faults };
 }
 
-/** Kills after so many acknowledged writes, or so long after the process was started. */
+/** Starts the writer and kills it after a given number of acknowledged writes or a given time. */
 async function writeAndKill(
   folder: string,
   round: number,
@@ -88,7 +88,7 @@ async function inspect(
   }
 }
 
-/** The value last acknowledged, or the one that was being written when the process died. */
+/** Checks that each key has its last acknowledged value, or the value that was in flight at the crash. */
 async function checkAcknowledged(
   database: Database,
   keys: readonly string[],

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
 import type { ConfigInput } from '../config/config.ts';
 import { sleep, TestCluster, type TestNode } from './test-cluster.ts';
-import type { TestAnswer } from './test-server.ts';
+import type { TestResponse } from './test-server.ts';
 
 export const items = 600;
 
-/** Runs a cluster that began as one node with a collection `items`, as an operator would, over HTTP. */
+/** Administers, over HTTP, a cluster that started as one node with a collection `items`. */
 export class Operator {
   readonly cluster: TestCluster;
 
@@ -25,20 +25,20 @@ export class Operator {
     return new Operator(cluster);
   }
 
-  /** The first node that runs. */
+  /** The first running node. */
   get node(): TestNode {
     return this.cluster.nodes.find(({ running }) => running !== undefined)!;
   }
 
-  /** Paths without a slash in front are under `/api/admin/`. */
-  post(path: string, json?: object): Promise<TestAnswer> {
+  /** A path without a leading slash is relative to `/api/admin/`. */
+  post(path: string, json?: object): Promise<TestResponse> {
     return this.node.send('POST', path.startsWith('/') ? path : `/api/admin/${path}`, { json });
   }
 
-  async order(path: string, json?: object): Promise<TestAnswer['json']> {
-    const answer = await this.post(path, json);
-    expect(answer.status, answer.text).toBe(200);
-    return answer.json;
+  async order(path: string, json?: object): Promise<TestResponse['json']> {
+    const response = await this.post(path, json);
+    expect(response.status, response.text).toBe(200);
+    return response.json;
   }
 
   async expectRefusal(path: string, json: object | undefined, why: RegExp): Promise<void> {
@@ -57,11 +57,11 @@ export class Operator {
     return node;
   }
 
-  /** Asks until the answer is as wanted. */
+  /** Polls until the response satisfies a condition. */
   async until(
     path: string,
-    isWanted: (json: TestAnswer['json']) => unknown,
-  ): Promise<TestAnswer['json']> {
+    isWanted: (json: TestResponse['json']) => unknown,
+  ): Promise<TestResponse['json']> {
     for (;;) {
       const { status, json } = await this.node.send('GET', `/api/admin/${path}`);
       if (status === 200 && isWanted(json)) return json;
@@ -69,7 +69,7 @@ export class Operator {
     }
   }
 
-  untilBalanced(): Promise<TestAnswer['json']> {
+  untilBalanced(): Promise<TestResponse['json']> {
     return this.until('rebalance', ({ state }) => state === 'balanced');
   }
 

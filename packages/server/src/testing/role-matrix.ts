@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { routes } from '../http/routes/index.ts';
 import type { TestClient } from './test-server.ts';
 
-/** The permissions of each role, written out a second time: whoever changes a role has to mean it. */
+/** The permissions of each role, duplicated on purpose so that an accidental change fails a test. */
 const viewer = ['entity:read', 'query:run', 'collection:read', 'transaction:use', 'changes:read'];
 const allowed: Readonly<Record<string, readonly string[]>> = {
   viewer: [...viewer, 'server:observe'],
@@ -15,7 +15,10 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
 
 export const builtInRoles: readonly string[] = Object.keys(allowed);
 
-/** Adds the administrator `root`, and for each role a user of its name who has it in the namespace `own`. */
+/**
+ * Adds the administrator `root`, and one user per role, named after the role and granted it in the
+ * namespace `own`.
+ */
 export async function addUsersOfRoles(server: TestClient): Promise<void> {
   const root = { authorization: `Basic ${btoa('root:correct horse')}` };
   const add = (name: string, role: string, namespace: string): Promise<{ status: number }> => {
@@ -26,7 +29,7 @@ export async function addUsersOfRoles(server: TestClient): Promise<void> {
   for (const role of builtInRoles) expect((await add(role, role, 'own')).status).toBe(201);
 }
 
-/** Asks every route as the user of a role, in its namespace and in another one. */
+/** Calls every route as the user with this role, both in its own namespace and in another. */
 export async function expectRoutesOfRole(server: TestClient, role: string): Promise<void> {
   const authorization = `Basic ${btoa(`${role}:correct horse`)}`;
   for (const { method, path, permission } of routes) {
@@ -40,13 +43,13 @@ export async function expectRoutesOfRole(server: TestClient, role: string): Prom
         headers,
         ...(method === 'GET' || method === 'DELETE' ? {} : { json: null }),
       };
-      const answer = await server.open(method, path.replaceAll(/\{\w+\}/g, 'x'), sent);
-      answer.on('error', () => undefined).destroy();
+      const response = await server.open(method, path.replaceAll(/\{\w+\}/g, 'x'), sent);
+      response.on('error', () => undefined).destroy();
       const isOpen = permission === 'public';
       const isAboutAll = path === '/api/admin/verify';
       const isAllowed = namespace === 'own' && !isAboutAll && allowed[role]!.includes(permission);
       const where = `${role} ${method} ${path} in ${namespace}`;
-      expect([where, answer.statusCode !== 403]).toEqual([where, isOpen || isAllowed]);
+      expect([where, response.statusCode !== 403]).toEqual([where, isOpen || isAllowed]);
     }
   }
 }

@@ -1,6 +1,7 @@
-// A server as `themisdb start` runs one, for tests that need a process. Arguments: data folder, flags as
-// JSON. Prints its URL, and logs to standard output. SIGTERM stops it in order. A document with
-// `broken` meets a failing assertion, as a defect of ours would; one with `endless` holds the event loop.
+// Runs a server like `themisdb start`, for tests that need a process. Arguments: the data folder, and
+// flags as JSON. It prints its URL and its log to standard output, and shuts down cleanly on SIGTERM.
+// Writing a document with `broken` fails an assertion, to simulate a bug; one with `endless` blocks the
+// event loop.
 import { assert } from '@themisdb/base';
 import { collectionRules } from '@themisdb/models';
 import type { RulesFactory } from '@themisdb/storage';
@@ -29,10 +30,6 @@ const rules: RulesFactory = (collection, catalog) => {
 const given = JSON.parse(flags) as Record<string, string>;
 const log = makeJsonLog({ write: (line) => void process.stdout.write(line) });
 const config = makeConfig({ port: 0, data: folder, ...given });
-// Rules and logs cannot be handed to another thread.
-const server = await startServer(config, {
-  watchdog: true,
-  ...(config.store.thread === 'main' ? { rules, log } : {}),
-});
+const server = await startServer(config, { watchdog: true, rules, log });
 process.on('SIGTERM', () => void server.stop());
 process.stdout.write(`${server.url}\n`);

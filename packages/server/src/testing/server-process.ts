@@ -4,7 +4,7 @@ import { testClient, type TestClient } from './test-server.ts';
 
 /** A server in a process of its own. */
 export interface ServerProcess extends TestClient {
-  /** What it logged so far: one JSON object a line. */
+  /** The log lines written so far. */
   readonly log: () => readonly LogLine[];
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
   /** Its exit code, or the signal that ended it. */

@@ -12,10 +12,11 @@ import type { Replica } from '@themisdb/replication';
 import { runTransaction } from '@themisdb/storage';
 import { freePorts } from '@themisdb/testing/server-process';
 import { expect } from 'vitest';
-import { ShardedNode } from '../cluster/sharded-node.ts';
+import { ShardedNode } from '../node/cluster/sharded-node.ts';
 import { makeConfig } from '../config/config.ts';
 import { makeNodeEnv, nodeNetwork } from '../env/index.ts';
-import { embedded, openData, type NodeData } from '../node-data/open.ts';
+import type { NodeData } from '../contract/node-data.ts';
+import { embedded, openData } from '../node/storage/open.ts';
 import { sleep } from './test-cluster.ts';
 
 const timing = { tickMs: 20, heartbeatMs: 60, electionMs: 1000 };
@@ -38,9 +39,9 @@ export async function addressesFor(count: number): Promise<readonly NodeAddress[
 export interface StartNodeOptions {
   readonly id: number;
   readonly shards: number;
-  /** Nodes that it knows, itself among them. */
+  /** The nodes that this node knows, including itself. */
   readonly known: readonly NodeAddress[];
-  /** The first members. Default: all that are known. */
+  /** The initial members. Default: all known nodes. */
   readonly members?: readonly number[];
   readonly replicas?: number;
 }
@@ -60,7 +61,7 @@ export async function startNode({
     nodeId: id,
     listen: known.find((node) => node.id === id)!.address,
     nodes: known,
-    onDefect: (error) => expect.unreachable(String(error)),
+    onBug: (error) => expect.unreachable(String(error)),
   });
   const { ids, transport } = links;
   const peers = ids.filter((peer) => peer !== id);
@@ -70,7 +71,7 @@ export async function startNode({
     env,
     shards: shardCount,
     member: { nodeId: id, replicas, members, peers, transport, timing },
-    reach: (opened) => {
+    connectShards: (opened) => {
       access = new ShardAccess({ env, nodes: links, replicas: opened, leaderWaitMs: 5000 });
       return access.shards;
     },
@@ -136,7 +137,7 @@ export async function leaders(of: readonly TestNode[]): Promise<number[]> {
   }
 }
 
-/** Runs `work` at the node that leads the shard, again where that has just changed. */
+/** Runs `work` on the shard's leader, and retries if leadership has just changed. */
 export async function atLeader(
   of: readonly TestNode[],
   shard: number,
@@ -148,7 +149,7 @@ export async function atLeader(
       return await work(of.find(({ id }) => id === leader)!);
     } catch (error) {
       if (!hasCode(error, 'NOT_LEADER', 'UNKNOWN_OUTCOME')) throw error;
-      // Nothing would change if this asked again at once, all the time.
+      // Retrying without a pause would starve the election.
       await sleep(10);
     }
   }
@@ -159,7 +160,7 @@ export function namesIn({ store }: Replica): string[] {
   return collections.map(({ name }) => name).sort();
 }
 
-/** Makes a collection, which every shard has to know, with documents in all of them. */
+/** Creates a collection and writes documents to every shard. */
 export async function writeToAll(of: readonly TestNode[], name: string): Promise<void> {
   await atLeader(of, 1, async ({ data: { store } }) => {
     await store.refresh();

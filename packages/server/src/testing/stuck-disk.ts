@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '@themisdb/base';
 
-/** A real disk that can be told to make nothing durable for a while: commits wait. */
+/** A real disk whose syncs can be suspended, which makes commits wait. */
 export class StuckDisk {
   readonly disk: Disk;
   #free: Promise<void> = Promise.resolve();
@@ -20,7 +20,7 @@ export class StuckDisk {
     this.#free = new Promise((resolve) => (this.#release = resolve));
   }
 
-  /** Resolves when something next waits to be durable. */
+  /** Resolves when the next sync is blocked. */
   held(): Promise<void> {
     return new Promise((resolve) => this.#onHeld.push(resolve));
   }

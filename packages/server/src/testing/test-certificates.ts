@@ -21,7 +21,7 @@ export class TestCertificates {
     this.authorities = authorities;
   }
 
-  /** Makes the folder of a node, or renews the certificate in it; returns its path. */
+  /** Creates a node's certificate folder, or renews its certificate, and returns the folder's path. */
   node(node: number, { nowMs = Date.now(), cluster = 'test' } = {}): string {
     const hosts = ['localhost', '127.0.0.1'];
     const files = nodeFiles(this.authorities, {
@@ -34,7 +34,10 @@ export class TestCertificates {
     return this.#write(`node${node}`, files);
   }
 
-  /** What `node:https` and `undici` take to show a certificate and to check the server's. */
+  /**
+   * Returns the TLS options with which `node:https` or `undici` presents a client certificate and
+   * verifies the server.
+   */
   client(
     kind: 'operator' | 'user',
     name: string,

@@ -15,16 +15,16 @@ import { testClient, type TestClient } from './test-server.ts';
 /** One node of a cluster in this process. `running` is undefined while it is down. */
 export interface TestNode extends TestClient {
   readonly id: number;
-  /** Between it and the others. */
+  /** The network between this node and its peers. */
   readonly network: CuttableNetwork;
   running: RunningServer | undefined;
-  /** What its replica said when it stopped for good; a process would have ended. */
+  /** The status of a replica that failed permanently. A real process would have exited. */
   failed: ReplicaStatus | undefined;
 }
 
 /**
- * An election takes a second. Much shorter, and a process of three nodes on a busy machine would have
- * them all the time: a loop that stands still for so long gives leadership away.
+ * An election timeout of one second. With a much shorter one, event loop pauses on a busy machine would
+ * cause constant elections.
  */
 const timing = {
   'cluster-tick-ms': '20',
@@ -33,13 +33,13 @@ const timing = {
 };
 
 export interface TestClusterOptions {
-  /** What a node writes to, in the place of the real disk. */
+  /** Replaces or wraps a node's disk. */
   readonly diskOf?: (id: number, real: Disk) => Disk;
-  /** Secures the cluster. The clients of the nodes are operators then, and networks cannot be cut. */
+  /** Secures the cluster. Test clients then act as operators, and the network cannot be partitioned. */
   readonly certificates?: TestCertificates;
 }
 
-/** Real servers with in-memory engines, connected over loopback. Node n + 1 stands at index n. */
+/** Real servers with in-memory engines, connected over loopback. Node n + 1 is at index n. */
 export class TestCluster {
   readonly nodes: TestNode[] = [];
   readonly #folder = mkdtempSync(join(tmpdir(), 'themis-cluster-'));
@@ -77,14 +77,14 @@ export class TestCluster {
     return node;
   }
 
-  /** One more, that knows the others and waits to be added. They do not know it yet. */
+  /** Starts a node that knows the others and waits to be added. They do not know it yet. */
   async startNewNode(): Promise<TestNode> {
     const node = await this.#addNode();
     await this.startNode(node, { 'cluster-join': true });
     return node;
   }
 
-  /** One more, without a list of peers. It keeps these flags at later starts. */
+  /** Starts a node without a peer list. It keeps these flags across restarts. */
   async startUnlisted(flags: ConfigInput['flags'] = {}): Promise<TestNode> {
     const node = await this.#addNode();
     this.#ownFlags.set(node, { 'cluster-peers': undefined, 'cluster-join': node.id > 1, ...flags });
@@ -92,12 +92,12 @@ export class TestCluster {
     return node;
   }
 
-  /** Where other nodes reach it. */
+  /** Returns the node's cluster address. */
   addressOf(node: TestNode): string {
     return `127.0.0.1:${this.#peerPorts.get(node)}`;
   }
 
-  /** As if their configuration files were changed and read anew. */
+  /** Simulates editing and reloading the configuration files of these nodes. */
   async reloadPeers(nodes: readonly TestNode[]): Promise<void> {
     for (const node of nodes) node.running?.reload(this.#config(node, nodes));
     await Promise.all(nodes.map((node) => this.#untilConnected(node, nodes.length - 1)));
@@ -120,7 +120,7 @@ export class TestCluster {
     });
   }
 
-  /** Where the node keeps its data. */
+  /** Returns the node's data folder. */
   folderOf({ id }: TestNode): string {
     return join(this.#folder, `node${id}`);
   }
@@ -162,7 +162,7 @@ export class TestCluster {
     await running?.stop({ graceMs: 1000 });
   }
 
-  /** The node that leads, as the others see it too. A cluster with users wants `credentials`. */
+  /** Returns the leader once the other nodes agree on it. Pass `credentials` if the cluster has users. */
   async leader(credentials: Record<string, string> = {}): Promise<TestNode> {
     for (;;) {
       for (const node of this.nodes) {

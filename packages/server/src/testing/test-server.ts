@@ -5,11 +5,11 @@ import { makeConfig } from '../config/config.ts';
 import type { ConfigInput } from '../config/config.ts';
 import { startServer, type RunningServer } from '../server.ts';
 
-export interface TestAnswer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
-  // Answers are looked into by tests of all kinds.
+  // Tests inspect responses of every shape.
   // eslint-disable-next-line typescript/no-explicit-any
   readonly json: any;
   readonly code: string | undefined;
@@ -19,17 +19,17 @@ export interface TestRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON. */
   readonly json?: unknown;
-  /** Sent as it is. */
+  /** Sent unchanged. */
   readonly body?: string | Uint8Array;
 }
 
-/** A client that shows everything. */
+/** A low-level client that exposes the status, headers and body. */
 export interface TestClient {
   readonly url: string;
-  send(method: string, path: string, options?: TestRequest): Promise<TestAnswer>;
-  /** The message as it arrives, for streams. */
+  send(method: string, path: string, options?: TestRequest): Promise<TestResponse>;
+  /** Returns the unread response, for testing streams. */
   open(method: string, path: string, options?: TestRequest): Promise<IncomingMessage>;
-  aql(query: string, params?: object, options?: object): Promise<TestAnswer>;
+  aql(query: string, params?: object, options?: object): Promise<TestResponse>;
 }
 
 /** A server with an in-memory engine on a free port, and a client of it. */
@@ -54,12 +54,12 @@ export async function startTestServer(
   };
 }
 
-/** `tls` has the certificates of a secured server: `ca`, and the client's own if it shows one. */
+/** The certificates for a secured server: `ca`, and optionally a client certificate. */
 export type ClientTls = Pick<RequestOptions, 'ca' | 'cert' | 'key' | 'maxVersion'>;
 
 export function testClient(url: string, tls: ClientTls = {}): TestClient {
   const send: TestClient['send'] = async (method, path, options) =>
-    readAnswer(await openRequest(url, tls, method, path, options ?? {}));
+    readResponse(await openRequest(url, tls, method, path, options ?? {}));
   return {
     url,
     send,
@@ -87,7 +87,7 @@ function openRequest(
   });
 }
 
-export async function readAnswer(message: IncomingMessage): Promise<TestAnswer> {
+export async function readResponse(message: IncomingMessage): Promise<TestResponse> {
   const chunks: Buffer[] = [];
   for await (const chunk of message) chunks.push(chunk as Buffer);
   const text = Buffer.concat(chunks).toString();

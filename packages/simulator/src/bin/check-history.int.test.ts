@@ -25,7 +25,7 @@ async function run(content: string, ...args: string[]): Promise<{ code: number; 
   return { code, out };
 }
 
-test('the command says what it found, and ends with a code that tells', async () => {
+test('the command prints its verdict and exits with the matching code', async () => {
   expect(await run(read('1'))).toEqual({
     code: 0,
     out: 'registers: linearizable: 2 operations on 1 key\n',

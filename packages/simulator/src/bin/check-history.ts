@@ -1,6 +1,6 @@
 // `npm run check-history -- FILE ... [--level strict-serializable] [--steps-max N]`: checks recorded
-// histories for violations. The files are parts of one recording; `-` is standard input. Exit status: 0
-// for a correct history, 1 for a violation, 2 if nothing could be read, 3 without a verdict.
+// histories for violations. The files are parts of one recording, and `-` is standard input. Exit status:
+// 0 for a correct history, 1 for a violation, 2 for unreadable input, 3 if the check is inconclusive.
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { checkHistory, type CheckedHistory } from '../check/check-history.ts';

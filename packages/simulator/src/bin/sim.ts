@@ -9,7 +9,7 @@ import {
   settingNames,
   type SettingName,
   type Settings,
-} from '../run/settings.ts';
+} from '../config/settings.ts';
 import { simulate } from '../run/simulate.ts';
 import { sourceCommit } from '../run/source-commit.ts';
 

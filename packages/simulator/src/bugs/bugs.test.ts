@@ -5,7 +5,7 @@ import { plantedBugs } from './bugs.ts';
 
 const packages = join(import.meta.dirname, '..', '..', '..');
 
-// The code moves on; a bug that cannot be planted any more would pass for one that is found.
+// A patch that no longer applies would crash its trial, and the bug would wrongly count as found.
 test.each(plantedBugs)('can be planted: $name', ({ edits }) => {
   for (const { file, find, replace } of edits) {
     const source = readFileSync(join(packages, file), 'utf8');

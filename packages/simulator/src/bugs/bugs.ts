@@ -11,32 +11,32 @@ const incoming = 'replication/src/incoming-snapshot.ts';
 const fetching = 'replication/src/snapshot-fetch.ts';
 const pipeline = 'storage/src/log/pipeline.ts';
 const router = 'cluster/src/requests/request-router.ts';
-const foreign = 'storage/src/log/foreign-effects.ts';
+const replicated = 'storage/src/log/replicated-effects.ts';
 const applyStep = 'storage/src/log/apply-step.ts';
 
-/** Many snapshots, and power cuts at them. */
+/** Settings for frequent snapshots, with power failures during their installation. */
 const installs = { crashInstallPercent: 20, logCacheKb: 1, checkpointKb: 4, cutNode: 15 };
 
 const groupBugs: readonly PlantedBug[] = [
   {
-    ...bug('a leader answers what it only read without proof that it still leads', [
+    ...bug('a leader serves a read without a leadership check', [
       router,
-      'if (answer.isProven !== true) await confirm();',
+      'if (response.isLeadershipConfirmed !== true) await confirm();',
       '',
     ]),
     fixed: { depose: 10, cutNode: 15 },
   },
-  bug('a leader answers before it has applied what is committed', [
+  bug('a leader serves a read before applying all committed entries', [
     'cluster/src/leadership/leadership.ts',
     "await this.replica.awaitReadable({ type: 'committed' }, options);",
     '',
   ]),
-  bug('a write of unknown outcome is sent again without a key', [
+  bug('a write of unknown outcome is retried without an idempotency key', [
     router,
     'if (!request.isKeyed) throw outcome.error;',
     '',
   ]),
-  bug('a request that may have been done elsewhere counts as not done', [
+  bug('a forwarded request that may have run counts as not run', [
     'cluster/src/requests/outcome.ts',
     "return isCutOff && error.details['sent'] !== false;",
     'return false;',
@@ -59,7 +59,7 @@ const groupBugs: readonly PlantedBug[] = [
       '|| (crc32c(bytes, from, to) !== header.payloadCrc && from < 0))',
     ],
   ),
-  bug('what a failed sync covered is trusted after a restart', [
+  bug('data covered by a failed sync is trusted after a restart', [
     'wal/src/recovery.ts',
     'await last.file.write(at, bytes);',
     '',
@@ -87,22 +87,22 @@ const groupBugs: readonly PlantedBug[] = [
       'truncateBefore(stateGroupOf(this.#options.shard), this.#writtenState + 1)',
     ],
   ),
-  bug('votes are asked for before the own one is stored', [
+  bug('a candidate requests votes before its own vote is durable', [
     loop,
-    'for (const message of withVotesBehind(ready.messages)) this.#route(message);',
+    'for (const message of deferVoteRequests(ready.messages)) this.#route(message);',
     'for (const message of ready.messages) this.#route(message);',
   ]),
-  bug('votes are given twice a term', [
+  bug('a replica votes twice in a term', [
     'raft/src/election.ts',
     'if (raft.vote === NONE && raft.lead === NONE) return true;',
     'return true;',
   ]),
-  bug('votes are given to whoever asks, up to date or not', [
+  bug('votes are granted to candidates with an outdated log', [
     'raft/src/election.ts',
     'if (mayVote(raft, message) && raft.log.isUpToDate(candidate)) {',
     'if (mayVote(raft, message) && candidate.index >= 0) {',
   ]),
-  bug('one replica is a majority when it commits', [
+  bug('one replica counts as a quorum for commits', [
     'raft/src/quorum/majority.ts',
     'return reached[count - quorumOf(count)]!;',
     'return reached[count - 1]!;',
@@ -112,12 +112,12 @@ const groupBugs: readonly PlantedBug[] = [
     [
       loop,
       'run: (batch) => this.#persist(batch),',
-      'run: (batch) => (this.#answer(batch), this.#persist(batch)),',
+      'run: (batch) => (this.#deliverResponses(batch), this.#persist(batch)),',
     ],
     [
       loop,
-      'this.#answer(batch);\n    this.#parts.proposals.stored();',
-      'this.#parts.proposals.stored();',
+      'this.#deliverResponses(batch);\n    this.#deps.proposals.stored();',
+      'this.#deps.proposals.stored();',
     ],
   ),
   bug('commits are acknowledged when this replica has stored them', [
@@ -134,7 +134,7 @@ const groupBugs: readonly PlantedBug[] = [
     fixed: { leaseMs: 800, cutNode: 20, registers: 3 },
   },
   {
-    ...bug('a restarted replica votes while its last life lends a lease', [
+    ...bug('a restarted replica votes while a lease that it confirmed is valid', [
       inbox,
       'env.clock.monotonicMs() >= this.#votesFromMs ||',
       'env.clock.monotonicMs() >= 0 ||',
@@ -150,7 +150,7 @@ const groupBugs: readonly PlantedBug[] = [
     },
   },
   {
-    ...bug('a broken connection votes a lease away', [
+    ...bug('a broken connection triggers an election during a lease', [
       replica,
       'if (timing.leaseMs > 0 || id',
       'if (id',
@@ -166,8 +166,12 @@ const groupBugs: readonly PlantedBug[] = [
       'this.commitIndex',
     ],
   ),
-  bug('strong reads ask nobody', [reads, 'if (this.#readsByLease()) return probe', 'return probe']),
-  bug('a leader reads without asking the others', [
+  bug('strong reads skip ReadIndex', [
+    reads,
+    'if (this.#readsByLease()) return probe',
+    'return probe',
+  ]),
+  bug('a leader reads by an expired lease', [
     reads,
     'index !== undefined && this.#now() < this.#leaseEndMs &&',
     'index !== undefined &&',
@@ -182,7 +186,7 @@ const groupBugs: readonly PlantedBug[] = [
     'return this.#context.machine.applied.timestamp >= timestamp;',
     'return this.#context.machine.applied.timestamp >= timestamp - 0x10_0000_0000n;',
   ]),
-  bug('bounded reads count from the last answer, however old', [
+  bug('bounded reads exceed their staleness bound', [
     reads,
     'if (this.#now() - this.#freshMs <= mode.maxLagMs) return;',
     'if (this.#now() - this.#freshMs <= 20 * mode.maxLagMs) return;',
@@ -202,21 +206,21 @@ const groupBugs: readonly PlantedBug[] = [
     ],
   ),
   {
-    ...bug('an installation leaves no mark', [
+    ...bug('a snapshot installation is not recorded in the WAL', [
       'replication/src/state-record.ts',
       'out.u8(installing === undefined ? 0 : 1);\n  if (installing !== undefined) {',
       'out.u8(0);\n  if (installing !== undefined && installing.index < 0) {',
     ]),
     fixed: installs,
   },
-  bug('a snapshot lacks what could not be written', [
+  bug('a snapshot download resumes after a failed write', [
     incoming,
     "if (hasCode(error, 'DISK_FULL', 'DISK_IO')) await this.#forget();",
     '',
   ]),
   {
     ...bug(
-      'the folder of snapshots is not durable, and what it held is not missed',
+      'the snapshot folder is not synced, and a lost snapshot file goes unnoticed',
       [incoming, "await this.#disk.syncDirectory('');", ''],
       [
         'replication/src/open.ts',
@@ -224,7 +228,7 @@ const groupBugs: readonly PlantedBug[] = [
         'const isLost = installing !== undefined && installing.index < 0 &&',
       ],
     ),
-    // Often enough at the end of a fetch, and not before it.
+    // Low enough that many fetches reach their end before the crash.
     fixed: { ...installs, crashInstallPercent: 6, flood: 0, snapshotKbPerSecond: 1000 },
   },
   bug(
@@ -250,7 +254,7 @@ const groupBugs: readonly PlantedBug[] = [
   },
   {
     ...bug(
-      'a replica that lost its disk is believed',
+      'a replica that lost its disk is trusted',
       [
         'replication/src/peers.ts',
         'if (known?.incarnation === incarnation) return !this.#learning.has(from);',
@@ -265,27 +269,27 @@ const groupBugs: readonly PlantedBug[] = [
     fixed: { wipeHolder: 10 },
   },
   bug('pages outlive commands of other leaders', [
-    foreign,
+    replicated,
     'pages.invalidate(ownerOf(key), key);',
     '',
   ]),
   bug('counts ignore commands of other leaders', [
-    foreign,
+    replicated,
     'counters.set(id, decodeCount(value));',
     '',
   ]),
   bug('the catalog ignores commands of other leaders', [
-    foreign,
+    replicated,
     'return catalog.with(decodeEntry(id, value));',
     'return catalog;',
   ]),
   bug('validation ignores commands of other leaders', [
-    foreign,
+    replicated,
     'this.#context.recent.record(index, written, ranges);',
     '',
   ]),
   bug('the clock ignores commands of other leaders', [applyStep, 'clock.observe(timestamp);', '']),
-  bug('answers of other leaders are not kept', [
+  bug('idempotency records of other leaders are dropped', [
     applyStep,
     'for (const operation of operations) this.operations.push(operation);\n    this.#setCatalog',
     'for (const operation of operations)\n      if (operation.type !== "put" || operation.key[4] !== 10) this.operations.push(operation);\n    this.#setCatalog',
@@ -296,36 +300,36 @@ const groupBugs: readonly PlantedBug[] = [
       'this.#takeBack(lost);',
       '',
     ]),
-    // Only the bank's accounts come and go: nothing else leaves a count behind.
+    // Only the bank workload inserts and deletes documents, which is what leaves a wrong count.
     fixed: { depose: 15, bank: 3 },
   },
-  bug('a leader takes commits before the term has begun', [
+  bug('a leader accepts commits before applying earlier terms', [
     'replication/src/roles.ts',
-    'leading.isTold || machine.applied.index < leading.index)',
-    'leading.isTold)',
+    'leading.isReady || machine.applied.index < leading.index)',
+    'leading.isReady)',
   ]),
-  bug('an unknown outcome is told as a failure', [
+  bug('an unknown outcome is reported as a failure', [
     pipeline,
     'each.reject(unknownOutcome())',
     'each.reject(notLeading(leader))',
   ]),
-  bug('changes of members below a snapshot are made upon its members', [
+  bug('membership changes older than a snapshot are applied on top of it', [
     applier,
     'Math.max(machine.applied.index, state.restoredTo)',
     'machine.applied.index',
   ]),
-  bug('members are not stored', [
+  bug('the membership is not stored', [
     applyStep,
     'if (this.membership !== undefined)\n      this.operations.push',
     'if (this.membership !== undefined && this.membership.length === 0)\n      this.operations.push',
   ]),
   {
     ...bug(
-      'who joins gets the entries from the first one on',
-      [applier, 'this.cutFirstEntries();\n    const membership', 'const membership'],
+      'a new member gets the log from index 1 instead of a snapshot',
+      [applier, 'this.compactInitialEntries();\n    const membership', 'const membership'],
       [
         applier,
-        'if (fresh.some(({ membership }) => membership !== undefined)) this.cutFirstEntries();',
+        'if (fresh.some(({ membership }) => membership !== undefined)) this.compactInitialEntries();',
         '',
       ],
     ),
@@ -333,7 +337,7 @@ const groupBugs: readonly PlantedBug[] = [
   },
   {
     ...bug(
-      'another snapshot is lost with the file of the one that is installed',
+      'installing a snapshot deletes the file of the next one',
       [fetching, 'if (this.#isInstalling) return;', ''],
       [fetching, 'await run(next?.snapshot.file);', 'await run(undefined);'],
       [
@@ -351,7 +355,7 @@ const groupBugs: readonly PlantedBug[] = [
     },
   },
   {
-    ...bug('what follows a state on its way is not kept', [
+    ...bug('the entries that follow a snapshot in transit are evicted', [
       'replication/src/retained-entries.ts',
       'Math.min(to, this.#sent.lowestIndex)',
       'to',
@@ -359,7 +363,7 @@ const groupBugs: readonly PlantedBug[] = [
     fixed: { flood: 1.5, snapshotKbPerSecond: 100, logCacheKb: 4, churn: 6 },
   },
   {
-    ...bug('a state that waits for space comes behind newer ones', [
+    ...bug('a state record that waits for disk space is written after newer ones', [
       replicaLog,
       'const written = this.#lastWrite.then(() => this.#writeNow(records));',
       'const written = this.#writeNow(records);',
@@ -368,7 +372,7 @@ const groupBugs: readonly PlantedBug[] = [
   },
   {
     ...bug(
-      'states are trimmed before the newest is there',
+      'state records are trimmed before the newest is durable',
       [
         replicaLog,
         'if (this.#stateRecords < stateRecordsMax) return;',
@@ -384,18 +388,18 @@ const groupBugs: readonly PlantedBug[] = [
   },
   {
     ...bug(
-      'strong reads that were given up go on asking',
+      'abandoned strong reads keep retrying',
       [
         reads,
         'if (this.#isClosed || this.#rounds.size >= roundsMax) return;',
         'if (this.#isClosed) return;',
       ],
-      [reads, 'this.#gathering.filter(({ isOver }) => !isOver)', 'this.#gathering'],
+      [reads, 'this.#queued.filter(({ isAbandoned }) => !isAbandoned)', 'this.#queued'],
     ),
     fixed: { abandoned: 15, cutNode: 15 },
   },
   {
-    ...bug('a deposed leader forgets what it has of a command', [
+    ...bug('a deposed leader forgets the received parts of a split command', [
       pipeline,
       'this.#takeBack(lost);',
       'if (lost.length > 0) this.#parts.clear();\n    this.#takeBack(lost);',
@@ -418,5 +422,5 @@ const groupBugs: readonly PlantedBug[] = [
   },
 ];
 
-/** All of them must be found. */
+/** The simulator must detect every one of these bugs. */
 export const plantedBugs: readonly PlantedBug[] = [...groupBugs, ...shardBugs];

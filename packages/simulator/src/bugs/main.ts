@@ -34,7 +34,7 @@ async function runTrial(bug: PlantedBug, from: number): Promise<Found | undefine
   });
   const out = (await text(child.stdout)).trim().split('\n').at(-1)!;
   // If the planted bug crashes the process, there is no output.
-  if (out === '') throw new Error('a trial ended without an answer');
+  if (out === '') throw new Error('a trial exited without a result');
   return (JSON.parse(out) as Found | null) ?? undefined;
 }
 

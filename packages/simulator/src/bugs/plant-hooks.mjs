@@ -8,7 +8,7 @@ export function initialize(data) {
   edits = data;
 }
 
-/** Node's module hook: files that are to be changed are changed as they are loaded, never on disk. */
+/** A Node module hook that patches source files as they are loaded. The files on disk are never changed. */
 export async function load(url, context, nextLoad) {
   const mine = edits.filter(({ file }) => url.endsWith(`/packages/${file}`));
   if (mine.length === 0) return nextLoad(url, context);

@@ -1,17 +1,17 @@
-import type { SettingName } from '../run/settings.ts';
+import type { SettingName } from '../config/settings.ts';
 
-/** One wrong change to the sources of the path that a write takes. */
+/** A deliberate bug, as a patch to the source code of the write path. */
 export interface PlantedBug {
   readonly name: string;
   readonly edits: readonly Edit[];
-  /** What a rare combination needs, fixed for all seeds. */
+  /** Settings fixed for all seeds, for bugs that need a rare combination of faults. */
   readonly fixed?: Partial<Record<SettingName, number>>;
 }
 
 export interface Edit {
-  /** Below `packages`. */
+  /** A path relative to `packages`. */
   readonly file: string;
-  /** Occurs once. */
+  /** Must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
 }

@@ -1,15 +1,18 @@
-import { canBeOff, type SettingName } from '../run/settings.ts';
+import { canBeOff, type SettingName } from '../config/settings.ts';
 import { bug, type PlantedBug } from './planted-bug.ts';
 
 const participant = 'storage/src/participant/participant.ts';
 const proposals = 'storage/src/participant/proposals.ts';
-const book = 'storage/src/participant/prepared-book.ts';
+const prepared = 'storage/src/participant/prepared-transactions.ts';
 const rules = 'storage/src/participant/rules.ts';
 const ledShard = 'cluster/src/shards/led-shard.ts';
-const transfer = 'storage/src/transfer/transfer.ts';
+const transfer = 'storage/src/participant/transfer.ts';
 
-/** Transactions that touch several shards most of the time. Other faults are off: they would leave few commits. */
-const spanning: Partial<Record<SettingName, number>> = {
+/**
+ * Settings for mostly distributed transactions. Other faults are disabled, because they would leave few
+ * commits.
+ */
+const distributed: Partial<Record<SettingName, number>> = {
   ...Object.fromEntries(canBeOff.map((name) => [name, 0])),
   commitFaultPercent: 10,
   delayMs: 2,
@@ -22,127 +25,127 @@ const spanning: Partial<Record<SettingName, number>> = {
   lists: 3,
   bank: 1,
 };
-const oldLeaders = { ...spanning, pause: 60, seconds: 20 };
-const newLeaders = { ...spanning, transfer: 40, kill: 10 };
-const skews = { ...spanning, bank: 0, clients: 12 };
-const moves = { ...spanning, moveRange: 60 };
+const oldLeaders = { ...distributed, pause: 60, seconds: 20 };
+const newLeaders = { ...distributed, transfer: 40, kill: 10 };
+const skews = { ...distributed, bank: 0, clients: 12 };
+const moves = { ...distributed, moveRange: 60 };
 
-const spans = (
+const shardBug = (
   fixed: Partial<Record<SettingName, number>>,
   name: string,
   ...edits: Parameters<typeof bug>[1][]
 ): PlantedBug => ({ ...bug(`shards: ${name}`, ...edits), fixed });
 
-/** Wrong changes to how transactions go over several shards, one for each rule that they rest on. */
+/** Bugs in distributed transactions, one for each rule of the protocol. */
 export const shardBugs: readonly PlantedBug[] = [
-  spans(spanning, 'a shard is read at a moment that its log has passed', [
+  shardBug(distributed, 'a shard is read at a timestamp that its log has passed', [
     rules,
-    'return applied > moment || prepared.some(({ stamp }) => stamp > moment);',
-    'return false;',
+    'applied > readTimestamp ||',
+    'false && applied > readTimestamp &&',
   ]),
-  spans(oldLeaders, 'a deposed leader shows what it has as the newest state', [
+  shardBug(oldLeaders, 'a deposed leader serves its stale state as the latest', [
     ledShard,
     'await this.#confirm(term);\n      return state;',
     'return state;',
   ]),
-  spans({ ...newLeaders, clockJump: 30 }, 'reads go beyond what the log allows', [
+  shardBug({ ...newLeaders, clockJump: 30 }, 'reads exceed the read timestamp limit', [
     participant,
-    'await this.#horizon.reach(moment);',
+    'await this.#readLimit.reach(readTimestamp);',
     '',
   ]),
-  spans(spanning, 'the clock ignores the moments that were read', [
+  shardBug(distributed, 'the clock ignores read timestamps', [
     participant,
-    'clock.observe(moment);',
+    'clock.observe(readTimestamp);',
     '',
   ]),
-  spans(
-    { ...spanning, engineMs: 40, commitFaultPercent: 0, clients: 16 },
-    'a read does not wait for commits that are stamped below its moment',
-    [participant, 'await pipeline.visibleUpTo(moment);', ''],
+  shardBug(
+    { ...distributed, engineMs: 40, commitFaultPercent: 0, clients: 16 },
+    'a read does not wait for commits below its read timestamp',
+    [participant, 'await pipeline.visibleUpTo(readTimestamp);', ''],
   ),
-  spans(spanning, 'a read does not wait for what is prepared below its moment', [
+  shardBug(distributed, 'a read does not wait for transactions prepared below its read timestamp', [
     participant,
-    'await this.#settled(moment);',
+    'await this.#settled(readTimestamp);',
     '',
   ]),
-  spans(spanning, 'readers hear of the end of a transaction before it is visible', [
+  shardBug(distributed, 'readers are woken before a finished transaction is visible', [
     proposals,
     'entry.isLocking = false;\n    return {',
     'entry.isLocking = false;\n    entry.settle();\n    return {',
   ]),
-  spans(skews, 'what a prepared transaction has read is not locked', [
-    book,
-    'new Set<KeyText>([...part.guards, ...(part.reads?.keys ?? [])])',
-    'new Set<KeyText>(part.guards)',
+  shardBug(skews, 'the read set of a prepared transaction is not locked', [
+    prepared,
+    'new Set<KeyText>([...writeSet.guards, ...(writeSet.reads?.keys ?? [])])',
+    'new Set<KeyText>(writeSet.guards)',
   ]),
-  spans(skews, 'who has read what is being written may commit', [
+  shardBug(skews, 'a transaction that read a key with a prepared write may commit', [
     rules,
     ' || wanted.touches(held.written)',
     '',
   ]),
-  spans(newLeaders, 'a new leader does not know what is prepared', [
-    'storage/src/log/foreign-effects.ts',
+  shardBug(newLeaders, 'a new leader does not know the prepared transactions', [
+    'storage/src/log/replicated-effects.ts',
     "else if (kind === 'prepared') prepared.add(decodePrepared(id, operation.value));",
     "else if (kind === 'prepared') return;",
   ]),
-  spans(spanning, 'a decision may be stamped below the parts that are prepared', [
+  shardBug(distributed, 'a commit timestamp may be below the prepare timestamps', [
     participant,
-    'for (const stamp of after) this.#context.clock.observe(stamp);',
+    'for (const prepareTimestamp of after) this.#context.clock.observe(prepareTimestamp);',
     '',
   ]),
-  spans(spanning, 'the shard that decides does not validate its own part', [
+  shardBug(distributed, 'the primary shard does not validate its own write set', [
     proposals,
-    'const effects = validated(this.#parts, this.#part);\n    const command',
-    'const effects = effectsOf(this.#parts.context, this.#part);\n    const command',
+    'const effects = validated(this.#context, this.#writeSet);\n    const command',
+    'const effects = effectsOf(this.#context, this.#writeSet);\n    const command',
   ]),
-  spans(spanning, 'each shard gives its part a version of its own', [
+  shardBug(distributed, 'each shard commits at a different version', [
     proposals,
     'const at = { timestamp, version: this.#version };',
     'const at = { timestamp, version: timestamp };',
   ]),
-  spans(spanning, 'the clock ignores the versions of decisions', [
+  shardBug(distributed, 'the clock ignores the versions of decisions', [
     participant,
     'this.#context.clock.observe(version);\n    return this.#end(id, version);',
     'return this.#end(id, version);',
   ]),
-  spans(oldLeaders, 'a deposed leader says that a part has ended', [
+  shardBug(oldLeaders, 'a deposed leader confirms that a prepared transaction has finished', [
     ledShard,
     'if (!wasThere) await this.#confirm(term);',
     '',
   ]),
-  spans(oldLeaders, 'a deposed leader says what became of a transaction', [
+  shardBug(oldLeaders, 'a deposed leader reports the outcome of a transaction', [
     ledShard,
-    'return this.#proven(() => this.#shard.outcome(id));',
+    'return this.#withLeadershipCheck(() => this.#shard.outcome(id));',
     'return this.#shard.outcome(id);',
   ]),
-  spans(spanning, 'a decision on its way counts as none', [
+  shardBug(distributed, 'an in-flight decision counts as an abort', [
     rules,
-    "{ type: isExpected ? 'open' : 'aborted' }",
+    "{ type: isPending ? 'open' : 'aborted' }",
     "{ type: 'aborted' }",
   ]),
-  spans(spanning, 'a leader decides what an earlier term of its own has begun', [
+  shardBug(distributed, 'a leader decides a transaction from one of its earlier terms', [
     participant,
-    'this.#expected.clear();',
+    'this.#pending.clear();',
     '',
   ]),
-  spans(newLeaders, 'a decision of unknown outcome counts as refused', [
+  shardBug(newLeaders, 'a decision of unknown outcome counts as refused', [
     rules,
     "return hasCode(error, 'WRITE_CONFLICT',",
     "return hasCode(error, 'UNKNOWN_OUTCOME', 'WRITE_CONFLICT',",
   ]),
-  spans(moves, 'a range is given away by who has given it away already', [
+  shardBug(moves, 'a shard transfers a range that it no longer owns', [
     proposals,
     'mustOwnStill(transfer, context.pipeline.catalog.owned);',
     ';',
   ]),
-  spans(moves, 'who used a range before it moved may still commit', [
+  shardBug(moves, 'a transaction that used a range before it moved may still commit', [
     transfer,
     'ranges: writtenBy(keys, pipeline.catalog, transfer),',
     'ranges: [],',
   ]),
-  spans({ ...moves, keyed: 3, kill: 10 }, 'answers stay behind when their range moves', [
-    transfer,
-    'tokensBehind(keys.answer(new Uint8Array(0)), range),',
-    '',
-  ]),
+  shardBug(
+    { ...moves, keyed: 3, kill: 10 },
+    'idempotency records stay behind when their range moves',
+    [transfer, 'tokensBehind(keys.idempotencyRecord(new Uint8Array(0)), range),', ''],
+  ),
 ];

@@ -1,5 +1,5 @@
-// A process with a planted bug: runs seeds until one fails. Arguments: the bug as JSON, the first seed,
-// the most seeds. Prints what it found as JSON.
+// A child process that plants one bug and runs seeds until one fails. Its arguments are the bug as
+// JSON, the first seed and the maximum number of seeds. It prints the result as JSON.
 import { register } from 'node:module';
 import type { PlantedBug } from './planted-bug.ts';
 
@@ -7,7 +7,7 @@ const [json, from, seedsMax] = process.argv.slice(2) as [string, string, string]
 const bug = JSON.parse(json) as PlantedBug;
 register('./plant-hooks.mjs', import.meta.url, { data: bug.edits });
 const { runSeed } = await import('../run/run-seed.ts');
-const { drawSettings } = await import('../run/settings.ts');
+const { drawSettings } = await import('../config/settings.ts');
 
 let found: { seeds: number; invariant: string; text: string } | undefined;
 for (let n = 0; n < Number(seedsMax) && found === undefined; n++) {

@@ -1,4 +1,4 @@
-import { formatInterval, type Operation } from './history.ts';
+import { formatInterval, type Operation } from './history/history.ts';
 import type { Model } from './model.ts';
 import { searchLinearization, type Stuck } from './search.ts';
 import { shrink } from './shrink.ts';

@@ -1,4 +1,4 @@
-import type { Process } from './history.ts';
+import type { Process } from './history/history.ts';
 import type { Step, Transaction } from './list-append/transaction.ts';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from './register.ts';
 
@@ -18,13 +18,13 @@ export type HistoryEvent = InvokeEvent | EndEvent;
 
 export type InvokeEvent = InvokeOperation | InvokeTransaction;
 
-interface InvokeOperation extends Moment {
+interface InvokeOperation extends EventBase {
   readonly type: 'invoke';
   readonly key: string;
   readonly input: RegisterInput;
 }
 
-interface InvokeTransaction extends Moment {
+interface InvokeTransaction extends EventBase {
   readonly type: 'invoke';
   /**
    * Reads have no values yet. If the appends are not known in advance, the `unknown` event must include
@@ -33,26 +33,26 @@ interface InvokeTransaction extends Moment {
   readonly steps: readonly Step[];
 }
 
-export type EndEvent = Moment &
+export type EndEvent = EventBase &
   (
     | { readonly type: 'ok'; readonly output: RegisterOutput }
     | { readonly type: 'ok'; readonly steps: readonly Step[] }
     | { readonly type: 'failed' | 'unknown'; readonly steps?: readonly Step[] | undefined }
   );
 
-interface Moment {
+interface EventBase {
   readonly process: Process;
   readonly time?: number | undefined;
 }
 
-/** The events contradict each other. */
+/** Thrown when the events of a history contradict each other. */
 export class HistoryError extends Error {
   override readonly name = 'HistoryError';
 }
 
 /**
- * Builds the history from its events. HistoryError if they contradict each other; `nameOf` names the
- * event in the message, by default by its number, from 1.
+ * Builds a history from its events. `nameOf` names an event in error messages, by default by its 1-based
+ * number. @throws HistoryError if the events contradict each other.
  */
 export function pairEvents(
   events: readonly HistoryEvent[],

@@ -69,7 +69,7 @@ test('a recorder keeps the order of events and takes what never ended as unknown
   expect(parseHistory(formatEvents(recorder.events()))).toEqual(history);
 });
 
-test('an empty history is no good one', () => {
+test('an empty history does not pass', () => {
   expect(checkHistory(parseHistory('\n'), { level }).type).toBe('unknown');
 });
 

@@ -1,11 +1,11 @@
-import type { Process } from './history.ts';
+import type { Process } from './history/history.ts';
 import { pairEvents, type History, type HistoryEvent } from './history-events.ts';
 import type { Step } from './list-append/transaction.ts';
 import type { RegisterInput, RegisterOutput } from './register.ts';
 
 /**
- * Records what the clients of a simulation see. The events are in recording order. In one thread that
- * is exact, and it is finer than virtual time, in which many events happen at the same moment.
+ * Records what the clients of a simulation observe. Events are ordered by when they are recorded, which
+ * is exact in a single thread and finer than virtual time, where many events share a timestamp.
  */
 export class HistoryRecorder {
   readonly #events: HistoryEvent[] = [];

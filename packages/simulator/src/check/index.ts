@@ -4,7 +4,7 @@ export {
   type Outcome,
   type Process,
   type Scalar,
-} from './history.ts';
+} from './history/history.ts';
 export {
   checkLinearizability,
   STEPS_MAX_DEFAULT,

@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import type { Operation, Outcome } from './history.ts';
+import type { Operation, Outcome } from './history/history.ts';
 import { checkLinearizability } from './linearizability.ts';
 import type { Model } from './model.ts';
 import { registerModel, type RegisterOperation } from './register.ts';
@@ -32,7 +32,7 @@ function hardHistory(key: string, writes: number): RegisterOperation[] {
   return parseRegisterOperations([...lines, ...swaps, ...reads].join('\n'));
 }
 
-test('work has a limit, and no verdict is none', () => {
+test('the result is inconclusive when the step budget runs out', () => {
   const found = checkLinearizability(registerModel, hardHistory('x', 10), { stepsMax: 5000 });
   expect(found).toEqual({
     type: 'unknown',

@@ -1,13 +1,14 @@
 import { explainViolation } from './explain-linearizability.ts';
-import { counted, type Operation } from './history.ts';
+import { counted, type Operation } from './history/history.ts';
 import type { Model } from './model.ts';
 import { searchLinearization } from './search.ts';
 
 /**
- * - `linearizable`: there is an order that explains everything that was seen.
- * - `violation`: there is none. `operations` are few of one key that no order explains, `text` says so
- *   in words. Found before `unknown` where a history has both.
- * - `unknown`: the work allowed was used up on `key`. No verdict: never take it for a good one.
+ * - `linearizable`: some order explains every observation.
+ * - `violation`: no order does. `operations` is a small counterexample on one key, and `text` explains
+ * it. A violation
+ *   takes precedence over `unknown`.
+ * - `unknown`: the step budget ran out on `key`. This is inconclusive and must not be treated as a pass.
  */
 export type LinearizabilityVerdict<Input, Output> =
   | { readonly type: 'linearizable'; readonly text: string }
@@ -20,7 +21,7 @@ export type LinearizabilityVerdict<Input, Output> =
   | { readonly type: 'unknown'; readonly key: string; readonly text: string };
 
 export interface LinearizabilityOptions {
-  /** The most model steps for each key; the default takes about one or two seconds. */
+  /** The maximum number of model steps per key. The default takes one or two seconds. */
   readonly stepsMax?: number;
 }
 

@@ -1,25 +1,25 @@
-import type { Operation } from './history.ts';
+import type { Operation } from './history/history.ts';
 
 /**
- * What an object does when nothing happens at the same time: the specification that a concurrent
- * history is held against. Deterministic, without side effects; states are never changed in place.
+ * The sequential specification of an object, against which a concurrent history is checked. It must be
+ * deterministic and free of side effects, and must treat states as immutable.
  */
 export interface Model<State, Input, Output> {
   readonly initial: State;
 
   /**
-   * The state after the operation took effect in `state`; undefined if it cannot have given its
-   * output there. With an unknown outcome any output will do. Never called for failed operations.
+   * Returns the state after applying the operation to `state`, or undefined if the operation's output is
+   * impossible in that state. An unknown outcome matches any output. Never called for failed operations.
    */
   step(state: State, operation: Operation<Input, Output>): State | undefined;
 
-  /** Whether a completed operation leaves every state in which it fits as it is. */
+  /** Whether a completed operation never changes the state. */
   isObserver(operation: Operation<Input, Output>): boolean;
 
   /** Equal for equal states, and for no others. */
   stateKey(state: State): string;
 
-  /** Tells which operations of unknown outcome are worth placing; without it, all are tried. */
+  /** Prunes the operations of unknown outcome that the search tries. Without hints it tries all of them. */
   readonly hints?: PendingHints<State, Input, Output>;
 
   /** `write x 3`, `read x -> 3`. */
@@ -28,15 +28,15 @@ export interface Model<State, Input, Output> {
   describeState(state: State): string;
 
   /**
-   * The operations that can matter. What is left out must change no verdict: a history that is
-   * linearizable without them is so with them, and the other way round.
+   * Filters out operations that cannot affect the verdict. The result must be linearizable exactly if
+   * the input is.
    */
   relevant?(operations: readonly Operation<Input, Output>[]): Operation<Input, Output>[];
 
   /**
-   * Groups of operations that a linearizable history stays linearizable without. Explanations leave
-   * out as many as they can, so that what remains is a proof by itself. The tiers are tried in order:
-   * first those that make the rest easier.
+   * Returns groups of operations whose removal keeps a linearizable history linearizable. Explanations
+   * remove as many as possible, so that the remainder is a small counterexample. The tiers are tried in
+   * order, starting with those that simplify the rest.
    */
   removable?(
     operations: readonly Operation<Input, Output>[],
@@ -44,22 +44,23 @@ export interface Model<State, Input, Output> {
 }
 
 /**
- * An operation of unknown outcome is placed for the sake of the one after it, which would not fit, or
- * do nothing, in the state as it is.
+ * Hints for pending operations (those of unknown outcome). Placing one is useful only if the next
+ * operation would otherwise be impossible or have no effect.
  */
 export interface PendingHints<State, Input, Output> {
   /**
-   * What an operation waits for in `state`: nothing, if it fits as it is and would end in the same
-   * state from any other; the one state (by its key) in which it fits, or, if its outcome is unknown,
-   * does something; or any other state. For an unknown outcome it does not depend on `state`.
+   * Returns the state that an operation needs, given the current `state`: none, if it is possible now
+   * and its result is the same from any state; one specific state (by key), in which it is possible or,
+   * if pending, has an effect; or any other state. For a pending operation the result does not depend on
+   * `state`.
    */
-  wish(state: State, operation: Operation<Input, Output>): Wish;
+  requiredState(state: State, operation: Operation<Input, Output>): RequiredState;
 
-  /** The key of the only state that an operation of unknown outcome leads to, if it does something. */
+  /** Returns the key of the only state that a pending operation produces if it has an effect. */
   leadsTo(operation: Operation<Input, Output>): string;
 }
 
-export type Wish =
+export type RequiredState =
   | { readonly type: 'nothing' }
   | { readonly type: 'state'; readonly key: string }
   | { readonly type: 'any' };

@@ -1,13 +1,13 @@
-import type { Operation, Scalar } from './history.ts';
-import type { Model, Wish } from './model.ts';
+import type { Operation, Scalar } from './history/history.ts';
+import type { Model, RequiredState } from './model.ts';
 
-/** A register holds one value, at first null. */
+/** An operation on a register, which holds one value and starts as null. */
 export type RegisterInput =
   | { readonly type: 'read' }
   | { readonly type: 'write'; readonly value: Scalar }
   | { readonly type: 'cas'; readonly expected: Scalar; readonly value: Scalar };
 
-/** What a read saw, and whether a compare-and-set found what it expected. */
+/** The value that a read returned, or whether a compare-and-set succeeded. */
 export type RegisterOutput =
   | { readonly type: 'read'; readonly value: Scalar }
   | { readonly type: 'write' }
@@ -21,7 +21,7 @@ export const registerModel: Model<Scalar, RegisterInput, RegisterOutput> = {
   isObserver,
   stateKey,
   hints: {
-    wish,
+    requiredState,
     leadsTo: ({ input }) => stateKey(input.type === 'read' ? null : input.value),
   },
   describe: describeRegisterOperation,
@@ -49,7 +49,7 @@ function stateKey(state: Scalar): string {
   return typeof state === 'string' ? `"${state}` : String(state);
 }
 
-function wish(state: Scalar, operation: RegisterOperation): Wish {
+function requiredState(state: Scalar, operation: RegisterOperation): RequiredState {
   const { input, outcome } = operation;
   if (input.type === 'write') return { type: 'nothing' };
   if (input.type === 'cas') {
@@ -85,7 +85,7 @@ function argumentsOf(input: RegisterInput): Scalar[] {
   }
 }
 
-/** A compare-and-set that found something else: the one operation that is sure of a value not there. */
+/** Whether this is a failed compare-and-set, the only operation that proves a value was absent. */
 function isMismatch({ outcome }: RegisterOperation): boolean {
   return outcome.type === 'ok' && outcome.output.type === 'cas' && !outcome.output.swapped;
 }
@@ -95,9 +95,9 @@ function isObserver(operation: RegisterOperation): boolean {
 }
 
 /**
- * Reads that nobody answered say nothing. A write that nobody answered, of a value that nobody saw
- * or expected, can as well have never happened, unless a mismatch might be due to it. This keeps
- * long outages cheap: each pending write otherwise multiplies what the search has to try.
+ * Drops reads without a response, and writes without a response whose value was never read or expected,
+ * unless they could explain a failed compare-and-set. This keeps long outages cheap to check, because
+ * each pending write multiplies the search space.
  */
 function relevantOperations(operations: readonly RegisterOperation[]): RegisterOperation[] {
   const hasMismatch = operations.some(isMismatch);
@@ -113,10 +113,10 @@ function relevantOperations(operations: readonly RegisterOperation[]): RegisterO
 }
 
 /**
- * All that write, read or expect a value can go together, along with the values that a compare-and-set
- * ties it to; but not while there are mismatches, which need a value to be there, whichever: so these
- * go first, if they can. Operations that never change the state can go one by one; they go last, since
- * the fewer reads there are, the more orders there are to try.
+ * All operations on a value can be removed together, along with the values linked to it by a
+ * compare-and-set. Failed compare-and-sets depend on some other value being present, so they must be
+ * removed first. Read-only operations can be removed individually. They come last, because fewer reads
+ * mean more orders to try.
  */
 function removableGroups(operations: readonly RegisterOperation[]): RegisterOperation[][][] {
   const mismatches = operations.filter(isMismatch);

@@ -1,42 +1,45 @@
 import { assert } from '@themisdb/base';
 import { DoneSet } from './done-set.ts';
-import type { Operation } from './history.ts';
+import type { Operation } from './history/history.ts';
 import type { Model } from './model.ts';
 import { SeenConfigurations } from './seen-configurations.ts';
 import { Timeline } from './timeline.ts';
 
 /**
- * Looks for a linearization of the operations of one key: an order that the model accepts and in
- * which no operation stands after one that was called only when it had returned.
+ * Searches for a linearization of one key's operations: an order that the model accepts and that
+ * respects real time.
  *
- * Wing and Gong's search as Lowe and, after him, Horn and Kroening and Porcupine do it: place any
- * operation that was called before the first unplaced return, and go back when none fits. Where the
- * same operations were placed before with the same state, nothing new can come.
+ * This is Wing and Gong's algorithm, as refined by Lowe, by Horn and Kroening, and in Porcupine. It
+ * places any operation
+ * called before the first unplaced return, and backtracks when none is possible. It skips configurations
+ * (placed
+ * operations and state) that it has already visited.
  *
- * Three things are left out because some other order does as well:
- * 1. An operation that fits and never changes a state is placed at once, without alternatives: in any
- *    order that places it later it can be moved here.
- * 2. An operation of unknown outcome has no return: it may be placed late or never. It is placed only
- *    right before one that would go otherwise without it: in any order where it makes no difference
- *    to the next, it can be left out.
- * 3. Of configurations that differ in the unknown operations they used up, the one that used fewer
- *    stands for the other (`SeenConfigurations`).
+ * Three further prunings are safe, because an equivalent order always remains:
+ * 1. A read-only operation that is possible now is placed immediately, without trying alternatives.
+ * 2. A pending operation (one of unknown outcome) may be placed late or never, so it is placed only
+ * directly before an
+ *    operation whose result it changes.
+ * 3. Of two configurations that differ only in the pending operations used, the one that used fewer
+ * subsumes the other
+ *    (`SeenConfigurations`).
  *
- * Exponential at worst in the number of operations under way at the same time, and near linear on
- * histories that are linearizable. The stack is a list of its own, as deep as the history.
+ * The worst case is exponential in the number of concurrent operations, but linearizable histories take
+ * nearly linear
+ * time. The search uses an explicit stack, because it is as deep as the history is long.
  */
 export type SearchResult<Input, Output> =
   | { readonly type: 'found' }
   | { readonly type: 'gave-up' }
   | { readonly type: 'none'; readonly stuck: Stuck<Input, Output> };
 
-/** Where the search got furthest. */
+/** The furthest point that a failed search reached. */
 export interface Stuck<Input, Output> {
-  /** All that returned before it can be linearized, and no more with it. */
+  /** The first operation that cannot be linearized together with all that returned before it. */
   readonly operation: Operation<Input, Output>;
-  /** A linearization of all that returned before, and maybe of some that were under way. */
+  /** A linearization of the operations that returned earlier, and possibly of some concurrent ones. */
   readonly prefix: readonly Operation<Input, Output>[];
-  /** The states, described, that such linearizations end in: up to eight of them. */
+  /** Descriptions of up to eight states in which such linearizations end. */
   readonly states: readonly string[];
 }
 
@@ -53,7 +56,7 @@ type Candidate = number;
 
 interface Frame<State> {
   readonly placed: Candidate;
-  /** What was there before it. */
+  /** The state before the operation was placed. */
   readonly state: State;
   readonly beforePending: { readonly state: State } | undefined;
   /** No alternative is worth trying. */
@@ -80,7 +83,7 @@ class Search<State, Input, Output> {
   readonly #used: number[] = [];
   readonly #furthest = { at: -1, prefix: [] as Candidate[], states: new Set<string>() };
   #state: State;
-  /** If the latest placed is pending: the state before it. */
+  /** The state before the last placed operation, if that operation is pending. */
   #beforePending: { readonly state: State } | undefined;
   #workLeft: number;
 
@@ -114,7 +117,7 @@ class Search<State, Input, Output> {
       this.#noteStuck();
       const frame = this.#frames.pop();
       if (frame === undefined) return { type: 'none', stuck: this.#describeStuck() };
-      from = this.#takeBack(frame);
+      from = this.#backtrack(frame);
     }
     return { type: 'found' };
   }
@@ -124,7 +127,7 @@ class Search<State, Input, Output> {
     return first === Timeline.none ? ~0 : first;
   }
 
-  /** Places the first candidate from `from` on that leads to something new. */
+  /** Places the first candidate, starting at `from`, that leads to an unvisited configuration. */
   #placeOne(from: Candidate): boolean {
     const timeline = this.#timeline;
     if (from >= 0) {
@@ -140,7 +143,7 @@ class Search<State, Input, Output> {
   /** Pending operations from `first` on that lead to a state which some other candidate waits for. */
   #wantedPending(first: number): number[] {
     if (first >= this.#pending.length) return [];
-    const keys = this.#wishedStates();
+    const keys = this.#requiredStates();
     this.#workLeft -= (keys?.size ?? this.#pending.length) >> 3;
     const numbers =
       keys === undefined
@@ -149,16 +152,16 @@ class Search<State, Input, Output> {
     return numbers.filter((number) => number >= first && this.#timeline.isPendingOpen(number));
   }
 
-  /** Keys of states; undefined if any may do. */
-  #wishedStates(): Set<string> | undefined {
+  /** Returns the keys of the states that candidates need, or undefined if any state may help. */
+  #requiredStates(): Set<string> | undefined {
     const { hints } = this.#model;
     if (hints === undefined) return undefined;
     const keys = new Set(this.#wishedByPending);
     const timeline = this.#timeline;
     for (let at = timeline.first(); at !== Timeline.none; at = timeline.after(at)) {
-      const wish = hints.wish(this.#state, this.#completed[at]!);
-      if (wish.type === 'any') return undefined;
-      if (wish.type === 'state') keys.add(wish.key);
+      const requiredState = hints.requiredState(this.#state, this.#completed[at]!);
+      if (requiredState.type === 'any') return undefined;
+      if (requiredState.type === 'state') keys.add(requiredState.key);
     }
     return keys;
   }
@@ -171,7 +174,7 @@ class Search<State, Input, Output> {
     if (state === undefined) return 'unfit';
     const key = this.#model.stateKey(state);
     if (isPending && key === this.#model.stateKey(this.#state)) return 'unfit';
-    if (this.#makesPendingVain(operation, key)) return 'unfit';
+    if (this.#makesPendingRedundant(operation, key)) return 'unfit';
     const isForced = !isPending && this.#model.isObserver(operation);
     this.#mark(candidate);
     if (!isPending && !this.#isNew(key)) {
@@ -192,7 +195,7 @@ class Search<State, Input, Output> {
   }
 
   /** Whether the operation ends in the same state without the pending one placed right before. */
-  #makesPendingVain(operation: Operation<Input, Output>, key: string): boolean {
+  #makesPendingRedundant(operation: Operation<Input, Output>, key: string): boolean {
     if (this.#beforePending === undefined) return false;
     const without = this.#model.step(this.#beforePending.state, operation);
     return without !== undefined && this.#model.stateKey(without) === key;
@@ -204,8 +207,8 @@ class Search<State, Input, Output> {
     return this.#seen.add(key, this.#used);
   }
 
-  /** Undoes the latest placing and gives the candidate to go on with, if there is one. */
-  #takeBack({ placed, state, beforePending, isForced }: Frame<State>): Candidate | undefined {
+  /** Undoes the last placement and returns the next candidate to try, if any. */
+  #backtrack({ placed, state, beforePending, isForced }: Frame<State>): Candidate | undefined {
     if (placed < 0) this.#timeline.setPendingUsed(~placed, false);
     else this.#timeline.restore(placed);
     this.#unmark(placed);
@@ -230,7 +233,7 @@ class Search<State, Input, Output> {
     this.#used.splice(at, 1);
   }
 
-  /** No candidate is left: remembers this place if the search never got further. */
+  /** Records a dead end if it is the furthest so far. */
   #noteStuck(): void {
     // The state without the pending operation is noted, and explained, by the frame below.
     if (this.#beforePending !== undefined) return;
@@ -280,9 +283,9 @@ function wishesOf<State, Input, Output>(
 ): Set<string> {
   const keys = new Set<string>();
   for (const operation of pending) {
-    const wish = hints?.wish(initial, operation);
-    assert(wish?.type !== 'any', 'a pending operation waits for one state or for none');
-    if (wish?.type === 'state') keys.add(wish.key);
+    const requiredState = hints?.requiredState(initial, operation);
+    assert(requiredState?.type !== 'any', 'a pending operation waits for one state or for none');
+    if (requiredState?.type === 'state') keys.add(requiredState.key);
   }
   return keys;
 }

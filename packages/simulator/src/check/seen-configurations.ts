@@ -1,14 +1,16 @@
 /**
- * Lowe's memoisation with one step more. A configuration is a state, the completed operations that
- * were placed, and the operations of unknown outcome that were used up. Of two that are equal but for
- * the latter, the one that used fewer can do all that the other can, since unused ones stay available
- * for ever; so only the smallest sets are kept. Without this, each operation of unknown outcome would
- * double the number of configurations.
+ * Lowe's memoization, extended with subsumption. A configuration consists of a state, the completed
+ * operations placed and the pending operations used. Unused pending operations stay available forever,
+ * so a configuration that used a subset can do everything the other can, and only minimal sets are kept.
+ * Otherwise each pending operation would double the number of configurations.
  */
 export class SeenConfigurations {
   readonly #smallest = new Map<string, readonly number[][]>();
 
-  /** False if nothing new can come of this configuration. `used` is sorted, and copied if kept. */
+  /**
+   * Returns false if a visited configuration subsumes this one. `used` must be sorted, and is copied if
+   * kept.
+   */
   add(key: string, used: readonly number[]): boolean {
     const known = this.#smallest.get(key);
     if (known === undefined) {
@@ -22,7 +24,7 @@ export class SeenConfigurations {
   }
 }
 
-/** Both sorted, without repetition. */
+/** Both arrays must be sorted and free of duplicates. */
 function isSubset(part: readonly number[], whole: readonly number[]): boolean {
   if (part.length > whole.length) return false;
   let at = 0;

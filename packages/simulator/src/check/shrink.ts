@@ -1,10 +1,10 @@
-/** Items handed to the test in one shrinking, at most: many tries of few items, or few of many. */
+/** The budget of one shrink: the total number of items passed to the predicate over all attempts. */
 const ITEMS_MAX = 200_000;
 
 /**
- * Leaves out groups of items while `isStillFailing` holds for the rest: halves first, then quarters
- * and so on (Zeller's ddmin, by complements). Groups come in tiers, of which the first is tried first.
- * They are asked for anew after each, since what can go may depend on what is left.
+ * Removes groups of items while `isStillFailing` holds for the remainder: first halves, then quarters
+ * and so on (Zeller's ddmin, using complements). Tiers of groups are tried in order. The groups are
+ * recomputed after each tier, because they depend on the remaining items.
  */
 export function shrink<Item>(
   items: readonly Item[],
@@ -33,7 +33,7 @@ export function shrink<Item>(
   return left;
 }
 
-/** Each group is tried, together with others first. */
+/** Tries to remove each group, first in large batches and finally alone. */
 function removeFrom<Group>(
   groups: readonly Group[],
   without: (groups: readonly Group[]) => boolean,

@@ -1,14 +1,15 @@
-import type { Operation } from './history.ts';
+import type { Operation } from './history/history.ts';
 
 type Interval = Pick<Operation<unknown, unknown>, 'call' | 'returned'>;
 
 /**
- * Calls and returns of the operations that are not placed yet, as a linked list in order of time, from
- * which an operation's two events are lifted out and put back in constant time (the list of Wing and
- * Gong). Calls stand before returns at the same time: operations that touch overlap.
+ * The calls and returns of unplaced operations, as a linked list in time order (Wing and Gong). An
+ * operation's two events
+ * can be removed and restored in constant time. At equal times calls come first, so operations that
+ * touch overlap.
  *
- * Completed operations are numbered from 0 in order of call, and so are pending ones, by themselves.
- * Pending ones have no events in the list.
+ * Completed and pending operations are numbered separately, from 0 in call order. Pending ones have no
+ * events in the list.
  */
 export class Timeline {
   static readonly none = -1;
@@ -51,7 +52,7 @@ export class Timeline {
     return this.#callAt(this.#next[0]!);
   }
 
-  /** The one after it, which may just have been put back; or `none`. */
+  /** Returns the next candidate after `completed`, which may just have been restored, or `none`. */
   after(completed: number): number {
     return this.#callAt(this.#next[this.#callEvent[completed]!]!);
   }
@@ -86,7 +87,7 @@ export class Timeline {
     return ~this.#owner[event]!;
   }
 
-  /** The operation whose call the event is; `none` for a return, at which candidates end. */
+  /** Returns the operation that this event calls, or `none` for a return, which ends the candidates. */
   #callAt(event: number): number {
     const owner = this.#owner[event]!;
     return owner >= 0 ? owner : Timeline.none;

@@ -10,21 +10,22 @@ import {
   withRun,
   type ClientProgram,
   type Model,
-  type Part,
+  type WriteSet,
   type Program,
   type Run,
   type State,
   type Steps,
-  type View,
+  type ReadView,
 } from './state.ts';
 
-// What the node of a transaction asks of the shards: `Committer`, with the parts of `splitByShard` and `RangeMover`.
+// The coordinator's requests to the shards. Models `TwoPhaseCommit`, with the write sets from
+// `splitByShard` and `RangeMover`.
 
 export function* committingSteps(model: Model, state: State, id: number): Steps {
   const run = state.runs[id]!;
   if (run.phase === 'read') yield* begin(model, state, id);
   if (run.phase === 'preparing') yield* decide(model, state, id);
-  // A request to prepare may arrive when its transaction has long been given up.
+  // A prepare request may arrive long after its transaction was abandoned.
   for (const shard of othersOf(run)) {
     if (run.asked.includes(shard)) continue;
     const part = run.parts[shard]!;
@@ -47,55 +48,56 @@ function* begin(model: Model, state: State, id: number): Steps {
 }
 
 function* expect(state: State, id: number): Steps {
-  const { decider } = state.runs[id]!;
-  const expected = including(state.leaders[decider]!.expected, id);
-  yield [`shard ${decider} expects T${id}`, withLeader(state, decider, { expected })];
+  const { primaryShard } = state.runs[id]!;
+  const expected = including(state.leaders[primaryShard]!.expected, id);
+  yield [`shard ${primaryShard} expects T${id}`, withLeader(state, primaryShard, { expected })];
 }
 
 function* decide(model: Model, state: State, id: number): Steps {
   const { rules } = model;
   const run = state.runs[id]!;
-  const { decider } = run;
+  const { primaryShard } = run;
   const prepares = othersOf(run).map((shard) => findApplied(state.leaders[shard]!, 'prepare', id));
   if (prepares.includes(undefined)) return;
-  const isLate = prepares.length > 0 && !state.leaders[decider]!.expected.includes(id);
+  const isLate = prepares.length > 0 && !state.leaders[primaryShard]!.expected.includes(id);
   if (isLate && !rules.expectsNewIdsOnly) yield* expect(state, id);
-  const part = run.parts[decider]!;
+  const part = run.parts[primaryShard]!;
   if (
     (isLate && rules.decidesExpectedOnly) ||
-    (rules.validatesDecision && !isValid(model, state, decider, part))
+    (rules.validatesDecision && !isValid(model, state, primaryShard, part))
   ) {
-    yield [`shard ${decider} refuses to decide T${id}`, refused(state, id)];
+    yield [`shard ${primaryShard} refuses to decide T${id}`, refused(state, id)];
     return;
   }
   const observed = rules.observesPrepares ? Math.max(0, ...prepares.map((each) => each!.stamp)) : 0;
   const sent = withRun(state, id, { phase: 'sent' });
   yield [
-    `shard ${decider} decides T${id}`,
-    form(model, sent, decider, { type: 'decide', id, part, observed }),
+    `shard ${primaryShard} decides T${id}`,
+    form(model, sent, primaryShard, { type: 'decide', id, part, observed }),
   ];
 }
 
-type Plan = Pick<Run, 'parts' | 'decider'>;
+type Plan = Pick<Run, 'parts' | 'primaryShard'>;
 
 /** Undefined where there is nothing to commit. */
 function planOf(model: Model, { views }: Run, id: number): Plan | undefined {
   const program = model.scene.programs[id]!;
   if (program.type === 'move') return planOfMove(model, program, views);
-  if (program.type === 'client') return planOfClient(model, program, views as readonly View[], id);
+  if (program.type === 'client')
+    return planOfClient(model, program, views as readonly ReadView[], id);
   const part = { since: 0, reads: '', locks: catalogKey + ownedKey, writes: { [catalogKey]: id } };
-  return { parts: views.map(() => part), decider: 0 };
+  return { parts: views.map(() => part), primaryShard: 0 };
 }
 
 function planOfClient(
   model: Model,
   program: ClientProgram,
-  views: readonly View[],
+  views: readonly ReadView[],
   id: number,
 ): Plan | undefined {
   const first = program.writes[0];
   if (first === undefined || !isKnown(model, views[0]!, first)) return undefined;
-  const parts = views.map(({ since, owned }): Part | null => {
+  const parts = views.map(({ since, owned }): WriteSet | null => {
     const here = (keys: string): string[] => keys.split('').filter((key) => owned.includes(key));
     const [read, written] = [here(program.reads), here(program.writes)];
     if (read.length === 0) return null;
@@ -103,7 +105,7 @@ function planOfClient(
     const writes = Object.fromEntries(written.map((key) => [key, id]));
     return { since, reads: read.join(''), locks: written.join(''), writes };
   });
-  return { parts, decider: views.findIndex(({ owned }) => owned.includes(first)) };
+  return { parts, primaryShard: views.findIndex(({ owned }) => owned.includes(first)) };
 }
 
 function planOfMove(
@@ -115,7 +117,7 @@ function planOfMove(
   const [source, target] = [views[from]!, views[to]!];
   const isCopied = isKnown(model, source, entity);
   const locks = entity + (rules.transfersLockOwned ? ownedKey : '');
-  const parts: (Part | null)[] = views.map(() => null);
+  const parts: (WriteSet | null)[] = views.map(() => null);
   parts[from] = {
     since: source.since,
     reads:
@@ -132,10 +134,10 @@ function planOfMove(
     writes: isCopied ? { [entity]: source.values[entity] ?? null } : {},
     transfer: { before: target.owned, after: withEntity(target.owned, entity) },
   };
-  return { parts, decider: to };
+  return { parts, primaryShard: to };
 }
 
-/** Whether the catalogue of that view has the collection of an entity. */
-function isKnown({ scene: { unborn = '' } }: Model, view: View, entity: string): boolean {
+/** Whether the view's catalog contains the entity's collection. */
+function isKnown({ scene: { unborn = '' } }: Model, view: ReadView, entity: string): boolean {
   return !unborn.includes(entity) || view.values[catalogKey] !== initialValue;
 }

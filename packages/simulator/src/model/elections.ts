@@ -9,7 +9,10 @@ import {
   type Steps,
 } from './state.ts';
 
-/** A shard gets a new leader, which has any prefix of what was not committed, and whose clock is as slow as can be. */
+/**
+ * Elects a new leader for a shard. It keeps any prefix of the uncommitted log, and has the slowest
+ * possible clock.
+ */
 export function* electionSteps(model: Model, state: State): Steps {
   if (state.deposed.length === model.elections) return;
   for (const [shard, leader] of state.leaders.entries()) {
@@ -17,13 +20,13 @@ export function* electionSteps(model: Model, state: State): Steps {
       ...failRequests(model, state, shard),
       deposed: [...state.deposed, { shard, leader }],
     };
-    // The leader before the last may be the next.
+    // A former leader may be elected again.
     const expected = model.rules.expectationsEndWithTerm
       ? []
       : (deposedOf(state, shard).at(-1)?.expected ?? []);
     for (let applied = leader.applied; applied <= leader.log.length; applied++) {
       const log = leader.log.slice(0, applied);
-      const clock = Math.max(leader.horizon, log.at(-1)?.stamp ?? 0);
+      const clock = Math.max(leader.readLimit, log.at(-1)?.stamp ?? 0);
       yield [
         `shard ${shard} gets a new leader, which has ${applied} of ${leader.log.length} commands`,
         withLeader(lost, shard, { log, applied, clock, expected }),
@@ -32,7 +35,7 @@ export function* electionSteps(model: Model, state: State): Steps {
   }
 }
 
-/** Reads are asked again at the next leader; of commands the outcome is unknown. */
+/** Fails in-flight requests: reads are retried on the next leader, and commands get an unknown outcome. */
 function failRequests({ rules }: Model, state: State, shard: number): State {
   const { log, applied } = state.leaders[shard]!;
   let next = state;

@@ -1,18 +1,18 @@
-/** Something that may happen, in words, and the state after it. */
+/** A transition: its description and the resulting state. */
 export type Step<State> = readonly [what: string, next: State];
 
 export interface System<State> {
   readonly initial: State;
   steps(state: State): readonly Step<State>[];
-  /** Says what is wrong with a state, if anything is. */
+  /** Describes the invariant that a state violates, if any. */
   check(state: State): string | undefined;
-  /** The immutable objects that a state is made of, as JSON data. A step shares most of them with the state before. */
+  /** Returns the immutable JSON objects that make up a state. Most are shared with the preceding state. */
   partsOf(state: State): readonly object[];
 }
 
 export interface Exploration {
   readonly states: number;
-  /** The first thing that was wrong, and the shortest way there. */
+  /** The first violation found, with the shortest trace that leads to it. */
   readonly violation?: { readonly what: string; readonly steps: readonly string[] };
 }
 
@@ -21,7 +21,7 @@ interface Trail {
   readonly before: Trail | undefined;
 }
 
-/** Visits every state that a system can reach, breadth first, until one is wrong. */
+/** Explores all reachable states breadth-first, and stops at the first violation. */
 export function explore<State>(system: System<State>): Exploration {
   const numberOf = makeNumbering();
   const known = new Set<string>();
@@ -44,7 +44,7 @@ export function explore<State>(system: System<State>): Exploration {
   return { states: known.size };
 }
 
-/** Equal parts get the same number, so that a state is remembered exactly in a few bytes. */
+/** Interns equal parts as numbers, so that a visited state can be stored exactly in a few bytes. */
 function makeNumbering(): (part: object) => number {
   const byText = new Map<string, number>();
   const byIdentity = new WeakMap<object, number>();

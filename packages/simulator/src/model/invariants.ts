@@ -1,24 +1,25 @@
-import { settlingSteps } from './settling.ts';
+import { resolvingSteps } from './resolving.ts';
 import { findApplied, firstValue, hasEffect, isQuiet, versionOf, viewOf } from './shard-log.ts';
-import { catalogKey, type Model, type Scene, type State, type View } from './state.ts';
+import { catalogKey, type Model, type Scene, type State, type ReadView } from './state.ts';
 
-/** What is committed, which no node knows as a whole. */
+/** The global committed state, which no single node knows. */
 interface Truth {
   readonly scene: Scene;
   /** By transaction. */
   readonly versions: readonly (number | undefined)[];
 }
 
-/** Says which promise a state breaks, if any. */
-export function brokenPromise(model: Model, state: State): string | undefined {
+/** Describes the invariant that a state violates, if any. */
+export function violatedInvariant(model: Model, state: State): string | undefined {
   const truth = { scene: model.scene, versions: state.runs.map((_, id) => versionOf(state, id)) };
   for (const id of state.runs.keys()) {
     const wrong = checkCommit(truth, state, id) ?? checkReads(truth, state, id);
     if (wrong !== undefined) return `T${id} ${wrong}`;
   }
-  // Steps never lead back, so whatever is prepared ends if the shards can always do something about it.
+  // The state graph is acyclic, so every prepared transaction ends provided that the shards always have
+  // a next step.
   if (!state.leaders.every(isQuiet))
-    return settlingSteps(model, state).next().done === true ? 'a lock never ends' : undefined;
+    return resolvingSteps(model, state).next().done === true ? 'a lock never ends' : undefined;
   const views = state.leaders.map(({ log }, shard) => viewOf(model.scene, shard, log));
   const wrong = checkViews(truth, views, Infinity);
   return wrong && `the shards come to rest with ${wrong}`;
@@ -45,40 +46,48 @@ function checkCommit({ versions }: Truth, state: State, id: number): string | un
   return undefined;
 }
 
-/** What was read is checked in every later state, so nothing may come to stand below it afterwards. */
+/**
+ * Checks a transaction's reads. This runs in every later state too, to catch later commits below the
+ * read timestamp.
+ */
 function checkReads(truth: Truth, state: State, id: number): string | undefined {
   const program = truth.scene.programs[id]!;
-  const { views, moment, floor } = state.runs[id]!;
+  const { views, readTimestamp, floor } = state.runs[id]!;
   if (program.type !== 'client' || views.includes(null)) return undefined;
-  if (moment < floor) return 'misses what was committed before it began';
-  const wrong = checkViews(truth, views as readonly View[], moment);
+  if (readTimestamp < floor) return 'misses what was committed before it began';
+  const wrong = checkViews(truth, views as readonly ReadView[], readTimestamp);
   if (wrong !== undefined) return `has read ${wrong}`;
   const version = truth.versions[id];
   if (version === undefined) return undefined;
   const isCurrent = (key: string): boolean =>
-    valueAt(truth, key, moment) === valueAt(truth, key, version - 1);
+    valueAt(truth, key, readTimestamp) === valueAt(truth, key, version - 1);
   return program.reads.split('').every(isCurrent)
     ? undefined
     : 'is not serializable at its version';
 }
 
-function checkViews(truth: Truth, views: readonly View[], moment: number): string | undefined {
+function checkViews(
+  truth: Truth,
+  views: readonly ReadView[],
+  readTimestamp: number,
+): string | undefined {
   for (const key of truth.scene.shards.join('')) {
     const owners = views.filter(({ owned }) => owned.includes(key));
     if (owners.length !== 1) return `${owners.length} owners of ${key}`;
-    const value = valueAt(truth, key, moment);
+    const value = valueAt(truth, key, readTimestamp);
     if (views.some((view) => (view.values[key] ?? null) !== (view === owners[0] ? value : null)))
       return `a wrong value of ${key}`;
   }
   return undefined;
 }
 
-function valueAt({ scene, versions }: Truth, key: string, moment: number): number | null {
+function valueAt({ scene, versions }: Truth, key: string, readTimestamp: number): number | null {
   let last = { version: 0, value: firstValue(scene, key) };
   scene.programs.forEach((program, id) => {
     const version = versions[id] ?? 0;
     const isWriter = program.type === 'client' && program.writes.includes(key);
-    if (isWriter && version > last.version && version <= moment) last = { version, value: id };
+    if (isWriter && version > last.version && version <= readTimestamp)
+      last = { version, value: id };
   });
   return last.value;
 }

@@ -27,7 +27,7 @@ test('each rule is left out once', () => {
   expect(new Set(omitted)).toEqual(new Set(Object.keys(builtRules)));
 });
 
-test('a broken promise comes with the shortest way to it', () => {
+test('a violation comes with its shortest trace', () => {
   const rules = { ...builtRules, expectationsRunOut: false };
   expect(
     searchModel({ scene: scenes['one commit']!, rules, elections: 1 }).violation?.steps,

@@ -8,10 +8,11 @@ import {
   type Model,
   type State,
   type Steps,
-  type View,
+  type ReadView,
 } from './state.ts';
 
-// How a program comes to its views: `Moments`, and `openNow`, `latest` and `open` of `Participant`.
+// How a program obtains its read views. Models `SnapshotProvider`, and `openNow`, `latest` and `open`
+// of `Participant`.
 
 export function* readingSteps(model: Model, state: State, id: number): Steps {
   const { phase, views } = state.runs[id]!;
@@ -31,10 +32,11 @@ interface Request {
 
 function* begin({ scene }: Model, state: State, id: number): Steps {
   const program = scene.programs[id]!;
-  const viewNow = (shard: number): View => viewOf(scene, shard, appliedOf(state.leaders[shard]!));
+  const viewNow = (shard: number): ReadView =>
+    viewOf(scene, shard, appliedOf(state.leaders[shard]!));
   if (program.type === 'schema') yield [`T${id} begins`, withRun(state, id, { phase: 'read' })];
   else if (program.type === 'move') {
-    // The mover reads at no common moment: first the source, then the target.
+    // The mover has no common read timestamp: it reads the source first, then the target.
     const { views } = state.runs[id]!;
     const shard = views[program.from] === null ? program.from : program.to;
     const view = viewNow(shard);
@@ -44,26 +46,26 @@ function* begin({ scene }: Model, state: State, id: number): Steps {
       `T${id} reads shard ${shard}`,
       withRun(state, id, { phase, views: views.with(shard, view) }),
     ];
-  } else if (program.moments !== undefined) {
+  } else if (program.readTimestamps !== undefined) {
     const floor = Math.max(...state.runs.map((_, other) => versionOf(state, other) ?? 0));
-    for (const moment of program.moments)
+    for (const readTimestamp of program.readTimestamps)
       yield [
-        `T${id} seeks moment ${moment}`,
-        withRun(state, id, { phase: 'ahead', floor, moment }),
+        `T${id} picks read timestamp ${readTimestamp}`,
+        withRun(state, id, { phase: 'ahead', floor, readTimestamp }),
       ];
   } else if (state.leaders.every(isQuiet)) {
-    const moment = Math.max(...state.leaders.map(lastStamp));
+    const readTimestamp = Math.max(...state.leaders.map(lastStamp));
     const views = state.leaders.map((_, shard) => viewNow(shard));
     const leaders = state.leaders.map((leader) => {
       return {
         ...leader,
-        clock: Math.max(leader.clock, moment),
-        horizon: Math.max(leader.horizon, moment),
+        clock: Math.max(leader.clock, readTimestamp),
+        readLimit: Math.max(leader.readLimit, readTimestamp),
       };
     });
     yield [
-      `T${id} reads at ${moment}`,
-      withRun({ ...state, leaders }, id, { phase: 'read', moment, views }),
+      `T${id} reads at ${readTimestamp}`,
+      withRun({ ...state, leaders }, id, { phase: 'read', readTimestamp, views }),
     ];
   }
 }
@@ -78,46 +80,51 @@ function* askLatest({ rules }: Model, state: State, { id, shard }: Request): Ste
     state.leaders[shard]!,
     ...(rules.provesLatest ? [] : deposedOf(state, shard)),
   ]) {
-    const moment = Math.max(run.moment, lastStamp(leader));
+    const readTimestamp = Math.max(run.readTimestamp, lastStamp(leader));
     yield [
       `T${id} hears that shard ${shard} is at ${lastStamp(leader)}`,
-      withRun(state, id, { ...progress, moment }),
+      withRun(state, id, { ...progress, readTimestamp }),
     ];
   }
 }
 
 function* open(model: Model, state: State, { id, shard }: Request): Steps {
   const { rules } = model;
-  const { phase, moment, asked, views } = state.runs[id]!;
+  const { phase, readTimestamp, asked, views } = state.runs[id]!;
   const leader = state.leaders[shard]!;
   if (asked.includes(shard)) yield* serve(model, state, { id, shard }, leader);
-  else if (phase === 'ahead' && rules.hasPassed(moment, leader)) {
+  else if (phase === 'ahead' && rules.hasPassed(readTimestamp, leader)) {
     const again = withRun(state, id, {
       phase: 'latest',
-      moment: 0,
+      readTimestamp: 0,
       asked: [],
       views: views.map(() => null),
     });
-    yield [`shard ${shard} has passed the moment of T${id}`, again];
+    yield [`shard ${shard} has passed the read timestamp of T${id}`, again];
   } else {
     const next = withLeader(state, shard, {
-      clock: rules.observesMoments ? Math.max(leader.clock, moment) : leader.clock,
-      horizon: rules.isBeyondHorizon(moment, leader) ? moment : leader.horizon,
+      clock: rules.observesReadTimestamps ? Math.max(leader.clock, readTimestamp) : leader.clock,
+      readLimit: rules.isBeyondReadLimit(readTimestamp, leader) ? readTimestamp : leader.readLimit,
     });
     yield [
-      `shard ${shard} is asked for the moment of T${id}`,
+      `shard ${shard} is asked for the read timestamp of T${id}`,
       withRun(next, id, { asked: including(asked, shard) }),
     ];
   }
 }
 
-/** A deposed leader can neither prove that it leads nor move its horizon, but serves what needs neither. */
+/**
+ * A deposed leader can neither pass a leadership check nor raise its read timestamp limit, but serves
+ * requests that need neither.
+ */
 function* openAtDeposed(model: Model, state: State, request: Request): Steps {
   const { rules } = model;
-  const { phase, moment } = state.runs[request.id]!;
+  const { phase, readTimestamp } = state.runs[request.id]!;
   for (const leader of deposedOf(state, request.shard)) {
-    if (phase === 'ahead' && (rules.provesOpenNow || rules.hasPassed(moment, leader))) continue;
-    if (!rules.isBeyondHorizon(moment, leader)) yield* serve(model, state, request, leader);
+    if (phase === 'ahead' && (rules.provesOpenNow || rules.hasPassed(readTimestamp, leader)))
+      continue;
+    if (!rules.isBeyondReadLimit(readTimestamp, leader))
+      yield* serve(model, state, request, leader);
   }
 }
 
@@ -128,14 +135,19 @@ function* serve(
   leader: Leader,
 ): Steps {
   const run = state.runs[id]!;
-  const { moment } = run;
-  if (rules.waitsForFormed && leader.log.slice(leader.applied).some(({ stamp }) => stamp <= moment))
-    return;
+  const { readTimestamp } = run;
   if (
-    preparedOf(leader, rules.readersWaitUntil).some(({ stamp }) => rules.isAwaited(stamp, moment))
+    rules.waitsForFormed &&
+    leader.log.slice(leader.applied).some(({ stamp }) => stamp <= readTimestamp)
   )
     return;
-  const views = run.views.with(shard, viewOf(scene, shard, appliedOf(leader), moment));
+  if (
+    preparedOf(leader, rules.readersWaitUntil).some(({ stamp }) =>
+      rules.isAwaited(stamp, readTimestamp),
+    )
+  )
+    return;
+  const views = run.views.with(shard, viewOf(scene, shard, appliedOf(leader), readTimestamp));
   const next = withRun(
     state,
     id,

@@ -4,9 +4,12 @@ import { shardRules as real, type OwnedRanges } from '@themisdb/storage';
 import { lastStamp, preparedOf } from './shard-log.ts';
 import { entities, type Leader } from './state.ts';
 
-/** Rules that lie in the order in which the store does things. The model says them again; `omissions.ts` in words. */
+/**
+ * Rules that the store implements through the order of its operations, so the model must restate them.
+ * `omissions.ts` describes them.
+ */
 const restated = [
-  'observesMoments',
+  'observesReadTimestamps',
   'waitsForFormed',
   'provesOpenNow',
   'provesLatest',
@@ -35,18 +38,18 @@ type Restated = Readonly<Record<(typeof restated)[number], boolean>>;
 export interface Rules extends Restated {
   readonly readersWaitUntil: 'formed' | 'applied';
   readonly confirmsFinishWhen: 'formed' | 'applied';
-  // The rest is answered by the functions of the store.
+  // The remaining rules call the store's own functions.
   readonly nextStamp: (last: number, shard: number) => number;
-  readonly hasPassed: (moment: number, leader: Leader) => boolean;
-  readonly isBeyondHorizon: (moment: number, leader: Leader) => boolean;
-  readonly isAwaited: (stamp: number, moment: number) => boolean;
+  readonly hasPassed: (readTimestamp: number, leader: Leader) => boolean;
+  readonly isBeyondReadLimit: (readTimestamp: number, leader: Leader) => boolean;
+  readonly isAwaited: (stamp: number, readTimestamp: number) => boolean;
   readonly isLockedOut: typeof real.isLockedOut;
   readonly outcomeOf: typeof real.outcomeOf;
   readonly takesUnknownForRefused: boolean;
   readonly ownsStill: (before: string, now: string) => boolean;
 }
 
-/** Wall clocks promise nothing, so those of the model stand still. */
+/** The protocol must not depend on wall clocks, so the model's clocks are frozen. */
 const stopped = { nowMs: () => 0, monotonicMs: () => 0 };
 
 export const builtRules: Rules = {
@@ -58,17 +61,20 @@ export const builtRules: Rules = {
     clock.observe(BigInt(last));
     return Number(clock.next());
   },
-  hasPassed: (moment, leader) =>
-    real.hasPassed(BigInt(moment), {
+  hasPassed: (readTimestamp, leader) =>
+    real.hasPassed(BigInt(readTimestamp), {
       applied: BigInt(lastStamp(leader)),
-      prepared: preparedOf(leader, 'applied').map(({ stamp }) => ({ stamp: BigInt(stamp) })),
+      prepared: preparedOf(leader, 'applied').map(({ stamp }) => ({
+        prepareTimestamp: BigInt(stamp),
+      })),
     }),
-  isBeyondHorizon: (moment, leader) =>
-    real.isBeyondHorizon(BigInt(moment), {
+  isBeyondReadLimit: (readTimestamp, leader) =>
+    real.exceedsReadLimit(BigInt(readTimestamp), {
       applied: BigInt(lastStamp(leader)),
-      horizon: BigInt(leader.horizon),
+      readLimit: BigInt(leader.readLimit),
     }),
-  isAwaited: (stamp, moment) => real.isAwaited({ stamp: BigInt(stamp) }, BigInt(moment)),
+  isAwaited: (stamp, readTimestamp) =>
+    real.isAwaited({ prepareTimestamp: BigInt(stamp) }, BigInt(readTimestamp)),
   isLockedOut: real.isLockedOut,
   outcomeOf: real.outcomeOf,
   takesUnknownForRefused: real.wasRefused(

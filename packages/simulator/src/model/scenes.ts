@@ -1,10 +1,10 @@
 import type { Program, Scene } from './state.ts';
 
-/** The stamps of a shard are 1,024 apart: these lie below all of them, among them, and above them. */
-const moments = [0, 1024, 8192];
+/** A shard's timestamps are 1,024 apart. These read timestamps lie below, among and above them. */
+const readTimestamps = [0, 1024, 8192];
 const fast = 4096;
 
-const reader: Program = { type: 'client', reads: '', writes: '', moments };
+const reader: Program = { type: 'client', reads: '', writes: '', readTimestamps };
 const schema: Program = { type: 'schema' };
 const writer = (writes: string, reads = writes): Program => ({ type: 'client', reads, writes });
 const move = (entity: string, from: number, to: number): Program => ({
@@ -18,7 +18,10 @@ const two = ['x', 'y'];
 const three = ['x', 'y', 'z'];
 
 export interface BoundedScene extends Scene {
-  /** How many elections are searched in every test run, if it is searched there at all, and how many in the slow one. */
+  /**
+   * The number of elections explored in the quick test (which skips the scene if absent) and in the slow
+   * test.
+   */
   readonly quick?: number;
   readonly slow: number;
 }
@@ -55,7 +58,7 @@ export const scenes: Readonly<Record<string, BoundedScene>> = {
     quick: 0,
     slow: 2,
   },
-  'a commit and a change of the catalogue': {
+  'a commit and a catalog change': {
     shards: two,
     programs: [writer('xy'), schema],
     quick: 0,
@@ -120,9 +123,9 @@ export const scenes: Readonly<Record<string, BoundedScene>> = {
     programs: [move('x', 0, 1), writer('x'), reader],
     slow: 1,
   },
-  'a writer that seeks its moment during a move': {
+  'a writer that picks its read timestamp during a move': {
     shards: two,
-    programs: [move('x', 0, 1), { type: 'client', reads: 'xy', writes: 'x', moments }],
+    programs: [move('x', 0, 1), { type: 'client', reads: 'xy', writes: 'x', readTimestamps }],
     slow: 1,
   },
 };

@@ -5,13 +5,13 @@ import {
   type Command,
   type Leader,
   type Model,
-  type Part,
+  type WriteSet,
   type Scene,
   type State,
-  type View,
+  type ReadView,
 } from './state.ts';
 
-// All that a shard knows follows from its log.
+// A shard's state is derived entirely from its log.
 
 export function appliedOf({ log, applied }: Leader): readonly Command[] {
   return applied === log.length ? log : log.slice(0, applied);
@@ -33,7 +33,7 @@ export function hasEffect({ type }: Command): boolean {
   return type === 'decide' || type === 'finish';
 }
 
-/** What is prepared, until its end is formed or until that is applied. */
+/** Returns the prepared transactions whose final command has not yet reached the stage `until`. */
 export function preparedOf(leader: Leader, until: 'formed' | 'applied'): Command[] {
   const ends = until === 'formed' ? leader.log : appliedOf(leader);
   return leader.log.filter(
@@ -46,30 +46,35 @@ export function isQuiet(leader: Leader): boolean {
   return leader.applied === leader.log.length && preparedOf(leader, 'applied').length === 0;
 }
 
-/** What the commands have made of a shard up to a moment. */
+/** Returns the state of a shard as of a read timestamp. */
 export function viewOf(
   scene: Scene,
   shard: number,
   commands: readonly Command[],
-  moment: number = Infinity,
-): View {
+  readTimestamp: number = Infinity,
+): ReadView {
   let owned = scene.shards[shard]!;
   const values: Record<string, number | null> = {};
   for (const key of owned + catalogKey) values[key] = firstValue(scene, key);
   for (const command of commands) {
-    if (!hasEffect(command) || command.version > moment) continue;
+    if (!hasEffect(command) || command.version > readTimestamp) continue;
     Object.assign(values, command.part.writes);
     owned = command.part.transfer?.after ?? owned;
   }
-  return { since: commands.filter(({ stamp }) => stamp <= moment).length, owned, values };
+  return { since: commands.filter(({ stamp }) => stamp <= readTimestamp).length, owned, values };
 }
 
 export function firstValue({ unborn = '' }: Scene, key: string): number | null {
   return unborn.includes(key) ? null : initialValue;
 }
 
-/** Whether the leader takes a part, to prepare or to decide it. */
-export function isValid({ scene, rules }: Model, state: State, shard: number, part: Part): boolean {
+/** Whether a write set passes the leader's validation for a prepare or a decision. */
+export function isValid(
+  { scene, rules }: Model,
+  state: State,
+  shard: number,
+  part: WriteSet,
+): boolean {
   const leader = state.leaders[shard]!;
   const { owned } = viewOf(scene, shard, rules.buildsOnFormed ? leader.log : appliedOf(leader));
   if (part.transfer !== undefined && !rules.ownsStill(part.transfer.before, owned)) return false;
@@ -91,7 +96,7 @@ function overlap(some: string, others: string): boolean {
   return some.split('').some((key) => others.includes(key));
 }
 
-/** The leader stamps a command, above what its clock has `observed`, and appends it. */
+/** Appends a command with a timestamp above everything that the leader's clock has `observed`. */
 export function form(
   { rules }: Model,
   state: State,
@@ -112,5 +117,5 @@ export function form(
 
 /** Undefined unless the transaction is committed. */
 export function versionOf(state: State, id: number): number | undefined {
-  return findApplied(state.leaders[state.runs[id]!.decider]!, 'decide', id)?.version;
+  return findApplied(state.leaders[state.runs[id]!.primaryShard]!, 'decide', id)?.version;
 }

@@ -1,24 +1,24 @@
 import type { Step } from './explore.ts';
 import type { Rules } from './rules.ts';
 
-/** Keys are letters, and sets of them strings. Each of these entities has a token of its own. */
+/** Keys are letters, and sets of keys are strings. Each of these entities has its own ring token. */
 export const entities = 'xyz';
 /** The definitions of collections, which every shard has. */
 export const catalogKey = 'K';
-/** The list of what a shard owns. */
+/** The key of a shard's list of owned ranges. */
 export const ownedKey = 'O';
 
-/** A value is the number of the transaction that wrote it; null where there is none. */
+/** A value is the number of the transaction that wrote it, or null if the key is absent. */
 export type Values = Readonly<Record<string, number | null>>;
 export const initialValue = -1;
 
 export interface Scene {
-  /** The entities of each shard at first. */
+  /** The entities that each shard owns initially. */
   readonly shards: readonly string[];
-  /** What the clocks of their first leaders show. Default: 0. */
+  /** The clock values of the initial leaders. Default 0. */
   readonly clocks?: readonly number[];
   readonly programs: readonly Program[];
-  /** Entities of a collection that does not exist until the catalogue is changed. */
+  /** Entities whose collection does not exist until the catalog changes. */
   readonly unborn?: string;
 }
 
@@ -30,18 +30,21 @@ export type Program =
 export interface ClientProgram {
   readonly type: 'client';
   readonly reads: string;
-  /** Some of what it reads. The owner of the first one decides. */
+  /** A subset of the keys that it reads. The owner of the first is the primary shard. */
   readonly writes: string;
-  /** The moments that it may seek. Without them it reads all shards in one step, while they are quiet. */
-  readonly moments?: readonly number[];
+  /**
+   * The read timestamps that it may choose. If absent, it reads all shards atomically while they are
+   * idle.
+   */
+  readonly readTimestamps?: readonly number[];
 }
 
-/** What one shard is to validate and write. */
-export interface Part {
-  /** How many commands of the log were seen. */
+/** The part of a transaction that one shard validates and writes. */
+export interface WriteSet {
+  /** The number of log commands that the transaction's snapshot includes. */
   readonly since: number;
   readonly reads: string;
-  /** What nobody else may use meanwhile. */
+  /** The keys that are locked while the transaction is prepared. */
   readonly locks: string;
   readonly writes: Values;
   readonly transfer?: { readonly before: string; readonly after: string };
@@ -52,49 +55,49 @@ export interface Command {
   readonly id: number;
   readonly stamp: number;
   readonly version: number;
-  readonly part: Part;
+  readonly part: WriteSet;
 }
 
 /** A shard as one of its leaders knows it. */
 export interface Leader {
-  /** All commands that were formed; the first `applied` are committed and visible. */
+  /** All proposed commands. The first `applied` of them are committed and visible. */
   readonly log: readonly Command[];
   readonly applied: number;
-  readonly horizon: number;
-  /** Decisions that are not remembered any more. */
+  readonly readLimit: number;
+  /** Decisions whose records were garbage collected. */
   readonly forgotten: readonly number[];
-  /** This and the clock are in memory only. */
+  /** The pending transactions. Like the clock, they are held only in memory. */
   readonly expected: readonly number[];
   readonly clock: number;
 }
 
-/** What was read of one shard. */
-export interface View {
+/** A transaction's snapshot of one shard. */
+export interface ReadView {
   readonly since: number;
   readonly owned: string;
   readonly values: Values;
 }
 
-/** How far a program has come. */
+/** The execution state of a program. */
 export interface Run {
   readonly phase:
     'idle' | 'ahead' | 'latest' | 'behind' | 'read' | 'preparing' | 'sent' | 'refused';
   /** The highest version that was committed when it began. */
   readonly floor: number;
-  readonly moment: number;
+  readonly readTimestamp: number;
   /** The shards at which the request of this phase has arrived. */
   readonly asked: readonly number[];
-  /** This and `parts` are by shard. */
-  readonly views: readonly (View | null)[];
-  readonly parts: readonly (Part | null)[];
-  readonly decider: number;
-  /** Somebody has said so, and each shard may hear it at any time from now on. */
+  /** Indexed by shard, as are the write sets. */
+  readonly views: readonly (ReadView | null)[];
+  readonly parts: readonly (WriteSet | null)[];
+  readonly primaryShard: number;
+  /** Whether the abort was announced. Each shard may learn of it at any later time. */
   readonly isAborted: boolean;
 }
 
 export interface State {
   readonly leaders: readonly Leader[];
-  /** Former leaders, oldest first. They do not know of the next ones, and still get requests. */
+  /** Former leaders, oldest first. They are unaware of their successors and still receive requests. */
   readonly deposed: readonly { readonly shard: number; readonly leader: Leader }[];
   readonly runs: readonly Run[];
 }
@@ -102,23 +105,23 @@ export interface State {
 export interface Model {
   readonly scene: Scene;
   readonly rules: Rules;
-  /** How often a shard may get a new leader, all shards together. */
+  /** The maximum number of elections over all shards. */
   readonly elections: number;
 }
 
 export type Steps = Generator<Step<State>, void>;
 
 export function initialState({ shards, clocks, programs }: Scene): State {
-  const leader = { log: [], applied: 0, horizon: 0, forgotten: [], expected: [] };
+  const leader = { log: [], applied: 0, readLimit: 0, forgotten: [], expected: [] };
   const views = shards.map(() => null);
   const run: Run = {
     phase: 'idle',
     floor: 0,
-    moment: 0,
+    readTimestamp: 0,
     asked: [],
     views,
     parts: [],
-    decider: 0,
+    primaryShard: 0,
     isAborted: false,
   };
   return {
@@ -136,7 +139,7 @@ export function withRun(state: State, id: number, change: Partial<Run>): State {
   return { ...state, runs: state.runs.with(id, { ...state.runs[id]!, ...change }) };
 }
 
-/** Sets of numbers are kept sorted, so that equal ones look alike. */
+/** Sets of numbers are kept sorted, so that equal sets serialize identically. */
 export function including(set: readonly number[], member: number): readonly number[] {
   return [...set, member].sort((a, b) => a - b);
 }
@@ -145,9 +148,9 @@ export function excluding(set: readonly number[], member: number): readonly numb
   return set.filter((other) => other !== member);
 }
 
-/** The shards that prepare. */
-export function othersOf({ parts, decider }: Run): number[] {
-  return [...parts.keys()].filter((shard) => parts[shard] !== null && shard !== decider);
+/** Returns the participants other than the primary shard. */
+export function othersOf({ parts, primaryShard }: Run): number[] {
+  return [...parts.keys()].filter((shard) => parts[shard] !== null && shard !== primaryShard);
 }
 
 export function deposedOf({ deposed }: State, shard: number): Leader[] {

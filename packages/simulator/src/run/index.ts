@@ -6,7 +6,7 @@ export {
   settingNames,
   type SettingName,
   type Settings,
-} from './settings.ts';
+} from '../config/settings.ts';
 export { simulate, type SimulateOptions } from './simulate.ts';
 export { sourceCommit } from './source-commit.ts';
 export type { SeedReport, Tally } from './tally.ts';

@@ -7,7 +7,7 @@ import { World } from '../world/world.ts';
 import { stackOf } from '../world/node.ts';
 import { prepare } from './prepare.ts';
 import { settleDown } from './settle-down.ts';
-import type { Settings } from './settings.ts';
+import type { Settings } from '../config/settings.ts';
 
 export interface RunResult {
   readonly settings: Settings;
@@ -32,7 +32,7 @@ export async function runSeed(settings: Settings): Promise<RunResult> {
   const world = new World(settings);
   const workloads = new Workloads(world);
   const onUnhandled = (error: unknown): void =>
-    world.violations.report('no promise is lost', stackOf(error));
+    world.violations.report('no unhandled rejections', stackOf(error));
   process.on('unhandledRejection', onUnhandled);
   let failure: Violation | undefined;
   try {

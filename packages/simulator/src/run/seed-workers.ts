@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import type { SeedReport } from './tally.ts';
-import type { Settings } from './settings.ts';
+import type { Settings } from '../config/settings.ts';
 
 /** Runs seeds in several child processes and reports each result as it arrives. */
 export class SeedWorkers {
@@ -26,11 +26,11 @@ export class SeedWorkers {
   async run(
     all: Iterable<Settings>,
     onReport: (report: SeedReport) => void,
-    goesOn: () => boolean = () => true,
+    isRunning: () => boolean = () => true,
   ): Promise<void> {
     const iterator = all[Symbol.iterator]();
     const work = async (child: ChildProcess): Promise<void> => {
-      while (goesOn()) {
+      while (isRunning()) {
         const next = iterator.next();
         if (next.done === true) return;
         onReport(await this.#runOn(child, next.value));
@@ -43,7 +43,7 @@ export class SeedWorkers {
   async twice(settings: Settings): Promise<[SeedReport, SeedReport]> {
     const [first, second] = this.#processes;
     if (first === undefined || second === undefined)
-      throw new TypeError('this takes two processes');
+      throw new TypeError('a double check needs two worker processes');
     return Promise.all([this.#runOn(first, settings), this.#runOn(second, settings)]);
   }
 

@@ -30,8 +30,8 @@ export async function settleDown(
   const hasCaughtUp = await world.until(() => allEqual(world), catchUpMs);
   violations.check(hasCaughtUp, 'all replicas catch up', () => positions(world));
   if (!hasWritten || !hasCaughtUp) return;
-  const isAnswered = await world.until(() => world.requests.underWay().length === 0, requestsMs);
-  violations.check(isAnswered, 'requests end', () => world.requests.underWay().join('; '));
+  const hasResponse = await world.until(() => world.requests.inFlight().length === 0, requestsMs);
+  violations.check(hasResponse, 'requests end', () => world.requests.inFlight().join('; '));
   const isUnlocked = await world.until(
     () => locks(world).length === 0 && allEqual(world),
     catchUpMs,
@@ -54,7 +54,7 @@ function locks(world: World): readonly string[] {
 }
 
 function heal(world: World): void {
-  world.wires.calm();
+  world.network.calm();
   for (const node of world.nodes.values()) {
     const { disk, scheduler } = node.env;
     disk.setCapacity(Infinity);
@@ -83,13 +83,13 @@ async function untilWritten(world: World, session: Session): Promise<boolean> {
   const endMs = world.nowMs + leaderMs;
   // Each attempt uses a new key, because an attempt of unknown outcome may have succeeded.
   for (let attempt = 1; world.nowMs < endMs; attempt++) {
-    const answer = await session.write(async ({ store }) => {
+    const result = await session.write(async ({ store }) => {
       const t = store.begin();
-      t.rememberAnswer(`the last write ${attempt}`, { fingerprint: 'x', body: null });
+      t.putIdempotencyRecord(`the last write ${attempt}`, { fingerprint: 'x', body: null });
       await t.commit();
-      return { isProven: true };
+      return { isLeadershipConfirmed: true };
     });
-    if (answer.type === 'ok') return true;
+    if (result.type === 'ok') return true;
     await world.sleep(100);
   }
   return false;

@@ -1,4 +1,4 @@
-import { canBeOff, hasWork, type Settings } from './settings.ts';
+import { canBeOff, hasWork, type Settings } from '../config/settings.ts';
 
 /**
  * Reduces the settings of a failing run: disables faults and workloads one by one, then shortens the

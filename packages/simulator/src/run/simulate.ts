@@ -1,5 +1,10 @@
 import { SeedWorkers } from './seed-workers.ts';
-import { drawSettings, formatScenario, type SettingName, type Settings } from './settings.ts';
+import {
+  drawSettings,
+  formatScenario,
+  type SettingName,
+  type Settings,
+} from '../config/settings.ts';
 import { runSeed } from './run-seed.ts';
 import { shrinkSettings } from './shrink-settings.ts';
 import { Tally, type SeedReport } from './tally.ts';
@@ -41,12 +46,12 @@ export async function simulate(options: SimulateOptions): Promise<Tally> {
     toldMs = nowMs();
     print(`${tally.seeds} seeds, ${rate(tally, nowMs() - startMs)}, ${tally.failed.length} failed`);
   };
-  const goesOn = (): boolean => tally.failed.length < failuresMax;
+  const isRunning = (): boolean => tally.failed.length < failuresMax;
   try {
     if (isDoubleChecked) {
       for (const settings of settingsOf(options))
-        if (goesOn()) onReport(sameTwice(await pool.twice(settings)));
-    } else await pool.run(settingsOf(options), onReport, goesOn);
+        if (isRunning()) onReport(sameTwice(await pool.twice(settings)));
+    } else await pool.run(settingsOf(options), onReport, isRunning);
   } finally {
     pool.close();
   }

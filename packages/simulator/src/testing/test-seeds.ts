@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { drawSettings } from '../run/settings.ts';
+import { drawSettings } from '../config/settings.ts';
 import { runSeed } from '../run/run-seed.ts';
 import { reportOf, Tally } from '../run/tally.ts';
 
@@ -24,10 +24,10 @@ const important = [
   'index under faults',
   'joint membership',
   'leadership transferred',
-  'leads no more',
+  'lost leadership',
   'read at a deposed leader',
   'read by lease',
-  'read round begun anew',
+  'read round retried',
   'replica replaced',
   'states compared',
   'texts searched',

@@ -22,7 +22,7 @@ export class Bank implements Workload {
   }
 
   async run(session: Session): Promise<void> {
-    for (let isOpen = false; session.goesOn;) {
+    for (let isOpen = false; session.isRunning;) {
       await session.think();
       if (!isOpen) isOpen = (await session.write((replica) => open(replica))).type === 'ok';
       else if (session.prng.chance(0.2)) await this.#toggle(session);
@@ -73,9 +73,9 @@ export class Bank implements Workload {
   }
 
   async #audit(session: Session, nodeId: number): Promise<void> {
-    const answer = await session.read(nodeId, [], (replica) => reading(replica, audit));
-    if (answer.type !== 'ok' || answer.value === undefined) return;
-    this.#world.violations.report('sums stay', `node ${nodeId}: ${answer.value}`);
+    const result = await session.read(nodeId, [], (replica) => reading(replica, audit));
+    if (result.type !== 'ok' || result.value === undefined) return;
+    this.#world.violations.report('sums stay', `node ${nodeId}: ${result.value}`);
   }
 }
 
@@ -90,7 +90,7 @@ function open(replica: Parameters<typeof writing>[0]): Promise<unknown> {
   });
 }
 
-/** Checks the accounts in one snapshot; returns what is wrong, or undefined. */
+/** Checks the accounts in one snapshot. Returns a description of the first inconsistency, if any. */
 async function audit(t: Transaction): Promise<string | undefined> {
   const collection = collectionOf(t, name);
   const balances = new Map<string, number>();

@@ -59,7 +59,7 @@ export async function writing<T>(
   try {
     const value = await body(t);
     const timestamp = await inTime(t.commit());
-    return { value, timestamp, isProven: t.writes > 0 };
+    return { value, timestamp, isLeadershipConfirmed: t.writes > 0 };
   } finally {
     t.rollback();
   }
@@ -68,15 +68,17 @@ export async function writing<T>(
 export interface Committed<T> {
   readonly value: T;
   readonly timestamp: bigint;
-  /** False if the transaction wrote nothing: then no commit proves that this replica led. */
-  readonly isProven: boolean;
+  /**
+   * False if the transaction wrote nothing, in which case no commit confirmed this replica's leadership.
+   */
+  readonly isLeadershipConfirmed: boolean;
 }
 
 export interface Beginning {
   readonly store: Pick<Data['store'], 'begin'>;
 }
 
-/** Work on one entity. As in the server, it reads the shard of that entity alone where it can. */
+/** Wraps work on a single entity. As in the server, it reads only that entity's shard when possible. */
 export function aboutEntity<T>(
   name: string,
   key: string,
@@ -85,8 +87,8 @@ export function aboutEntity<T>(
   const work: Work<T> = async ({ store }, env) => {
     const collection = store.catalog().find(namespace, name);
     const from = (collection && store.near?.([idOf(collection, key)])) ?? store;
-    const moment = from.refresh();
-    if (moment !== undefined) await moment;
+    const refreshing = from.refresh();
+    if (refreshing !== undefined) await refreshing;
     return body({ store: from }, env);
   };
   return Object.assign(work, { isAboutEntity: true });

@@ -1,4 +1,4 @@
-import type { Change, ChangeToken } from '@themisdb/storage';
+import type { Change, ResumeToken } from '@themisdb/storage';
 import type { World } from '../world/world.ts';
 import type { Session } from './session.ts';
 import type { Workload } from './workload.ts';
@@ -12,7 +12,7 @@ export class Feed implements Workload {
   readonly #world: World;
   readonly #readers = new Map<
     string,
-    { at: ChangeToken | undefined; readonly changes: Change[] }
+    { at: ResumeToken | undefined; readonly changes: Change[] }
   >();
 
   constructor(world: World) {
@@ -25,7 +25,7 @@ export class Feed implements Workload {
 
   async run(session: Session): Promise<void> {
     this.#readers.set(session.id, { at: undefined, changes: [] });
-    while (session.goesOn) {
+    while (session.isRunning) {
       await this.#world.sleep(100 + 400 * session.prng.float());
       await this.#readMore(session, session.anyNode());
     }
@@ -48,27 +48,27 @@ export class Feed implements Workload {
     this.#checkOrder(all);
   }
 
-  async #readAll(session: Session, nodeId: number, from?: ChangeToken): Promise<Change[]> {
+  async #readAll(session: Session, nodeId: number, from?: ResumeToken): Promise<Change[]> {
     const changes: Change[] = [];
     for (let at = from; ;) {
-      const answer = await session.read(nodeId, [], ({ store }) =>
+      const result = await session.read(nodeId, [], ({ store }) =>
         store.readChanges({ after: at, limit: 500 }),
       );
-      if (answer.type !== 'ok') continue;
-      changes.push(...answer.value.changes);
-      if (!answer.value.hasMore) return changes;
-      at = answer.value.next;
+      if (result.type !== 'ok') continue;
+      changes.push(...result.value.changes);
+      if (!result.value.hasMore) return changes;
+      at = result.value.next;
     }
   }
 
   async #readMore(session: Session, nodeId: number): Promise<void> {
     const reader = this.#readers.get(session.id)!;
     const limit = session.prng.between(1, 50);
-    const answer = await session.read(nodeId, [], ({ store }) =>
+    const result = await session.read(nodeId, [], ({ store }) =>
       store.readChanges({ after: reader.at, limit }),
     );
-    if (answer.type !== 'ok') return;
-    const { changes, next } = answer.value;
+    if (result.type !== 'ok') return;
+    const { changes, next } = result.value;
     reader.changes.push(...changes);
     reader.at = next;
   }

@@ -23,7 +23,7 @@ export class Flood {
 
   /** Starts to watch for snapshots. This continues after the faults have ended. */
   start(): void {
-    this.#world.wires.onStream = (isAlone) => {
+    this.#world.network.onStream = (isAlone) => {
       if (isAlone && !this.#isRunning) void this.#run();
     };
   }
@@ -39,13 +39,13 @@ export class Flood {
     let failures = 0;
     for (let written = 0; written < bytes && failures < 3;) {
       const fingerprint = `flood ${++this.#n}`;
-      const answer = await this.#session.write(async ({ store }) => {
+      const result = await this.#session.write(async ({ store }) => {
         const t = store.begin();
-        t.rememberAnswer(fingerprint, { fingerprint, body });
+        t.putIdempotencyRecord(fingerprint, { fingerprint, body });
         await t.commit();
-        return { isProven: true };
+        return { isLeadershipConfirmed: true };
       });
-      if (answer.type === 'ok') written += each;
+      if (result.type === 'ok') written += each;
       else failures++;
     }
     marks.hit('written while a state travelled');

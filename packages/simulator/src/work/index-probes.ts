@@ -5,7 +5,7 @@ import {
   cosine,
   countsOf,
   distance,
-  finished,
+  runToCompletion,
   rangesAround,
   scoreText,
   shapeOf,
@@ -34,12 +34,12 @@ export const texts: IndexProbe = {
     const analyzer = params['analyzer']!;
     const counts: number[] = [];
     for (const record of records) {
-      const own = finished(countsOf(valueIn(record), pattern, analyzer, unmetered));
+      const own = runToCompletion(countsOf(valueIn(record), pattern, analyzer, unmetered));
       for (const [i, count] of own.entries()) counts[i] = (counts[i] ?? 0) + count;
     }
     return records.flatMap((record) => {
       const searched = { text: valueIn(record), pattern, analyzer, boost: 1, counts };
-      const { isMatch, score } = finished(scoreText(searched, bm25(), unmetered));
+      const { isMatch, score } = runToCompletion(scoreText(searched, bm25(), unmetered));
       return isMatch ? [{ record, score }] : [];
     });
   },

@@ -27,7 +27,7 @@ export interface Hit {
   readonly score: number;
 }
 
-/** What differs from one kind of index to the next. Documents have one attribute, `value`. */
+/** The parts of the workload that depend on the index kind. Documents have one attribute, `value`. */
 export interface IndexProbe {
   readonly collection: string;
   readonly index: Omit<IndexSpec, 'fields'>;
@@ -37,13 +37,13 @@ export interface IndexProbe {
   drawQuery(prng: Prng): Value;
   /** The hits among all records, in any order. */
   scan(records: readonly StoredRecord[], query: Value, index: IndexInfo): Hit[];
-  /** The hits by the index, best first; undefined where it may decline to answer. */
+  /** Returns the hits from the index, best first, or undefined if the index may decline the query. */
   search(searched: Searched, query: Value): Promise<Hit[] | undefined>;
 }
 
 /**
- * Writes documents and searches them. At any replica, in any snapshot and among a transaction's own writes, an index must
- * give what reading every document gives: the same documents in the same order, with the same scores.
+ * Writes and searches documents. On any replica, in any snapshot and with uncommitted writes, an index
+ * must return the same documents, order and scores as a full scan.
  */
 export class Indexed implements Workload {
   readonly collections: readonly string[];
@@ -58,7 +58,7 @@ export class Indexed implements Workload {
   }
 
   async run(session: Session): Promise<void> {
-    for (let isOpen = false; session.goesOn;) {
+    for (let isOpen = false; session.isRunning;) {
       await session.think();
       if (!isOpen)
         isOpen = (await session.write((replica) => makeIndex(replica, this.#probe))).type === 'ok';
@@ -97,8 +97,8 @@ export class Indexed implements Workload {
   async #audit(session: Session, nodeId: number): Promise<void> {
     const query = this.#probe.drawQuery(session.prng);
     const compare = (t: Transaction): Promise<string | undefined> => this.#difference(t, query);
-    const answer = await session.read(nodeId, [], (replica) => reading(replica, compare));
-    if (answer.type === 'ok') this.#report(answer.value, `at node ${nodeId}`);
+    const result = await session.read(nodeId, [], (replica) => reading(replica, compare));
+    if (result.type === 'ok') this.#report(result.value, `at node ${nodeId}`);
   }
 
   /** Compares a search with a scan in one snapshot; undefined if they agree. */
@@ -127,15 +127,18 @@ export class Indexed implements Workload {
   }
 }
 
-async function makeIndex({ store }: Data, probe: IndexProbe): Promise<{ isProven: true }> {
+async function makeIndex(
+  { store }: Data,
+  probe: IndexProbe,
+): Promise<{ isLeadershipConfirmed: true }> {
   const collection = store.catalog().find('default', probe.collection);
-  if (collection === undefined) return { isProven: true };
+  if (collection === undefined) return { isLeadershipConfirmed: true };
   try {
     await store.createIndex(collection, { ...probe.index, fields: ['value'] });
   } catch (error) {
     if (!hasCode(error, 'INDEX_NOT_FOUND', 'COLLECTION_NOT_FOUND')) throw error;
   }
-  return { isProven: true };
+  return { isLeadershipConfirmed: true };
 }
 
 export function valueIn(record: StoredRecord): Value {
@@ -146,7 +149,7 @@ export function bestFirst(hits: readonly Hit[]): Hit[] {
   return hits.toSorted((a, b) => b.score - a.score);
 }
 
-/** All hits of a resident index. */
+/** Returns all hits from an in-memory index. */
 export async function hitsOf(
   { t, collection, index }: Searched,
   query: Value,

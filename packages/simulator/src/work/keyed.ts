@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import {
-  anyone,
-  programCaller,
+  unrestricted,
+  embeddedCaller,
   Session as DatabaseSession,
   type OpenDatabase,
   type Written,
@@ -14,8 +14,8 @@ import type { Workload } from './workload.ts';
 const name = 'keyed';
 
 /**
- * Sends writes with an idempotency key and repeats each until its outcome is known. Each must take
- * effect exactly once, and return the answer that was stored with it.
+ * Sends writes with an idempotency key and retries each until its outcome is known. Each must take
+ * effect exactly once and return the result in its idempotency record.
  */
 export class Keyed implements Workload {
   readonly collections: readonly string[] = [name];
@@ -30,19 +30,19 @@ export class Keyed implements Workload {
   async run(session: Session): Promise<void> {
     const given: number[] = [];
     this.#given.set(session.id, given);
-    for (let n = 1; session.goesOn; n++) {
+    for (let n = 1; session.isRunning; n++) {
       await session.think();
       let attempts = 0;
       for (let isDone = false; !isDone; attempts++) {
-        const answer = await session.write(
+        const result = await session.write(
           (_, env, { database }) => session.inTime(append(database, session.id, n), env),
           { isKeyed: true },
         );
-        isDone = answer.type === 'ok';
-        if (answer.type === 'ok' && answer.value.value !== n)
+        isDone = result.type === 'ok';
+        if (result.type === 'ok' && result.value.value !== n)
           this.#world.violations.report(
-            'answers stay',
-            `${session.id} ${n}: the stored answer is ${answer.value.value}`,
+            'idempotency records are stable',
+            `${session.id} ${n}: the stored result is ${result.value.value}`,
           );
         if (!isDone) await this.#world.sleep(50 + 100 * session.prng.float());
       }
@@ -55,16 +55,16 @@ export class Keyed implements Workload {
   async check(session: Session): Promise<void> {
     for (const [id, given] of this.#given) {
       const nodeId = this.#world.leader()!.node.id;
-      const answer = await session.read(nodeId, [], (replica) =>
+      const result = await session.read(nodeId, [], (replica) =>
         reading(replica, async (t) => {
           const record = await readOf(t, collectionOf(t, name), id);
           return (record?.document()['values'] ?? []) as Value;
         }),
       );
       const found =
-        answer.type === 'ok'
-          ? JSON.stringify(answer.value)
-          : `${answer.type} ${String(answer.error)}`;
+        result.type === 'ok'
+          ? JSON.stringify(result.value)
+          : `${result.type} ${String(result.error)}`;
       this.#world.violations.check(
         found === JSON.stringify(given),
         'a keyed write happens once',
@@ -74,12 +74,13 @@ export class Keyed implements Workload {
   }
 }
 
-/**
- * Appends `n` to the list `id` with an idempotency key, so a repetition only returns the stored answer.
- */
+/** Appends `n` to the list `id` with an idempotency key, so that a retry only returns the stored result. */
 function append(database: OpenDatabase, id: string, n: number): Promise<Written<number>> {
   const key = `${id}-${n}`;
-  const caller = { ...programCaller(namespace, anyone), idempotency: { key, fingerprint: key } };
+  const caller = {
+    ...embeddedCaller(namespace, unrestricted),
+    idempotency: { key, fingerprint: key },
+  };
   return new DatabaseSession(database, caller).write(async (t) => {
     const collection = collectionOf(t, name);
     const record = await readOf(t, collection, id);

@@ -48,12 +48,12 @@ export class Lists implements Workload {
   }
 
   async run(session: Session): Promise<void> {
-    while (session.goesOn) {
+    while (session.isRunning) {
       await session.think();
       const plan = this.#plan(session);
       const call = session.nowMs;
       const isReadOnly = plan.steps.every(({ type }) => type === 'read');
-      const answer = isReadOnly
+      const result = isReadOnly
         ? await session.read(
             session.anyNode(),
             [{ type: plan.isStrong ? 'strong' : 'eventual' }],
@@ -65,15 +65,15 @@ export class Lists implements Workload {
             const body = (t: StoreTransaction): Promise<Step[]> => carryOut(t, plan, session, env);
             return writing(replica, plan.isolation, body, (commit) => session.inTime(commit, env));
           });
-      if (answer.type === 'ok' && !isReadOnly && plan.isolation === 'serializable')
-        this.#serialized.push(answer.value as Committed<Step[]>);
-      const outcome = answer.type === 'ok' ? 'committed' : answer.type;
+      if (result.type === 'ok' && !isReadOnly && plan.isolation === 'serializable')
+        this.#serialized.push(result.value as Committed<Step[]>);
+      const outcome = result.type === 'ok' ? 'committed' : result.type;
       this.#done[plan.isolation].push({
         process: session.id,
         call,
         returned: outcome === 'unknown' ? Infinity : session.nowMs,
         outcome,
-        steps: answer.type === 'ok' ? answer.value.value : unanswered(plan),
+        steps: result.type === 'ok' ? result.value.value : pendingResponses(plan),
       });
       this.#world.note(`${session.id} ${plan.isolation} transaction ${outcome}`);
     }
@@ -82,7 +82,7 @@ export class Lists implements Workload {
   #plan({ prng }: Session): Plan {
     const isolation = prng.pick(['serializable', 'snapshot'] as const);
     const odds = prng.pick([0, 0.5, 0.8]);
-    // Reading one list and appending to another is what write skew over two shards is made of.
+    // Reading one list and appending to another provokes write skew across shards.
     const isSkewed = this.#world.settings.shards > 1 && prng.chance(0.5);
     const steps = Array.from({ length: isSkewed ? 2 : prng.between(1, 4) }, (_, n) => {
       const type = (isSkewed ? n === 1 : prng.chance(odds))
@@ -94,7 +94,7 @@ export class Lists implements Workload {
     return { isolation, steps, values, isStrong: isolation === 'serializable' };
   }
 
-  /** A serializable transaction has read all that was appended with a lower version than its own. */
+  /** Checks that each serializable transaction saw every append with a lower version than its own. */
   #checkVersions(): void {
     const last = new Map<string, ListValue>();
     for (const { value: steps, timestamp } of this.#serialized.sort((a, b) =>
@@ -114,7 +114,7 @@ export class Lists implements Workload {
   async check(): Promise<void> {
     this.#checkVersions();
     const levels: Record<Isolation, IsolationLevel> = {
-      // Over several shards, transactions that do not depend on each other may be ordered other than they happened.
+      // With several shards, independent transactions may be serialized against their real-time order.
       serializable: this.#world.settings.shards > 1 ? 'serializable' : 'strict-serializable',
       snapshot: 'snapshot',
     };
@@ -152,7 +152,7 @@ async function carryOut(
   return steps;
 }
 
-function unanswered({ steps, values }: Plan): Step[] {
+function pendingResponses({ steps, values }: Plan): Step[] {
   return steps.map(({ type, key }, i) =>
     type === 'read' ? { type, key, values: undefined } : { type, key, value: values[i]! },
   );

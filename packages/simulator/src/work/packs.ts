@@ -27,7 +27,7 @@ export class Packs implements Workload {
   }
 
   async run(session: Session): Promise<void> {
-    while (session.goesOn) {
+    while (session.isRunning) {
       await session.think();
       const pack = session.prng.below(packs);
       if (session.prng.chance(0.6)) await this.#write(session, pack);
@@ -43,8 +43,8 @@ export class Packs implements Workload {
 
   async #write(session: Session, pack: number): Promise<void> {
     const padding = 'x'.repeat(session.prng.below(paddingMax));
-    const answer = await session.write((replica, env) => {
-      // Numbers rise in the order of commits: a later one was formed on an earlier.
+    const result = await session.write((replica, env) => {
+      // The numbers increase in commit order, because each write builds on the previous one.
       const body = async (t: Transaction): Promise<number> => {
         const collection = collectionOf(t, name);
         const n = this.#next++;
@@ -56,19 +56,19 @@ export class Packs implements Workload {
       };
       return writing(replica, 'serializable', body, (commit) => session.inTime(commit, env));
     });
-    if (answer.type !== 'ok') return;
+    if (result.type !== 'ok') return;
     const last = this.#acknowledged.get(pack) ?? 0;
-    this.#acknowledged.set(pack, Math.max(last, answer.value.value));
+    this.#acknowledged.set(pack, Math.max(last, result.value.value));
   }
 
   async #read(session: Session, pack: number, nodeId: number): Promise<void> {
     const mode = session.prng.pick(['strong', 'eventual'] as const);
     const due = mode === 'strong' ? (this.#acknowledged.get(pack) ?? 0) : 0;
-    const answer = await session.read(nodeId, [{ type: mode }], (replica) =>
+    const result = await session.read(nodeId, [{ type: mode }], (replica) =>
       reading(replica, (t) => look(t, pack)),
     );
-    if (answer.type !== 'ok') return;
-    const { value } = answer;
+    if (result.type !== 'ok') return;
+    const { value } = result;
     this.#world.violations.check(
       new Set(value).size === 1,
       'packs are whole',

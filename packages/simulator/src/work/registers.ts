@@ -10,7 +10,7 @@ import {
 } from '../check/index.ts';
 import type { World } from '../world/world.ts';
 import { aboutEntity, collectionOf, put, readOf, reading, type Beginning } from './documents.ts';
-import type { Answer, Session } from './session.ts';
+import type { RequestOutcome, Session } from './session.ts';
 import type { Workload } from './workload.ts';
 
 const name = 'registers';
@@ -56,7 +56,7 @@ export class Registers implements Workload {
 
   async run(session: Session): Promise<void> {
     const { prng } = session;
-    while (session.goesOn) {
+    while (session.isRunning) {
       await session.think();
       const key = prng.pick(this.#keys);
       const dice = prng.float();
@@ -68,11 +68,11 @@ export class Registers implements Workload {
   }
 
   /**
-   * While two replicas both believe they lead, writes to the newer leader and reads from the older one.
-   * Ordinary clients would rarely hit such a short moment.
+   * While two replicas both believe they are the leader, writes to the newer and reads from the older.
+   * Ordinary clients would rarely hit such a short window.
    */
   async watchLeaders(session: Session): Promise<void> {
-    while (session.goesOn) {
+    while (session.isRunning) {
       await this.#world.sleep(20);
       const leaders = this.#world
         .running()
@@ -116,15 +116,15 @@ export class Registers implements Workload {
     const work = aboutEntity(name, key, (replica, env) =>
       attempt(replica, key, input, (commit) => session.inTime(commit, env)),
     );
-    const answer =
+    const result =
       nodeId === undefined
         ? await session.write(work)
         : await session.call(nodeId, { place: 'leader', work, timeoutMs: 1000 });
-    const isMismatch = answer.type === 'ok' && answer.value.output.type === 'read';
+    const isMismatch = result.type === 'ok' && result.value.output.type === 'read';
     const operation = { key, input: isMismatch ? ({ type: 'read' } as const) : input, call };
-    this.#record(session, operation, answer, ({ output }) => output);
-    if (answer.type !== 'ok' || answer.value.timestamp === undefined) return false;
-    this.#written.push({ key, timestamp: answer.value.timestamp, atMs: session.nowMs });
+    this.#record(session, operation, result, ({ output }) => output);
+    if (result.type !== 'ok' || result.value.timestamp === undefined) return false;
+    this.#written.push({ key, timestamp: result.value.timestamp, atMs: session.nowMs });
     // A read right after the write must see it, even if the leader has just changed.
     if (nodeId === undefined && session.prng.chance(0.4)) await this.#read(session, key);
     return true;
@@ -133,10 +133,10 @@ export class Registers implements Workload {
   async #read(session: Session, key: string, nodeId = session.anyNode()): Promise<void> {
     const call = session.nowMs;
     const read = (from: Beginning): ReturnType<typeof look> => look(from, key);
-    // Some reads are those of queries, which ask all shards.
+    // Some reads behave like queries, which open a snapshot on all shards.
     const work = this.size % 4 === 0 ? read : aboutEntity(name, key, read);
-    const answer = await session.read(nodeId, [{ type: 'strong' }], work);
-    this.#record(session, { key, input: { type: 'read' }, call }, answer, ({ value }) => {
+    const result = await session.read(nodeId, [{ type: 'strong' }], work);
+    this.#record(session, { key, input: { type: 'read' }, call }, result, ({ value }) => {
       return { type: 'read', value };
     });
   }
@@ -145,8 +145,8 @@ export class Registers implements Workload {
     const { prng } = session;
     const mode = this.#looseMode(prng);
     const startMs = session.nowMs;
-    const answer = await session.read(session.anyNode(), [mode], (replica) => look(replica, key));
-    if (answer.type === 'ok') this.#loose.push({ mode, key, startMs, ...answer.value });
+    const result = await session.read(session.anyNode(), [mode], (replica) => look(replica, key));
+    if (result.type === 'ok') this.#loose.push({ mode, key, startMs, ...result.value });
   }
 
   #looseMode(prng: Prng): ReadMode {
@@ -160,17 +160,17 @@ export class Registers implements Workload {
   #record<T>(
     session: Session,
     operation: { readonly key: string; readonly input: RegisterInput; readonly call: number },
-    answer: Answer<T>,
+    result: RequestOutcome<T>,
     outputOf: (value: T) => RegisterOutput,
   ): void {
     const process = session.id;
-    const returned = answer.type === 'unknown' ? Infinity : session.nowMs;
+    const returned = result.type === 'unknown' ? Infinity : session.nowMs;
     const outcome =
-      answer.type === 'ok'
-        ? { type: 'ok' as const, output: outputOf(answer.value) }
-        : { type: answer.type };
+      result.type === 'ok'
+        ? { type: 'ok' as const, output: outputOf(result.value) }
+        : { type: result.type };
     this.#operations.push({ process, ...operation, returned, outcome });
-    this.#world.note(`${process} ${operation.input.type} ${operation.key} ${answer.type}`);
+    this.#world.note(`${process} ${operation.input.type} ${operation.key} ${result.type}`);
   }
 
   async check(): Promise<void> {
@@ -223,7 +223,7 @@ interface Attempted {
    */
   readonly output: RegisterOutput;
   readonly timestamp?: bigint;
-  readonly isProven: boolean;
+  readonly isLeadershipConfirmed: boolean;
 }
 
 async function attempt(
@@ -239,13 +239,13 @@ async function attempt(
     const there = await readOf(t, collection, key);
     const now = (there?.document()['value'] ?? null) as Value;
     if (input.type === 'cas' && now !== input.expected)
-      return { output: { type: 'read', value: now as Scalar }, isProven: false };
+      return { output: { type: 'read', value: now as Scalar }, isLeadershipConfirmed: false };
     await put(t, collection, key, { value: input.value }, there);
     const timestamp = await inTime(t.commit());
     return {
       output: input.type === 'cas' ? { type: 'cas', swapped: true } : { type: 'write' },
       timestamp,
-      isProven: true,
+      isLeadershipConfirmed: true,
     };
   } finally {
     t.rollback();

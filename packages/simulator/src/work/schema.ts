@@ -12,19 +12,23 @@ export async function changeSchema(world: World): Promise<void> {
   const { prng } = session;
   const perMinute = world.settings.schema;
   if (perMinute === 0) return;
-  for (let n = 1; session.goesOn; n++) {
+  for (let n = 1; session.isRunning; n++) {
     // The pause is capped, so that the end of the run does not have to wait for a very long one.
     await world.sleep(Math.min(longestMs, (-Math.log(1 - prng.float()) * 60_000) / perMinute));
-    if (!session.goesOn) return;
+    if (!session.isRunning) return;
     const what = prng.pick(['index', 'index', 'drop index', 'collection']);
-    const answer = await session.write((replica) => change(replica, what, n));
-    if (answer.type === 'ok') world.marks.hit(`${what} under faults`);
+    const result = await session.write((replica) => change(replica, what, n));
+    if (result.type === 'ok') world.marks.hit(`${what} under faults`);
   }
 }
 
-async function change(replica: Data, what: string, n: number): Promise<{ isProven: true }> {
+async function change(
+  replica: Data,
+  what: string,
+  n: number,
+): Promise<{ isLeadershipConfirmed: true }> {
   await changeOnce(replica, what, n);
-  return { isProven: true };
+  return { isLeadershipConfirmed: true };
 }
 
 async function changeOnce({ store }: Data, what: string, n: number): Promise<void> {

@@ -13,11 +13,12 @@ const pointsPerHost = 30;
 const stepMs = 1_000_000;
 
 /**
- * Writes batches of points to two series; the value of a point is the number of its batch, and its time lies between those
- * of earlier batches. Every snapshot has a batch whole or not at all, and a strong read has all that were acknowledged.
+ * Writes batches of points to two series. A point's value is its batch number, and its time lies between
+ * those of earlier batches. Every snapshot must see a batch entirely or not at all, and a strong read
+ * must see all acknowledged batches.
  */
 export class Series implements Workload {
-  /** It creates its collection itself, which has another model. */
+  /** Empty, because this workload creates its own time series collection. */
   readonly collections: readonly string[] = [];
   readonly #world: World;
   readonly #acknowledged: number[] = [];
@@ -28,7 +29,7 @@ export class Series implements Workload {
   }
 
   async run(session: Session): Promise<void> {
-    for (let isOpen = false; session.goesOn;) {
+    for (let isOpen = false; session.isRunning;) {
       await session.think();
       if (!isOpen) isOpen = (await session.write(create)).type === 'ok';
       else if (session.prng.chance(0.85)) await this.#write(session);
@@ -53,21 +54,21 @@ export class Series implements Workload {
       values: times.map(() => batch),
     }));
     const readsOwn = session.prng.chance(0.1);
-    const answer = await session.write((replica) =>
+    const result = await session.write((replica) =>
       writing(replica, 'snapshot', async (t) => {
         await t.putPoints(collectionOf(t, name), series);
         if (readsOwn) this.#judge(await countByBatch(t), [batch], 'before its commit');
       }),
     );
-    if (answer.type === 'ok') this.#acknowledged.push(batch);
+    if (result.type === 'ok') this.#acknowledged.push(batch);
   }
 
   async #audit(session: Session, nodeId: number): Promise<void> {
     const expected = [...this.#acknowledged];
-    const answer = await session.read(nodeId, [{ type: 'strong' }], (replica) =>
+    const result = await session.read(nodeId, [{ type: 'strong' }], (replica) =>
       reading(replica, countByBatch),
     );
-    if (answer.type === 'ok') this.#judge(answer.value, expected, `at node ${nodeId}`);
+    if (result.type === 'ok') this.#judge(result.value, expected, `at node ${nodeId}`);
   }
 
   #judge(counts: ReadonlyMap<number, number>, expected: readonly number[], where: string): void {
@@ -83,13 +84,13 @@ export class Series implements Workload {
   }
 }
 
-async function create({ store }: Data): Promise<{ isProven: true }> {
+async function create({ store }: Data): Promise<{ isLeadershipConfirmed: true }> {
   try {
     await store.createCollection(namespace, { name, model: 'timeseries' });
   } catch (error) {
     if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
   }
-  return { isProven: true };
+  return { isLeadershipConfirmed: true };
 }
 
 async function countByBatch(t: Transaction): Promise<ReadonlyMap<number, number>> {

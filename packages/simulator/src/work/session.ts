@@ -7,11 +7,11 @@ import type { NodeRequest, Work } from '../world/service.ts';
 import type { World } from '../world/world.ts';
 
 /**
- * - `ok`: the answer of the node.
- * - `failed`: certainly nothing happened.
- * - `unknown`: nobody answered, or the node does not know.
+ * - `ok`: the node returned a result.
+ * - `failed`: the request certainly had no effect.
+ * - `unknown`: no response arrived, or the node does not know the outcome.
  */
-export type Answer<T> =
+export type RequestOutcome<T> =
   | { readonly type: 'ok'; readonly value: T }
   | { readonly type: 'failed'; readonly error?: unknown }
   | { readonly type: 'unknown'; readonly error?: unknown };
@@ -33,7 +33,7 @@ const readTimeoutMs = 3000;
 const graceMs = 500;
 const uncertain = ['UNKNOWN_OUTCOME', 'STORE_FAILED'] as const;
 
-/** A client that sends one request at a time to a node and waits for the answer. */
+/** A client that sends one request at a time to a node and waits for the response. */
 export class Session {
   readonly id: string;
   readonly world: World;
@@ -51,7 +51,7 @@ export class Session {
   }
 
   /** True while faults still occur; after that every session ends with its current operation. */
-  get goesOn(): boolean {
+  get isRunning(): boolean {
     return !this.world.isCalm;
   }
 
@@ -67,18 +67,21 @@ export class Session {
    * Sends a write to the connected node, which runs it on the leader. Sometimes, and after every
    * failure, the session connects to another node.
    */
-  async write<T>(work: Work<T>, options: { readonly isKeyed?: boolean } = {}): Promise<Answer<T>> {
+  async write<T>(
+    work: Work<T>,
+    options: { readonly isKeyed?: boolean } = {},
+  ): Promise<RequestOutcome<T>> {
     if (this.prng.chance(0.3)) this.#nodeId = this.anyNode();
     const timeoutMs = this.prng.pick([300, 1000, 5000]);
-    const answer = await this.call(this.#nodeId, { place: 'leader', work, timeoutMs, ...options });
-    if (answer.type === 'ok') return answer;
+    const result = await this.call(this.#nodeId, { place: 'leader', work, timeoutMs, ...options });
+    if (result.type === 'ok') return result;
     this.#nodeId = this.anyNode();
-    if (hasCode(answer.error, 'UNKNOWN_OUTCOME')) this.world.marks.hit('a commit ended as unknown');
-    return answer;
+    if (hasCode(result.error, 'UNKNOWN_OUTCOME')) this.world.marks.hit('a commit ended as unknown');
+    return result;
   }
 
   /** Reads at the given node once it satisfies all `modes`. */
-  read<T>(nodeId: number, modes: readonly ReadMode[], work: Work<T>): Promise<Answer<T>> {
+  read<T>(nodeId: number, modes: readonly ReadMode[], work: Work<T>): Promise<RequestOutcome<T>> {
     return this.call(nodeId, { place: modes, work, timeoutMs: readTimeoutMs });
   }
 
@@ -88,35 +91,39 @@ export class Session {
     if (cutCommitPercent === 0 || !this.prng.chance(cutCommitPercent / 100)) return commit;
     const late = timers.sleep((this.prng.chance(0.5) ? 2 : 50) * this.prng.float()).then(() => {
       this.world.marks.hit('a commit was not waited for');
-      throw themisError('UNKNOWN_OUTCOME', { message: 'the time of the request is over' });
+      throw themisError('UNKNOWN_OUTCOME', { message: 'the request timed out' });
     });
     return Promise.race([commit, late]);
   }
 
-  async call<T>(nodeId: number, request: NodeRequest<T>): Promise<Answer<T>> {
+  async call<T>(nodeId: number, request: NodeRequest<T>): Promise<RequestOutcome<T>> {
     const { world, prng } = this;
     const { delayMs, lossPercent } = world.settings;
     const isLossy = lossPercent > 0 && !world.isCalm;
     return new Promise((resolve) => {
       let isOver = false;
-      const settle = (answer: Answer<T>): void => {
+      const settle = (result: RequestOutcome<T>): void => {
         if (isOver) return;
         isOver = true;
         timer.cancel();
-        resolve(answer);
+        resolve(result);
       };
-      // Waits a little longer than the node itself does, since its answer says more than a timeout.
-      const patienceMs = request.timeoutMs + graceMs;
-      const timer = world.scheduler.at(patienceMs, () => settle({ type: 'unknown' }));
-      const back = (answer: Answer<T>): void => {
+      // Wait a little longer than the node does, because its response is more informative than a timeout.
+      const clientTimeoutMs = request.timeoutMs + graceMs;
+      const timer = world.scheduler.at(clientTimeoutMs, () => settle({ type: 'unknown' }));
+      const back = (result: RequestOutcome<T>): void => {
         if (isLossy && prng.chance(0.01)) return;
-        world.scheduler.at(delayMs * prng.float(), () => settle(answer));
+        world.scheduler.at(delayMs * prng.float(), () => settle(result));
       };
       world.scheduler.at(delayMs * prng.float(), () => this.#deliver(nodeId, request, back));
     });
   }
 
-  #deliver<T>(nodeId: number, request: NodeRequest<T>, back: (answer: Answer<T>) => void): void {
+  #deliver<T>(
+    nodeId: number,
+    request: NodeRequest<T>,
+    back: (result: RequestOutcome<T>) => void,
+  ): void {
     const node = this.world.nodes.get(nodeId);
     if (node?.service === undefined) return back({ type: 'failed' });
     const { life } = node;
@@ -134,7 +141,7 @@ export class Session {
     });
   }
 
-  #judge(error: unknown): Answer<never> {
+  #judge(error: unknown): RequestOutcome<never> {
     if (hasCode(error, ...certain)) return { type: 'failed', error };
     if (!hasCode(error, ...uncertain))
       this.world.violations.report('requests end in known ways', stackOf(error));

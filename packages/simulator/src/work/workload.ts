@@ -5,7 +5,7 @@ export interface Workload {
   readonly collections: readonly string[];
   /** The number of operations done. */
   readonly size: number;
-  /** Runs one client until `session.goesOn` is false. */
+  /** Runs one client until `session.isRunning` is false. */
   run(session: Session): Promise<void>;
   /** Runs one additional client. */
   watchLeaders?(session: Session): Promise<void>;

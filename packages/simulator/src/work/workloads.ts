@@ -1,4 +1,4 @@
-import type { SettingName } from '../run/settings.ts';
+import type { SettingName } from '../config/settings.ts';
 import type { World } from '../world/world.ts';
 import { giveUpReads } from './abandoned-reads.ts';
 import { Bank } from './bank.ts';

@@ -1,6 +1,6 @@
 import type { Prng } from '@themisdb/base';
 import type { SimNode } from './node.ts';
-import type { Cut } from './wires.ts';
+import type { Cut } from './network.ts';
 import type { Repairs } from './repairs.ts';
 import type { World } from './world.ts';
 
@@ -28,7 +28,7 @@ export async function depose(world: World, prng: Prng): Promise<void> {
   while (isDeposed && !world.isCalm && old.life === life && world.nowMs < endMs) {
     const leader = world.leader()?.node;
     if (leader === old) return world.marks.hit('a deposed leader leads again');
-    // The result does not matter: the node may die before it answers.
+    // Ignore the result, because the node may die before it responds.
     if (leader !== undefined)
       void leader.ask((replica) => replica.transferLeadership(old.id)).catch(() => undefined);
     await world.until(() => world.leader()?.node === old, 300);
@@ -71,13 +71,13 @@ export async function wipeHolder(world: World, repairs: Repairs, prng: Prng): Pr
   const rest = cutBetween(world, side, without(world, side));
   behind.heal();
   repairs.damaged(node, 'comes back');
-  world.marks.hit('a disk was lost among those who lack what it held');
+  world.marks.hit('a disk was lost with entries that other replicas lack');
   await world.sleep(electionsMs * (0.5 + 0.5 * prng.float()));
   rest.heal();
 }
 
 /**
- * Restarts a voter whose answer may have renewed the leader's lease. The nodes it can reach have not
+ * Restarts a voter whose response may have renewed the leader's lease. The nodes it can reach have not
  * heard from the leader for nearly an election timeout.
  */
 export async function killVoter(world: World, prng: Prng): Promise<void> {
@@ -91,7 +91,7 @@ export async function killVoter(world: World, prng: Prng): Promise<void> {
   const rest = cutBetween(world, side, without(world, side));
   node.kill();
   node.start();
-  world.marks.hit('a voter started anew at once');
+  world.marks.hit('a voter restarted immediately');
   await world.sleep(2000 * prng.float());
   rest.heal();
 }
@@ -120,8 +120,8 @@ function without(world: World, ids: readonly number[]): number[] {
   return [...world.nodes.keys()].filter((id) => !ids.includes(id));
 }
 
-function cutBetween({ wires }: World, some: readonly number[], others: readonly number[]): Cut {
-  const cuts = [wires.cut(some, others), wires.cut(others, some)];
+function cutBetween({ network }: World, some: readonly number[], others: readonly number[]): Cut {
+  const cuts = [network.cut(some, others), network.cut(others, some)];
   return {
     heal: () => {
       for (const cut of cuts) cut.heal();

@@ -9,8 +9,9 @@ const heldMsMax = 150;
 const transferMsMax = 500;
 
 /**
- * Faults aimed at the steps of commits over shards, which last milliseconds and are seldom hit by chance: a step is held
- * up, the leader changes just before it, its answer is lost, or a deposed leader is asked about it.
+ * Faults aimed at the steps of two-phase commit, which last milliseconds and are seldom hit by chance. A
+ * step is delayed, the leader changes just before it, its response is lost, or it is sent to a deposed
+ * leader.
  */
 export class CommitFaults {
   readonly #world: World;
@@ -48,13 +49,13 @@ export class CommitFaults {
         this.#askDeposed(shard.id, (old) => old.outcome(id));
         this.#askDeposed(shard.id, async (old) => (await old.openNow())?.release());
         for (const other of decision.others)
-          this.#askDeposed(other, (old) => old.finish(id, version));
+          this.#askDeposed(other, (old) => old.commitPrepared(id, version));
         if (!this.#strikes()) return version;
-        throw themisError('UNKNOWN_OUTCOME', { message: 'the answer was lost' });
+        throw themisError('UNKNOWN_OUTCOME', { message: 'the response was lost' });
       },
-      finish: async (id, version) => {
+      commitPrepared: async (id, version) => {
         if (this.#strikes(3)) await hold();
-        return shard.finish(id, version);
+        return shard.commitPrepared(id, version);
       },
     });
   }
@@ -64,15 +65,15 @@ export class CommitFaults {
     return !isCalm && this.#prng.chance((weight * settings.commitFaultPercent) / 100);
   }
 
-  /** Waits by the timers of the node that asks, so that it does not go on after that node has died. */
-  async #transfer(shard: number, asking: SimNode, to?: number): Promise<void> {
+  /** Waits on the requesting node's timers, so that it does not continue after that node has died. */
+  async #transfer(shard: number, requester: SimNode, to?: number): Promise<void> {
     const world = this.#world;
     const old = world.leader(shard);
     if (old === undefined || old.node.id === to) return;
     old.node.ask(() => old.replica.transferLeadership(to)).catch(() => undefined);
     const endMs = world.nowMs + transferMsMax;
     while (world.nowMs < endMs && (world.leader(shard) ?? old).node === old.node)
-      await asking.env.timers.sleep(2);
+      await requester.env.timers.sleep(2);
   }
 
   #askDeposed(shard: number, ask: (old: Shard) => Promise<unknown>): void {

@@ -1,5 +1,5 @@
 import type { Prng } from '@themisdb/base';
-import type { SettingName } from '../run/settings.ts';
+import type { SettingName } from '../config/settings.ts';
 import { depose, killVoter, stall, wipeHolder } from './aimed-faults.ts';
 import { moveRange } from './range-moves.ts';
 import type { Repairs } from './repairs.ts';
@@ -157,7 +157,7 @@ export class Faults {
   }
 
   async #cut(prng: Prng, how: 'node' | 'half' | 'one way' | 'clog'): Promise<void> {
-    const { wires, nodes } = this.#world;
+    const { network, nodes } = this.#world;
     const ids = prng.shuffle([...nodes.keys()]);
     const count = how === 'half' ? Math.floor(ids.length / 2) : 1;
     // One node, often the leader, loses some or all of its connections.
@@ -166,11 +166,11 @@ export class Faults {
     const skipped = how === 'half' ? count : prng.between(count, ids.length - 1);
     const others = leader === undefined ? ids.slice(skipped) : ids.filter((id) => id !== leader);
     const delayMs = how === 'clog' ? 3000 * prng.float() : Infinity;
-    const cuts = [wires.cut(some, others, delayMs)];
-    if (how !== 'one way') cuts.push(wires.cut(others, some, delayMs));
+    const cuts = [network.cut(some, others, delayMs)];
+    if (how !== 'one way') cuts.push(network.cut(others, some, delayMs));
     else if (prng.chance(0.5)) {
       cuts.pop()!.heal();
-      cuts.push(wires.cut(others, some, delayMs));
+      cuts.push(network.cut(others, some, delayMs));
     }
     await this.#world.sleep(2 * this.#ms(prng));
     for (const cut of cuts) cut.heal();

@@ -27,7 +27,7 @@ export class Ledger {
   /** Entries before this index were truncated or are in a snapshot. */
   truncatedBefore = 0;
   durableTerm = 0;
-  #underWay: WalRecord[][] = [];
+  #inFlight: WalRecord[][] = [];
 
   constructor(shard: number) {
     this.shard = shard;
@@ -35,7 +35,7 @@ export class Ledger {
 
   appending(records: readonly WalRecord[], onReplaced: () => void): WalRecord[] {
     const mine = [...records];
-    this.#underWay.push(mine);
+    this.#inFlight.push(mine);
     for (const record of mine) {
       if (record.group !== this.shard) continue;
       if (record.index <= this.lastWritten) onReplaced();
@@ -45,7 +45,7 @@ export class Ledger {
   }
 
   appended(records: WalRecord[]): void {
-    this.#underWay = this.#underWay.filter((other) => other !== records);
+    this.#inFlight = this.#inFlight.filter((other) => other !== records);
     for (const record of records) {
       if (record.group === this.shard) {
         this.lastDurable = put(this.durable, record, this.lastDurable);
@@ -68,7 +68,7 @@ export class Ledger {
    * be found there later.
    */
   refused(records: WalRecord[], isCertain: boolean): void {
-    if (isCertain) this.#underWay = this.#underWay.filter((other) => other !== records);
+    if (isCertain) this.#inFlight = this.#inFlight.filter((other) => other !== records);
     this.written = new Map(this.durable);
     this.lastWritten = this.lastDurable;
   }
@@ -83,12 +83,10 @@ export class Ledger {
     this.#farthestDurable = Math.max(this.#farthestDurable, this.lastDurable);
   }
 
-  /**
-   * Takes over the log as found after a restart. Returns what is wrong if durable entries are missing.
-   */
+  /** Adopts the log found after a restart. Returns a description of any durable entry that is missing. */
   reopened(found: ReadonlyMap<number, LoggedEntry>): string | undefined {
-    const underWay = this.#underWay.flat().filter(({ group }) => group === this.shard);
-    const cut = underWay.reduce((least, { index }) => Math.min(least, index), Infinity);
+    const inFlight = this.#inFlight.flat().filter(({ group }) => group === this.shard);
+    const cut = inFlight.reduce((least, { index }) => Math.min(least, index), Infinity);
     let lost: string | undefined;
     for (const [index, entry] of this.durable) {
       if (index >= cut) continue;
@@ -97,7 +95,7 @@ export class Ledger {
       const what = there === undefined ? 'gone' : `another: term ${there.term}`;
       lost ??= `entry ${index} of term ${entry.term} was durable and is ${what}`;
     }
-    this.#underWay = [];
+    this.#inFlight = [];
     this.written = new Map(found);
     this.durable = new Map(found);
     this.lastWritten = this.lastDurable = Math.max(0, ...found.keys());
@@ -111,7 +109,7 @@ export class Ledger {
     this.durable = new Map();
     this.lastWritten = this.lastDurable = this.truncatedBefore = this.durableTerm = 0;
     this.#farthestDurable = 0;
-    this.#underWay = [];
+    this.#inFlight = [];
   }
 }
 

@@ -2,32 +2,33 @@ import { hasCode, InvariantError, type Prng } from '@themisdb/base';
 import { ShardAccess } from '@themisdb/cluster';
 import { NodeReplicas, type Replica } from '@themisdb/replication';
 import { equalArcs } from '@themisdb/sharding';
-import { SpanningStore, type Shard } from '@themisdb/storage';
+import { Coordinator } from '@themisdb/coordinator';
+import { type Shard } from '@themisdb/storage';
 import { openWal, type WalRecord } from '@themisdb/wal';
-import type { Marks } from '../run/marks.ts';
-import type { Settings } from '../run/settings.ts';
+import type { Marks } from '../coverage/marks.ts';
+import type { Settings } from '../config/settings.ts';
 import { indexKinds } from './index-kinds.ts';
 import { stateOf } from './engine-state.ts';
 import type { NodeEnv } from './node-env.ts';
 import { SlowEngine } from './slow-engine.ts';
-import { leaderWaitMs, NodeService, type Spanning } from './service.ts';
+import { leaderWaitMs, NodeService, type Distributed } from './service.ts';
 import { shardCallsOver } from './shard-calls.ts';
 import type { Violations } from './violation.ts';
 import type { Watches } from './watches.ts';
 import { entriesIn, hardStateIn, WatchedWal } from './watched-wal.ts';
-import type { Endpoint, Wires } from './wires.ts';
+import type { Endpoint, Network } from './network.ts';
 
 const reopenMs = 300;
 const catchUpMs = 5000;
 
-export interface NodeParts {
+export interface NodeDeps {
   readonly id: number;
   /** The initial members, as listed in the node's configuration. */
   readonly members: readonly number[];
   readonly env: NodeEnv;
   readonly prng: Prng;
   readonly settings: Settings;
-  readonly wires: Wires;
+  readonly network: Network;
   readonly watches: Watches;
   readonly violations: Violations;
   readonly marks: Marks;
@@ -44,7 +45,7 @@ export interface NodeParts {
 export class SimNode {
   readonly id: number;
   readonly env: NodeEnv;
-  readonly #parts: NodeParts;
+  readonly #parts: NodeDeps;
   #engine: SlowEngine;
   readonly #engineFactor: number;
   #replicas: ReadonlyMap<number, Replica> = new Map();
@@ -52,14 +53,14 @@ export class SimNode {
   #end: Endpoint | undefined;
   #life = 0;
   #isRunning = false;
-  /** The life in which the log failed last. */
+  /** The number of the process run in which the WAL last failed. */
   #failedLife = 0;
   /** A sync was made to fail, so the replica is expected to stop. */
   mayFail = false;
   isDamaged = false;
   isGone = false;
 
-  constructor(parts: NodeParts) {
+  constructor(parts: NodeDeps) {
     this.#parts = parts;
     this.id = parts.id;
     this.env = parts.env;
@@ -157,14 +158,14 @@ export class SimNode {
     this.#parts.watches.down(this.id);
     this.#replicas = new Map();
     this.#service = undefined;
-    if (this.#end !== undefined) this.#parts.wires.disconnect(this.#end);
+    if (this.#end !== undefined) this.#parts.network.disconnect(this.#end);
     this.#end = undefined;
     this.env.timers.crash();
     this.env.scheduler.resume();
   }
 
   async #open(life: number): Promise<void> {
-    const { id, settings, wires, watches, members, marks, refusesAppend } = this.#parts;
+    const { id, settings, network, watches, members, marks, refusesAppend } = this.#parts;
     const env = this.env;
     const inner = await openWal(env, {
       directory: 'wal',
@@ -182,7 +183,7 @@ export class SimNode {
       replaced: () => marks.hit('entries replaced in a log'),
       refuses: (records) => refusesAppend(this, records),
     });
-    const end = wires.connect(id, env.scheduler);
+    const end = network.connect(id, env.scheduler);
     this.#end = end;
     const opening = new NodeReplicas({
       env,
@@ -208,7 +209,7 @@ export class SimNode {
           checkpointBytes: settings.checkpointKb * 1024,
           partBytesMax: settings.partBytes === 0 ? undefined : settings.partBytes,
           indexKinds,
-          spans: shards.length > 1,
+          isSharded: shards.length > 1,
         }),
       ),
     );
@@ -221,23 +222,23 @@ export class SimNode {
         if (life === this.#life) watch.role(id, status.role, status.term, status.commitIndex);
       });
     }
-    const spanning = shards.length > 1 ? await this.#span(end, replicas) : undefined;
+    const distributed = shards.length > 1 ? await this.#coordinate(end, replicas) : undefined;
     if (life !== this.#life) return;
     this.#replicas = replicas;
     this.#service = new NodeService(replicas.get(1)!, env, {
-      passOn: (node, ask) => wires.call(end, node, ask),
-      spanning,
+      passOn: (node, ask) => network.call(end, node, ask),
+      distributed,
     });
     end.service = this.#service;
   }
 
-  /** Opens the store over all shards, as the server does. */
-  async #span(end: Endpoint, replicas: ReadonlyMap<number, Replica>): Promise<Spanning> {
+  /** Opens the coordinator over all shards, as the server does. */
+  async #coordinate(end: Endpoint, replicas: ReadonlyMap<number, Replica>): Promise<Distributed> {
     const { env } = this;
-    const { wires, members, intercept } = this.#parts;
-    const nodes = shardCallsOver(wires, end, env);
+    const { network, members, intercept } = this.#parts;
+    const nodes = shardCallsOver(network, end, env);
     const { shards, server } = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
-    const store = await SpanningStore.open({
+    const store = await Coordinator.open({
       env,
       map: equalArcs(replicas.size),
       isMapKnown: members.length > 0,
@@ -261,7 +262,7 @@ export class SimNode {
       error instanceof InvariantError ||
       !hasCode(error, 'DISK_FULL', 'DISK_IO', 'STORE_FAILED')
     ) {
-      violations.report('a node opens what it left', `node ${this.id}: ${stackOf(error)}`);
+      violations.report('a node can reopen its data', `node ${this.id}: ${stackOf(error)}`);
       return;
     }
     marks.hit('opened only at the second try');
@@ -283,7 +284,7 @@ export class SimNode {
     } else if (message === 'the group has a new replica on this node') {
       watches.of(shard).replicaChanged(id);
       if (fields['before'] !== 0) marks.hit('a node that was removed is a member again');
-    } else if (message === 'the members changed') {
+    } else if (message === 'membership changed') {
       const outgoing = fields['votersOutgoing'] as readonly number[];
       marks.hit(outgoing.length > 0 ? 'joint membership' : message);
     } else if (message === 'the replica stopped') {
@@ -293,7 +294,7 @@ export class SimNode {
         marks.hit('a replica without its data stopped itself');
         return;
       }
-      if (fields['isDefect'] === true || !this.mayFail) {
+      if (fields['isBug'] === true || !this.mayFail) {
         violations.report('a replica stops only when its disk fails', String(fields['error']));
         return;
       }
@@ -318,13 +319,13 @@ export class SimNode {
 }
 
 const markedLines: ReadonlySet<string> = new Set([
-  'a replica has lost its data and is ignored; add it anew',
+  'a replica has lost its data and is ignored; remove its node and add it again',
   'the log has no space left; trying again',
   'a snapshot could not be fetched',
-  'the loop stalled; leadership is handed over',
+  'the event loop stalled; transferring leadership',
   'removing an index whose build was interrupted',
   'cut an incomplete batch off the end of the log',
-  'leads no more',
+  'lost leadership',
 ]);
 
 export function stackOf(error: unknown): string {

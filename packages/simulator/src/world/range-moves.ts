@@ -2,8 +2,8 @@ import { isThemisError, type Prng } from '@themisdb/base';
 import type { World } from './world.ts';
 
 /**
- * Moves a range of tokens from one shard to another while everything is served. It may fail at any step, or be left
- * in the middle: what has moved stays moved.
+ * Moves a token range between shards under load. The move may fail or be abandoned at any step, and
+ * completed parts are not rolled back.
  */
 export async function moveRange(world: World, prng: Prng): Promise<void> {
   // A manager that was deposed may still be moving when the next one begins.
@@ -12,8 +12,8 @@ export async function moveRange(world: World, prng: Prng): Promise<void> {
 }
 
 async function moveOne(world: World, prng: Prng): Promise<void> {
-  const { spanning } = prng.pick([...world.nodes.values()]).service ?? {};
-  if (spanning === undefined) return;
+  const { distributed } = prng.pick([...world.nodes.values()]).service ?? {};
+  if (distributed === undefined) return;
   const [from, to] = prng.shuffle([...world.shards]) as [number, number];
   const [a, b] = [prng.u32(), prng.u32()].sort((x, y) => x - y) as [number, number];
   const range = { start: BigInt(a) << 32n, end: (BigInt(b) + 1n) << 32n };
@@ -21,7 +21,7 @@ async function moveOne(world: World, prng: Prng): Promise<void> {
   let isOver = false;
   const moving = (async (): Promise<void> => {
     let taken = 0;
-    for await (const _ of spanning.store.moveRange({ from, to, range })) {
+    for await (const _ of distributed.store.moveRange({ from, to, range })) {
       world.marks.hit('a range moved');
       if (isOver || ++taken >= steps) return;
     }
@@ -29,7 +29,7 @@ async function moveOne(world: World, prng: Prng): Promise<void> {
     if (!isThemisError(error))
       world.violations.report('moves end in known ways', String((error as Error).stack));
   });
-  // A node that dies never ends its move.
+  // The move never settles if its node dies.
   await Promise.race([moving, world.sleep(5000)]);
   isOver = true;
 }

@@ -5,7 +5,9 @@ import type { World } from './world.ts';
 
 const retryMs = 200;
 
-/** Changes the members, one at a time: replaces replicas that lost their data, and others at random. */
+/**
+ * Makes membership changes, one at a time: replaces replicas that lost their data, and others at random.
+ */
 export class Repairs {
   readonly #world: World;
   readonly #damaged = new Set<SimNode>();
@@ -142,7 +144,7 @@ export class Repairs {
           (one) => one.changeMembers(change, { timeoutMs: 10_000 }),
           shard,
         );
-        // A leader that dies never answers.
+        // A leader that dies never responds.
         const outcome = await Promise.race([
           attempt.then(
             () => undefined,

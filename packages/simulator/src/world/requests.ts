@@ -6,21 +6,21 @@ interface Request {
   readonly what: string;
 }
 
-/** Tracks the requests that nodes have not answered yet, even if their clients have given up. */
+/** Tracks the requests that nodes have not responded to yet, even if their clients have given up. */
 export class Requests {
-  readonly #underWay = new Set<Request>();
+  readonly #inFlight = new Set<Request>();
 
   /** Returns a function to call when the request ends. */
   begin(node: SimNode, what: string): () => void {
     const request = { node, life: node.life, what };
-    this.#underWay.add(request);
-    return () => void this.#underWay.delete(request);
+    this.#inFlight.add(request);
+    return () => void this.#inFlight.delete(request);
   }
 
   /** The open requests at nodes that have not restarted since. */
-  underWay(): string[] {
-    for (const request of this.#underWay)
-      if (request.life !== request.node.life) this.#underWay.delete(request);
-    return [...this.#underWay].map(({ node, what }) => `${what} at node ${node.id}`);
+  inFlight(): string[] {
+    for (const request of this.#inFlight)
+      if (request.life !== request.node.life) this.#inFlight.delete(request);
+    return [...this.#inFlight].map(({ node, what }) => `${what} at node ${node.id}`);
   }
 }

@@ -3,22 +3,23 @@ import {
   Leadership,
   OwnedIds,
   RequestRouter,
-  type ClusterAnswer,
+  type ClusterResponse,
   type ClusterRequest,
   type Forwarded,
   type ShardService,
 } from '@themisdb/cluster';
-import { OpenDatabase, type DatabaseParts } from '@themisdb/database';
+import { OpenDatabase, type DatabaseDeps } from '@themisdb/database';
 import { errorSpec, isErrorCode, themisError } from '@themisdb/protocol';
 import type { ReadMode, Replica } from '@themisdb/replication';
-import type { SpanningStore, Store } from '@themisdb/storage';
+import type { Coordinator } from '@themisdb/coordinator';
+import type { Store } from '@themisdb/storage';
 import type { NodeEnv } from './node-env.ts';
 
 export const leaderWaitMs = 5000;
 const none = { cursorsMax: 0, cursorIdleMs: 0, transactionsMax: 0, transactionIdleMs: 0 };
 const nobodyLeaves = new AbortController().signal;
 
-/** A request of a client to a node, which may run on another node. Its result may set `isProven`. */
+/** A request of a client to a node, which may run on another node. Its result may set `isLeadershipConfirmed`. */
 export interface NodeRequest<T> {
   /**
    * Where to run it: on the leader, on this node at once, or on this node once it satisfies the read
@@ -33,22 +34,22 @@ export interface NodeRequest<T> {
 
 export type Work<T> = (data: Data, env: NodeEnv, service: NodeService) => Promise<T>;
 
-/** The data as the node sees it that serves the request: one shard, or all of them. */
+/** The data as seen by the node that serves the request: one shard, or all of them. */
 export interface Data {
   readonly store: Store;
 }
 
-/** What a node has in a database with several shards. */
-export interface Spanning {
-  readonly store: SpanningStore;
-  /** Answers what other nodes ask. */
+/** The additional components of a node in a database with several shards. */
+export interface Distributed {
+  readonly store: Coordinator;
+  /** Serves shard calls from other nodes. */
   readonly server: ShardService;
 }
 
-/** Forwards a request to another node. CONNECTION_FAILED. */
-export type PassOn = <T>(node: number, ask: (service: NodeService) => Promise<T>) => Promise<T>;
+/** Forwards a request to another node. @throws CONNECTION_FAILED if the connection breaks. */
+export type Forward = <T>(node: number, ask: (service: NodeService) => Promise<T>) => Promise<T>;
 
-interface Reply<T> extends ClusterAnswer {
+interface Reply<T> extends ClusterResponse {
   readonly value?: T;
   readonly error?: unknown;
 }
@@ -61,20 +62,23 @@ export class NodeService {
   readonly replica: Replica;
   readonly store: Store;
   /** Undefined with one shard. */
-  readonly spanning: Spanning | undefined;
+  readonly distributed: Distributed | undefined;
   readonly database: OpenDatabase;
   readonly #env: NodeEnv;
-  readonly #passOn: PassOn;
+  readonly #passOn: Forward;
   readonly #router: RequestRouter;
 
   constructor(
     replica: Replica,
     env: NodeEnv,
-    { passOn, spanning }: { readonly passOn: PassOn; readonly spanning: Spanning | undefined },
+    {
+      passOn,
+      distributed,
+    }: { readonly passOn: Forward; readonly distributed: Distributed | undefined },
   ) {
     this.replica = replica;
-    this.spanning = spanning;
-    this.store = spanning?.store ?? replica.store;
+    this.distributed = distributed;
+    this.store = distributed?.store ?? replica.store;
     this.#env = env;
     this.#passOn = passOn;
     this.#router = new RequestRouter({
@@ -83,7 +87,7 @@ export class NodeService {
       ids: new OwnedIds(replica.nodeId, 'AAAA'),
       leaderWaitMs,
     });
-    const parts = { env, store: this.store } as unknown as DatabaseParts;
+    const parts = { env, store: this.store } as unknown as DatabaseDeps;
     this.database = new OpenDatabase(parts, {
       limits: { ...none, transactionLifeMs: 0 },
       makeId: () => '',
@@ -94,7 +98,7 @@ export class NodeService {
   /** Runs a request; resolves with its result or rejects with its error. */
   async handle<T>(request: NodeRequest<T>, forwardedBy?: number): Promise<T> {
     const { place, work, timeoutMs } = request;
-    if (this.spanning !== undefined) return this.#span(request);
+    if (this.distributed !== undefined) return this.#coordinate(request);
     const { clock, timers } = this.#env;
     const endMs = clock.monotonicMs() + timeoutMs;
     const over = new Cancellation().after(timers, timeoutMs, requestTimeout);
@@ -123,39 +127,46 @@ export class NodeService {
     }
   }
 
-  /** With several shards every node serves requests itself, and reads at a moment after they came. */
-  async #span<T>({ work, timeoutMs }: NodeRequest<T>): Promise<T> {
+  /**
+   * With several shards, each node coordinates its own requests, at a read timestamp taken after their
+   * arrival.
+   */
+  async #coordinate<T>({ work, timeoutMs }: NodeRequest<T>): Promise<T> {
     const run = async (): Promise<T> => {
       if (!('isAboutEntity' in work)) await this.store.refresh();
       return work(this, this.#env, this);
     };
     const late = this.#env.timers.sleep(timeoutMs).then(() => {
-      throw themisError('UNKNOWN_OUTCOME', { message: 'the time of the request is over' });
+      throw themisError('UNKNOWN_OUTCOME', { message: 'the request timed out' });
     });
     return Promise.race([run(), late]);
   }
 
   /**
-   * As over HTTP, errors are answers, and some of them mean that the node could not serve the request.
+   * As over HTTP, errors arrive as responses, and some of them mean that the node could not serve the
+   * request.
    */
   async #forward<T>(node: number, request: NodeRequest<T>): Promise<Forwarded<Reply<T>>> {
     const { nodeId } = this.replica;
     return this.#passOn(node, async (service) => {
       try {
-        return { answer: replyOf(await service.handle(request, nodeId)), refusal: undefined };
+        return { response: replyOf(await service.handle(request, nodeId)), refusal: undefined };
       } catch (error) {
         if (!isThemisError(error) || !isErrorCode(error.code)) throw error;
         const isRefusal = [503, 408].includes(errorSpec(error.code).status);
-        return { answer: { error }, refusal: isRefusal ? error : undefined };
+        return { response: { error }, refusal: isRefusal ? error : undefined };
       }
     });
   }
 }
 
 function replyOf<T>(value: T): Reply<T> {
-  return { value, isProven: (value as ClusterAnswer | undefined)?.isProven };
+  return {
+    value,
+    isLeadershipConfirmed: (value as ClusterResponse | undefined)?.isLeadershipConfirmed,
+  };
 }
 
 function requestTimeout(): Error {
-  return themisError('REQUEST_TIMEOUT', { message: 'the time of the request is over' });
+  return themisError('REQUEST_TIMEOUT', { message: 'the request timed out' });
 }

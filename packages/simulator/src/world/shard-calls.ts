@@ -2,30 +2,30 @@ import type { ShardCalls, ShardService } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { Shard } from '@themisdb/storage';
 import type { NodeEnv } from './node-env.ts';
-import type { Endpoint, Wires } from './wires.ts';
+import type { Endpoint, Network } from './network.ts';
 
-/** What a node asks the shards that others lead, over the simulated network. */
-export function shardCallsOver(wires: Wires, end: Endpoint, { timers }: NodeEnv): ShardCalls {
+/** Implements calls to remote shard leaders over the simulated network. */
+export function shardCallsOver(network: Network, end: Endpoint, { timers }: NodeEnv): ShardCalls {
   const context = contextOf(end.id);
   return {
     callShard: (node, shard, body, { deadlineMs } = {}) => {
-      const asked = wires.call(end, node, (service) =>
-        service.spanning!.server.call(shard, body.slice(), context),
+      const asked = network.call(end, node, (service) =>
+        service.distributed!.server.call(shard, body.slice(), context),
       );
       if (deadlineMs === undefined) return asked;
       const late = timers.sleep(deadlineMs).then(() => {
-        throw themisError('REQUEST_TIMEOUT', { message: `node ${node} did not answer in time` });
+        throw themisError('REQUEST_TIMEOUT', { message: `node ${node} did not respond in time` });
       });
       return Promise.race([asked, late]);
     },
     streamShard: (node, shard, body) =>
-      wires.stream(end, node, (service, signal) =>
-        service.spanning!.server.stream(shard, body.slice(), { ...context, signal }),
+      network.stream(end, node, (service, signal) =>
+        service.distributed!.server.stream(shard, body.slice(), { ...context, signal }),
       ),
   };
 }
 
-/** The shard with some of its methods replaced. */
+/** Returns a wrapper around `shard` that intercepts the given methods. */
 export function overriding(shard: Shard, methods: Partial<Shard>): Shard {
   return new Proxy(shard, {
     get(_, name: keyof Shard) {

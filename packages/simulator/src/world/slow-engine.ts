@@ -14,7 +14,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import type { SimScheduler } from '@themisdb/testing';
 
-export interface SlowEngineParts {
+export interface SlowEngineDeps {
   readonly scheduler: SimScheduler;
   readonly prng: Prng;
   /** The longest duration of an ordinary write; 0 for none. */
@@ -29,23 +29,25 @@ export interface SlowEngineParts {
 const longFactor = 4;
 
 /**
- * The memory engine, with changes that take virtual time as on a disk. Each write takes effect at some
- * moment between its call and its end, and writes take effect in the order of their calls. A flush
- * covers everything that has taken effect at such a moment, and does not block writes.
+ * The memory engine with simulated disk latency. Each write takes effect at some point between its call
+ * and its
+ * completion, in call order. A flush covers all writes that have taken effect at such a point, and does
+ * not block writes.
  *
- * After a crash a prefix of the batches survives, which may include the first of the writes in
- * progress. Those writes and all later ones never settle, because their caller has died.
+ * After a crash a prefix of the batches survives, which may include the first of the writes in progress.
+ * Those writes
+ * and all later ones never settle, because their caller has died.
  */
 export class SlowEngine implements KvEngine {
-  readonly #parts: SlowEngineParts;
+  readonly #parts: SlowEngineDeps;
   readonly #inner: MemoryEngine;
   /** Batches that were written but have not taken effect yet. */
-  readonly #underWay = new Set<KvBatch>();
+  readonly #inFlight = new Set<KvBatch>();
   #last: Promise<void> = Promise.resolve();
   #isDead = false;
   #stall: { readonly over: Promise<void>; readonly end: () => void } | undefined;
 
-  constructor(parts: SlowEngineParts, inner: MemoryEngine = makeMemoryEngine({ crashable: true })) {
+  constructor(parts: SlowEngineDeps, inner: MemoryEngine = makeMemoryEngine({ crashable: true })) {
     this.#parts = parts;
     this.#inner = inner;
   }
@@ -68,11 +70,11 @@ export class SlowEngine implements KvEngine {
   write(batch: KvBatch): Promise<void> {
     if (this.#parts.isFull()) return Promise.reject(noSpace());
     if (this.#isInstant) return this.#inner.write(batch);
-    this.#underWay.add(batch);
+    this.#inFlight.add(batch);
     const isLong = batch.some(({ type }) => type === 'deleteRange');
     const written = this.#last.then(() =>
       this.#change(isLong, () => {
-        this.#underWay.delete(batch);
+        this.#inFlight.delete(batch);
         this.#parts.onChange(`write ${batch.length}`);
         return this.#inner.write(batch);
       }),
@@ -126,9 +128,9 @@ export class SlowEngine implements KvEngine {
   /** Returns the engine as it is after a power failure or the death of the process. */
   crash(prng: Prng): SlowEngine {
     this.#isDead = true;
-    const { size } = this.#underWay;
+    const { size } = this.#inFlight;
     const reached = size === 0 ? 0 : prng.between(0, size);
-    for (const batch of [...this.#underWay].slice(0, reached)) void this.#inner.write(batch);
+    for (const batch of [...this.#inFlight].slice(0, reached)) void this.#inner.write(batch);
     return new SlowEngine(this.#parts, this.#inner.crash(prng));
   }
 
@@ -139,7 +141,7 @@ export class SlowEngine implements KvEngine {
   }
 
   get #isInstant(): boolean {
-    return this.#parts.writeMs === 0 && this.#stall === undefined && this.#underWay.size === 0;
+    return this.#parts.writeMs === 0 && this.#stall === undefined && this.#inFlight.size === 0;
   }
 
   async #change(isLong: boolean, run: () => Promise<void>): Promise<void> {

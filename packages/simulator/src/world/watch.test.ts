@@ -3,7 +3,7 @@ import { makeMessage, MessageType, type Entry, type Message } from '@themisdb/ra
 import type { Replica } from '@themisdb/replication';
 import type { LogEntry } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
-import { Marks } from '../run/marks.ts';
+import { Marks } from '../coverage/marks.ts';
 import { Violations } from './violation.ts';
 import { stateGroupOf } from './ledger.ts';
 import { Watch } from './watch.ts';
@@ -31,9 +31,9 @@ function appending(id: number, records: readonly Written[]): WalRecord[] {
     const group = index === undefined ? stateGroup : shard;
     return { group, index: index ?? 1, term, kind: 1, payload: bytes(text) };
   });
-  const underWay = ledger.appending(made, () => {});
+  const inFlight = ledger.appending(made, () => {});
   watch.written(id);
-  return underWay;
+  return inFlight;
 }
 
 function durable(id: number, records: readonly Written[]): void {
@@ -49,7 +49,7 @@ function say(from: number, type: MessageType, message: Partial<Message>): void {
 const applied = (index: number, term: number, text = 'x'): LogEntry =>
   ({ index, term, data: bytes(text) }) as unknown as LogEntry;
 
-test('an orderly life breaks nothing', () => {
+test('a correct run violates nothing', () => {
   for (const id of [1, 2]) durable(id, [{ term: 1, index: 1 }]);
   say(1, MessageType.Vote, { term: 1, to: 2 });
   say(2, MessageType.VoteResp, { term: 1, to: 1 });
@@ -158,7 +158,7 @@ test.each([
   expect(broken()).toBe('nothing is promised in a term that is not durable');
 });
 
-test('durable log: what was durable is found again, what was under way may be', () => {
+test('durable log: durable entries survive a restart, and in-flight ones may', () => {
   durable(1, [{ term: 1, index: 1 }]);
   appending(1, [{ term: 1, index: 2 }]);
   watch.logOpened(1, new Map(watch.node(1).ledger.durable), undefined);

@@ -1,7 +1,7 @@
 import { MessageType, type Message } from '@themisdb/raft';
 import type { RaftBatch, Replica } from '@themisdb/replication';
 import { entryForm, type LogEntry } from '@themisdb/storage';
-import type { Marks } from '../run/marks.ts';
+import type { Marks } from '../coverage/marks.ts';
 import { hashOf, Ledger, type LoggedEntry } from './ledger.ts';
 import type { Violations } from './violation.ts';
 
@@ -16,7 +16,7 @@ interface Seen {
   readonly ledger: Ledger;
   /** The last applied index since the node started. */
   applied: number;
-  /** The same, without the parts of a command whose end has not come yet. */
+  /** Like `applied`, but excluding the parts of an incomplete split command. */
   appliedWhole: number;
   term: number;
   commit: number;
@@ -83,7 +83,7 @@ export class Watch {
     this.node(id).isLeading = false;
   }
 
-  /** The node has lost its disk and everything it promised; the others must not rely on it. */
+  /** Forgets the votes and acknowledgements of a node that has lost its disk. */
   forget(id: number): void {
     this.#seen.delete(id);
   }
@@ -134,7 +134,7 @@ export class Watch {
   stateTaken(id: number, index: number): void {
     const seen = this.node(id);
     seen.applied = seen.appliedWhole = index;
-    // A state that survived a restart counts as its entries.
+    // A state that survived a restart proves that its entries are durable.
     seen.ledger.lastDurable = Math.max(seen.ledger.lastDurable, index);
   }
 

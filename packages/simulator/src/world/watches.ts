@@ -1,5 +1,5 @@
 import type { RaftBatch } from '@themisdb/replication';
-import type { Marks } from '../run/marks.ts';
+import type { Marks } from '../coverage/marks.ts';
 import type { Violations } from './violation.ts';
 import { Watch } from './watch.ts';
 

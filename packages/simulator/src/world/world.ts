@@ -4,17 +4,17 @@ import type { Replica } from '@themisdb/replication';
 import type { LogEntry, Store } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 import { SimScheduler, Trace } from '@themisdb/testing';
-import { Marks } from '../run/marks.ts';
-import type { Settings } from '../run/settings.ts';
+import { Marks } from '../coverage/marks.ts';
+import type { Settings } from '../config/settings.ts';
 import { CommitFaults } from './commit-faults.ts';
 import { stateOf } from './engine-state.ts';
 import { makeNodeEnv } from './node-env.ts';
 import { SimNode } from './node.ts';
 import { Requests } from './requests.ts';
-import { ShardPromises } from './shard-promises.ts';
+import { ShardInvariants } from './shard-invariants.ts';
 import { Violations } from './violation.ts';
 import { Watches } from './watches.ts';
-import { Wires } from './wires.ts';
+import { Network } from './network.ts';
 
 // Compile the WebAssembly first: simulated time would not wait for it.
 await loadTokenHash();
@@ -25,7 +25,7 @@ const tailLines = Number(process.env['THEMIS_SIM_TAIL'] ?? 400);
  * The limit of read rounds restarted by one node within an election timeout, far more than the sessions
  * need.
  */
-const roundsAnewMax = 16;
+const roundRetriesMax = 16;
 const roundsWindowMs = 1000;
 const epochMs = 1_767_225_600_000;
 
@@ -43,7 +43,7 @@ export class World {
   /** From 1. */
   readonly shards: readonly number[];
   readonly watches: Watches;
-  readonly wires: Wires;
+  readonly network: Network;
   readonly nodes: Map<number, SimNode> = new Map();
   readonly firstMembers: readonly number[];
   #nextId: number;
@@ -53,8 +53,8 @@ export class World {
   onNodeTrace: (id: number, line: string) => void = () => {};
   /** Whether the disk of a node is full for these records. */
   refusesAppend: (node: SimNode, records: readonly WalRecord[]) => boolean = () => false;
-  readonly #roundsAnew: number[] = [];
-  readonly #promises = new ShardPromises(this.violations, (shard) => this.#newestStore(shard));
+  readonly #roundRetries: number[] = [];
+  readonly #promises = new ShardInvariants(this.violations, (shard) => this.#newestStore(shard));
   readonly #commitFaults: CommitFaults;
 
   constructor(settings: Settings) {
@@ -63,7 +63,7 @@ export class World {
     this.shards = Array.from({ length: settings.shards }, (_, i) => i + 1);
     this.watches = new Watches(this.shards, violations, this.marks);
     const prng = this.prng('wires');
-    this.wires = new Wires({ scheduler, prng, settings, trace, watches: this.watches });
+    this.network = new Network({ scheduler, prng, settings, trace, watches: this.watches });
     this.#commitFaults = new CommitFaults(this);
     this.firstMembers = Array.from({ length: settings.nodes }, (_, i) => i + 1);
     this.#nextId = settings.nodes + 1;
@@ -107,7 +107,7 @@ export class World {
   }
 
   addNode(id: number, members: readonly number[]): SimNode {
-    const { settings, wires, watches, violations, marks, trace } = this;
+    const { settings, network, watches, violations, marks, trace } = this;
     const prng = this.prng(`node ${id}`);
     const env = makeNodeEnv({
       id,
@@ -119,7 +119,7 @@ export class World {
       epochMs: epochMs + prng.between(-50, 50),
     });
     const onDamaged = (which: SimNode): void => this.onDamaged(which);
-    const parts = { id, members, env, settings, wires, watches, violations, marks, onDamaged };
+    const parts = { id, members, env, settings, network, watches, violations, marks, onDamaged };
     const enginePrng = this.prng(`engine ${id}`);
     const refusesAppend: World['refusesAppend'] = (which, records) =>
       this.refusesAppend(which, records);
@@ -189,7 +189,7 @@ export class World {
   }
 
   #probed(name: string, detail: unknown): void {
-    if (name === 'read round begun anew') this.#roundAnew();
+    if (name === 'read round retried') this.#noteRoundRetry();
     if (name !== 'replica applies') return this.marks.hit(name);
     const { nodeId, shard, entries } = detail as {
       nodeId: number;
@@ -200,14 +200,14 @@ export class World {
   }
 
   /** Checks that read rounds of clients that gave up do not pile up while there is no leader. */
-  #roundAnew(): void {
-    const times = this.#roundsAnew;
+  #noteRoundRetry(): void {
+    const times = this.#roundRetries;
     times.push(this.nowMs);
     while (times[0]! < this.nowMs - roundsWindowMs) times.shift();
     this.violations.check(
-      times.length <= roundsAnewMax * this.nodes.size,
+      times.length <= roundRetriesMax * this.nodes.size,
       'reads that were given up end',
-      () => `${times.length} rounds were begun anew within ${roundsWindowMs} ms`,
+      () => `${times.length} rounds were retried within ${roundsWindowMs} ms`,
     );
   }
 }

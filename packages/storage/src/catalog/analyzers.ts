@@ -1,9 +1,9 @@
 import { equalValues, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { mustName } from '@themisdb/protocol';
 import type { AnalyzerInfo } from '../contract/catalog.ts';
-import { openValue, sealValue } from './catalog-codec.ts';
+import { openValue, sealValue } from '../format/sealed-value.ts';
 
-/** INVALID_NAME. */
+/** @throws INVALID_NAME */
 export function defineAnalyzer(
   namespace: string,
   name: string,

@@ -1,20 +1,5 @@
-import { getU32, setU32 } from '../codec/integers.ts';
-import {
-  ByteWriter,
-  crc32c,
-  makeObject,
-  objectFrom,
-  pooledBytes,
-  type Value,
-  type ValueObject,
-} from '@themisdb/base';
-import { collectionUuidNamespace, themisError, type Model } from '@themisdb/protocol';
-import { decodeValue } from '../codec/decode.ts';
-import { encodeValue } from '../codec/encode.ts';
-import { defaultLimits } from '../limits.ts';
-import { formatTimestamp } from '../timestamp.ts';
-import type { CatalogEntry } from './catalog.ts';
-import { indexInfo } from '../index/info.ts';
+import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { collectionUuidNamespace, type Model } from '@themisdb/protocol';
 import type {
   CollectionInfo,
   ColumnSpec,
@@ -23,25 +8,12 @@ import type {
   IndexInfo,
   SchemaSpec,
 } from '../contract/catalog.ts';
+import { openValue, sealValue } from '../format/sealed-value.ts';
+import { formatTimestamp } from '../format/timestamp.ts';
+import type { CatalogEntry } from './catalog.ts';
+import { indexInfo } from './index-info.ts';
 
-/** A checksummed msgpack value: how catalog entries and other small things of meta space stand. */
-export function sealValue(value: Value): Uint8Array {
-  const writer = new ByteWriter(pooledBytes(768));
-  writer.u32(0);
-  encodeValue(writer, value, sealedLimits);
-  const out = writer.subarray();
-  setU32(out, 0, crc32c(out, 4));
-  return out;
-}
-
-const sealedLimits = { ...defaultLimits, depthMax: 1000 };
-
-export function openValue(sealed: Uint8Array, what: string): Value {
-  if (sealed.length > 4 && getU32(sealed, 0) === crc32c(sealed, 4)) return decodeValue(sealed, 4);
-  throw themisError('DATA_CORRUPT', { message: `${what} failed its checksum` });
-}
-
-/** What is stored of a collection beside its id, which is in the key. */
+/** Encodes a catalog entry without the collection id, which is part of the key. */
 export function encodeEntry({ info, historyStart, isDropped }: CatalogEntry): Uint8Array {
   const { namespace, name, model, type, schemaVersion, indexes } = info;
   const stored: Record<string, Value> = { namespace, name, model, type, schemaVersion };
@@ -90,7 +62,7 @@ function indexToValue(index: IndexInfo): Value {
 }
 
 function indexFromValue(collectionId: number, stored: ValueObject): IndexInfo {
-  const place = {
+  const identity = {
     id: stored['id'] as number,
     claimsId: (stored['claimsId'] ?? stored['id']) as number,
     collectionId,
@@ -98,7 +70,7 @@ function indexFromValue(collectionId: number, stored: ValueObject): IndexInfo {
     type: stored['type'] as string,
     state: stored['state'] as IndexInfo['state'],
   };
-  return indexInfo(place, {
+  return indexInfo(identity, {
     fields: stored['fields'] as readonly string[],
     unique: stored['unique'] as boolean,
     sparse: stored['sparse'] as boolean,

@@ -4,14 +4,14 @@ import type { CatalogView } from './catalog.ts';
 const keptMax = 200;
 
 /**
- * The last catalogues by log index, on every replica: a transaction over several shards needs the one of its
- * moment, whoever leads the shard that changed it.
+ * The most recent catalogs by log index, kept on every replica. A distributed transaction needs the
+ * catalog as of its read timestamp, regardless of which node leads.
  */
 export class CatalogHistory {
-  /** Each holds from its index until that of the next. */
+  /** Each catalog is in effect from its index until the index of the next. */
   #known: { readonly index: number; readonly catalog: CatalogView }[] = [];
 
-  /** Forgets what was known: the state came from elsewhere. */
+  /** Discards the history, at startup or after a Raft snapshot was installed. */
   restart(index: number, catalog: CatalogView): void {
     this.#known = [{ index, catalog }];
   }
@@ -21,12 +21,12 @@ export class CatalogHistory {
     if (this.#known.length > keptMax) this.#known.shift();
   }
 
-  /** The one with that number, if it was current of late. */
+  /** Returns the recent catalog with the given `catalogNumber`, if any. */
   withNumber(number: number): CatalogView | undefined {
     return this.#known.findLast(({ catalog }) => catalogNumber(catalog) === number)?.catalog;
   }
 
-  /** Undefined where it was changed too often since. */
+  /** Returns the catalog at a log index, or undefined if it is no longer retained. */
   at(index: number): CatalogView | undefined {
     return this.#known.findLast((each) => each.index <= index)?.catalog;
   }

@@ -6,7 +6,7 @@ import { encodeGraphs } from './graphs.ts';
 
 const known = new WeakMap<CatalogView, number>();
 
-/** Tells by its content whether the catalogue of one shard is the same as that of another. */
+/** Returns a checksum of the catalog's contents, by which the catalogs of two shards can be compared. */
 export function catalogNumber(catalog: CatalogView): number {
   let number = known.get(catalog);
   if (number !== undefined) return number;

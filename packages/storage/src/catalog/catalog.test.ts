@@ -100,7 +100,7 @@ test('a change of one part of the declaration keeps the others', () =>
     expect([next.schema, next.foreignKeys]).toEqual([schema, foreignKeys]);
   }));
 
-test('truncation empties a collection for those who begin later', () =>
+test('truncation empties a collection for transactions that begin later', () =>
   withStore(5, async ({ store }) => {
     const made = await store.createCollection('default', { name: 'c' });
     await store.createIndex(made, { type: 'persistent', fields: ['n'] });

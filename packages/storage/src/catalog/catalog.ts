@@ -7,18 +7,18 @@ import type {
   GraphInfo,
   IndexInfo,
 } from '../contract/catalog.ts';
+import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { OwnedRanges } from '../transfer/owned.ts';
 
-/** A collection as the store remembers it, also after it was dropped: old changes name it. */
+/** The stored record of a collection. It outlives a drop, because the change log may still refer to it. */
 export interface CatalogEntry {
   readonly info: CollectionInfo;
-  /** Before this moment nothing can be said about the collection: it was truncated then. */
+  /** The timestamp of the last truncation. The collection cannot be read as of an earlier time. */
   readonly historyStart: Timestamp;
   readonly isDropped: boolean;
 }
 
-/** What has a name but holds no entities, of every namespace. */
+/** The named graphs and analyzers of all namespaces. */
 export interface NamedEntries {
   readonly graphs: readonly GraphInfo[];
   readonly analyzers: readonly AnalyzerInfo[];
@@ -33,7 +33,7 @@ export class CatalogView implements Catalog {
   readonly #byName = new Map<string, Map<string, CollectionInfo>>();
   readonly #sorted: readonly CollectionInfo[];
   readonly #named: NamedEntries;
-  /** The tokens of this shard; it is the only thing in the catalogue that differs from shard to shard. */
+  /** The ring tokens that this shard owns: the only part of the catalog that differs between shards. */
   readonly owned: OwnedRanges | undefined;
 
   constructor(
@@ -100,7 +100,7 @@ export class CatalogView implements Catalog {
     return this.#index((index) => index.id === id);
   }
 
-  /** The unique index whose values are claimed under this number. */
+  /** Returns the unique index whose claims are stored under `claimsId`. */
   claimedBy(claimsId: number): IndexInfo | undefined {
     return this.#index((index) => index.unique && index.claimsId === claimsId);
   }
@@ -113,12 +113,12 @@ export class CatalogView implements Catalog {
     return undefined;
   }
 
-  /** Also of dropped collections. */
+  /** Like `byId`, but includes dropped collections. */
   entry(id: number): CatalogEntry | undefined {
     return this.#entries.get(id);
   }
 
-  /** Everything in it, dropped collections included. */
+  /** All contents, including dropped collections. */
   get content(): { readonly entries: Iterable<CatalogEntry>; readonly named: NamedEntries } {
     return { entries: this.#entries.values(), named: this.#named };
   }
@@ -127,7 +127,7 @@ export class CatalogView implements Catalog {
     return this.#sorted;
   }
 
-  /** The same under another number, for a catalog that replaces one. */
+  /** Returns a copy with another version number. */
   asVersion(version: number): CatalogView {
     return new CatalogView(version, this.#entries.values(), this.#named, this.owned);
   }
@@ -142,7 +142,7 @@ export class CatalogView implements Catalog {
     return new CatalogView(this.version + 1, this.#entries.values(), named, this.owned);
   }
 
-  /** Collections stay as they are, and with them what was planned for this version. */
+  /** Keeps the version, because the collections are unchanged and cached plans remain valid. */
   withOwned(owned: OwnedRanges): CatalogView {
     return new CatalogView(this.version, this.#entries.values(), this.#named, owned);
   }

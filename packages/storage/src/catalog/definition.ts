@@ -14,10 +14,10 @@ import type {
   VectorSpec,
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
-import { indexInfo } from '../index/info.ts';
-import type { IndexKinds } from '../index/kinds.ts';
+import { indexInfo } from './index-info.ts';
+import type { IndexKinds } from './index-kinds.ts';
 
-/** Checks what a user declared and fills in the defaults. */
+/** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
   namespace: string,
   spec: CollectionSpec,
@@ -53,7 +53,7 @@ export async function defineCollection(
   };
 }
 
-/** A model and its columns must fit; names of columns are unique and no system attributes. */
+/** Checks that the model permits columns, and that their names are unique. */
 export function checkColumns(
   spec: Pick<CollectionSpec, 'columns' | 'foreignKeys'>,
   model: string,
@@ -67,7 +67,7 @@ export function checkColumns(
   if (twice !== undefined) invalid(`column ${JSON.stringify(twice)} is declared twice`);
 }
 
-/** Indexes every collection of this declaration has. */
+/** Returns the indexes that a declaration implies. */
 export function indexesOfCollection(
   spec: Pick<CollectionSpec, 'type' | 'columns' | 'foreignKeys' | 'vector'>,
 ): IndexSpec[] {
@@ -87,26 +87,29 @@ function vectorIndexOf({
   return { name: vectorIndexName, type: 'vector', fields: [field], params };
 }
 
-/** What a collection of model `vector` was declared with. */
+/** Returns the vector declaration of a collection with the model `vector`. */
 export function vectorSpecOf({ model, indexes }: CollectionInfo): VectorSpec | undefined {
   const index = indexes.find(({ name }) => name === vectorIndexName);
   if (model !== 'vector' || index === undefined) return undefined;
   return { field: index.fields[0]!, ...(index.params as unknown as VectorSpec) };
 }
 
-/** Whether an index was made with its collection and cannot be dropped alone. */
+/** Whether an index was created with its collection, and cannot be dropped separately. */
 export function belongsToCollection({ model, type }: CollectionInfo, { name }: IndexInfo): boolean {
   return type === 'edge'
     ? /^edge_(from|to)$/.test(name)
     : model === 'vector' && name === vectorIndexName;
 }
 
-/** With the other end in its entries a traversal need not read the edges it only passes. */
+/** The index stores the edge's other end, so that traversals need not read the edge records. */
 function edgeIndex(end: string, otherEnd: string): IndexSpec {
   return { name: `edge${end}`, type: 'persistent', fields: [end], storedValues: [otherEnd] };
 }
 
-/** Unique columns, and the columns of foreign keys, which removals of their target look up. */
+/**
+ * Returns the indexes for unique columns, and for foreign keys, which are looked up when a referenced
+ * row is removed.
+ */
 export function columnIndexes(spec: Pick<CollectionSpec, 'columns' | 'foreignKeys'>): IndexSpec[] {
   const unique = (spec.columns ?? [])
     .filter((column) => column.unique && column.name !== '_key')
@@ -126,7 +129,7 @@ export function columnIndexes(spec: Pick<CollectionSpec, 'columns' | 'foreignKey
   return [...unique, ...foreign].filter(({ name }) => !names.has(name!) && names.add(name!));
 }
 
-/** Makes the index a user declared: INVALID_INDEX. */
+/** Validates the declaration of an index and fills in the defaults. @throws INVALID_INDEX */
 export function defineIndex(
   kinds: IndexKinds,
   spec: IndexSpec,
@@ -135,11 +138,11 @@ export function defineIndex(
   const definition = kinds.declared(spec.type).define(spec);
   const name = spec.name ?? `idx_${id}`;
   mustName(name, 'index');
-  const place = { id, claimsId: id, collectionId, name, type: spec.type };
-  return indexInfo({ ...place, state: 'building' }, definition);
+  const identity = { id, claimsId: id, collectionId, name, type: spec.type };
+  return indexInfo({ ...identity, state: 'building' }, definition);
 }
 
-/** Whether `index` is what `spec` asks for, whatever its name. INVALID_INDEX. */
+/** Whether `index` matches `spec`, ignoring the name. @throws INVALID_INDEX */
 export function isSameIndex(kinds: IndexKinds, index: IndexInfo, spec: IndexSpec): boolean {
   if (index.type !== spec.type) return false;
   const wanted = kinds.declared(spec.type).define(spec);

@@ -32,7 +32,10 @@ test('a named graph is made once, found, and dropped', async () => {
 test.each([
   [{ edgeDefinitions: [] }, 'no edge definition'],
   [{ edgeDefinitions: [{ collection: 'knows', from: [], to: ['people'] }] }, 'at least one'],
-  [{ edgeDefinitions: [{ collection: 'people', from: ['people'], to: ['people'] }] }, 'no edge'],
+  [
+    { edgeDefinitions: [{ collection: 'people', from: ['people'], to: ['people'] }] },
+    'not an edge',
+  ],
   [{ edgeDefinitions: [{ collection: 'knows', from: ['poeple'], to: ['people'] }] }, 'poeple'],
   [{ orphanCollections: ['cats'] }, 'cats'],
   [{ edgeDefinitions: [...social.edgeDefinitions, ...social.edgeDefinitions] }, 'twice'],

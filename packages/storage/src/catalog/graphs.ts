@@ -1,9 +1,9 @@
 import { equalValues, objectFrom, type Value } from '@themisdb/base';
 import { mustName, themisError } from '@themisdb/protocol';
 import type { Catalog, EdgeDefinition, GraphInfo, GraphSpec } from '../contract/catalog.ts';
-import { openValue, sealValue } from './catalog-codec.ts';
+import { openValue, sealValue } from '../format/sealed-value.ts';
 
-/** Checks what a user declared and fills in the defaults: INVALID_NAME, INVALID_GRAPH. */
+/** Validates the declaration of a graph and fills in the defaults. @throws INVALID_NAME, INVALID_GRAPH */
 export function defineGraph(namespace: string, spec: GraphSpec, catalog: Catalog): GraphInfo {
   mustName(spec.name, 'graph');
   const { edgeDefinitions, orphanCollections = [] } = spec;
@@ -15,7 +15,7 @@ export function defineGraph(namespace: string, spec: GraphSpec, catalog: Catalog
     if (from.length === 0 || to.length === 0)
       refuse(spec, `from and to of ${collection} each name at least one collection`);
     if (mustExist(namespace, collection, spec, catalog) !== 'edge')
-      refuse(spec, `${collection} is no edge collection`);
+      refuse(spec, `${collection} is not an edge collection`);
   }
   const vertices = edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);
   for (const name of [...vertices, ...orphanCollections]) mustExist(namespace, name, spec, catalog);

@@ -1,14 +1,13 @@
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { Catalog, CollectionInfo } from '../contract/catalog.ts';
 import type { CollectionRules, RulesFactory } from '../contract/store.ts';
-import type { Views } from '../transaction/views.ts';
 
 /**
- * Rules are made once per definition of a collection and catalog version. A transaction from before a change
- * still asks with the old definition, whose rules must not reach the others.
+ * Caches rules per collection definition and catalog version. A transaction that began before a schema
+ * change still uses the old definition, and its rules must not leak to newer transactions.
  */
 export function cachedRules(
   factory: RulesFactory | undefined,
-  views: Views,
+  views: { readonly current: { readonly catalog: Catalog } },
 ): (collection: CollectionInfo) => CollectionRules | undefined {
   if (factory === undefined) return () => undefined;
   let version = -1;

@@ -2,82 +2,67 @@ import type { ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
   AlterableSpec,
+  AnalyzerInfo,
   CollectionInfo,
   CollectionSpec,
-  AnalyzerInfo,
   GraphInfo,
   GraphSpec,
   IndexInfo,
   IndexSpec,
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
-import type { Timestamp } from '../contract/transaction.ts';
-import { encodeChanges } from '../changes/change-codec.ts';
-import type { StoreContext } from '../context.ts';
-import { keyText, metaName, rangeOf, space } from '../keys.ts';
-import { CommandWriter } from '../log/command.ts';
-import { encodeCount } from '../log/counters.ts';
-import type { Formed } from '../log/pipeline.ts';
-import type { Locks } from '../participant/prepared-book.ts';
-import type { CommitStamps } from '../transaction/effects-writer.ts';
-import type { TextRange } from '../transaction/recent-writes.ts';
-import { encodeEntry } from './catalog-codec.ts';
+import { defineAnalyzer, isSameAnalyzer } from './analyzers.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
-import { defineAnalyzer, encodeAnalyzers, isSameAnalyzer } from './analyzers.ts';
-import { defineGraph, encodeGraphs, isSameGraph } from './graphs.ts';
-import type { SchemaStep } from './schema-step.ts';
-import { StoredIds, type NextIds } from './stored-ids.ts';
 import {
+  belongsToCollection,
   checkColumns,
   columnIndexes,
   defineCollection,
   defineIndex,
   isSameIndex,
 } from './definition.ts';
+import { defineGraph, isSameGraph } from './graphs.ts';
+import type { IndexKinds } from './index-kinds.ts';
+import type { SchemaStep } from './schema-step.ts';
 
-const noValue = new Uint8Array(0);
+/** The writes of a schema change in addition to the catalog entry. */
+export type SideEffects = Pick<Extract<SchemaStep, { type: 'collection' }>, 'clear' | 'change'>;
 
-/** What a schema change writes beside the catalog entry. */
-type SideEffects = Pick<Extract<SchemaStep, { type: 'collection' }>, 'clear' | 'change'>;
+/** Called with the number of records indexed so far, and their estimated total. */
+export type IndexProgress = (done: number, total: number) => void;
+
+export interface SchemaChangesDeps {
+  readonly indexKinds: IndexKinds;
+  readonly ids: IdSource;
+  /** Returns the current catalog. */
+  catalog(): CatalogView;
+  /** Whether this node may change the catalog. */
+  isLeading(): boolean;
+  /** Commits a step, atomically on all shards. */
+  commit(step: SchemaStep): Promise<unknown>;
+  /** Writes the entries of a new index for the existing records. */
+  fillIndex(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<void>;
+  /** Resolves when a new in-memory index can be searched. @throws INDEX_MEMORY_EXCEEDED */
+  indexLoaded(index: IndexInfo): Promise<void>;
+}
 
 /**
- * Changes of the catalog: one at a time, each one command. Every change writes the collection's
- * catalog key, which transactions that write to the collection validate: none commits that computed
- * its index entries from an older definition.
+ * Executes schema changes (DDL), one at a time and each as one command. Every change writes the
+ * collection's catalog key, which all writers to that collection validate. No transaction can therefore
+ * commit index entries computed from an outdated definition.
  */
 export class SchemaChanges {
-  readonly #context: StoreContext;
-  /** The next ids as the catalog remembers them, whichever source they come from. */
-  readonly #ids: StoredIds;
-  readonly #source: IdSource;
+  readonly #deps: SchemaChangesDeps;
+  readonly #builds = new Map<number, Promise<IndexInfo>>();
   #last: Promise<unknown> = Promise.resolve();
-  /** Commits a step. With several shards it has to be the same transaction on all of them. */
-  commit: (step: SchemaStep) => Promise<unknown>;
 
-  /** `ids`: the source that all shards share; without it, this store counts for itself. */
-  constructor(context: StoreContext, next: NextIds, ids: IdSource | undefined) {
-    this.#context = context;
-    this.#ids = new StoredIds(next);
-    this.#source = ids ?? this.#ids;
-    const form = (timestamp: Timestamp, step: SchemaStep): Formed => {
-      const command = new CommandWriter(timestamp, 1024);
-      const formed = this.form(command, step, { timestamp, version: timestamp });
-      return { command: command.finish(), ...formed };
-    };
-    this.commit = (step) =>
-      context.pipeline.submit({ form: (timestamp) => form(timestamp, step), sizeHint: 1024 });
+  constructor(deps: SchemaChangesDeps) {
+    this.#deps = deps;
   }
 
-  /** Another replica took ids. */
-  setIds(ids: NextIds): void {
-    this.#ids.set(ids);
-  }
-
-  /** Takes ids for what the next change makes. */
-  async take(of: keyof NextIds, count: number): Promise<number> {
-    const first = await this.#source.take(of, count);
-    this.#ids.noteTaken(of, first + count);
-    return first;
+  /** Resolves when all running index builds have ended, successfully or not. */
+  async idle(): Promise<void> {
+    await Promise.allSettled(this.#builds.values());
   }
 
   createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
@@ -86,16 +71,19 @@ export class SchemaChanges {
         throw themisError('COLLECTION_EXISTS', {
           message: `namespace "${namespace}" has a collection "${spec.name}" already`,
         });
-      const kinds = this.#context.indexKinds;
-      const info = await defineCollection(namespace, spec, { ids: this, kinds });
+      const kinds = this.#deps.indexKinds;
+      const info = await defineCollection(namespace, spec, { ids: this.#deps.ids, kinds });
       await this.#put({ info, historyStart: 0n, isDropped: false });
       return info;
     });
   }
 
-  alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
-    return this.#alter(collection.id, ({ info, ...rest }) => {
-      // A keyring that was made from an older one would lose a key.
+  async alterCollection(
+    collection: CollectionInfo,
+    change: AlterableSpec,
+  ): Promise<CollectionInfo> {
+    await this.#alter(collection.id, ({ info, ...rest }) => {
+      // A keyring derived from an outdated one would lose a key.
       if (change.encryption !== undefined && info.schemaVersion !== collection.schemaVersion) {
         const message = `the collection ${info.name} was changed while its keys were; try again`;
         throw themisError('WRITE_CONFLICT', { message });
@@ -104,13 +92,15 @@ export class SchemaChanges {
       checkColumns(next, info.model);
       return { ...rest, info: next };
     });
+    for (const spec of this.#missingIndexes(collection)) await this.createIndex(collection, spec);
+    return this.#catalog.byId(collection.id)!;
   }
 
-  /** Indexes that columns and foreign keys of a changed declaration ask for and that are missing. */
-  missingIndexes(collection: CollectionInfo): IndexSpec[] {
+  /** Returns the indexes that the collection's columns and foreign keys need but do not have yet. */
+  #missingIndexes(collection: CollectionInfo): IndexSpec[] {
     const info = this.#mustFind(collection.id).info;
     return columnIndexes(info).filter(
-      (spec) => !info.indexes.some((index) => isSameIndex(this.#context.indexKinds, index, spec)),
+      (spec) => !info.indexes.some((index) => isSameIndex(this.#deps.indexKinds, index, spec)),
     );
   }
 
@@ -128,37 +118,76 @@ export class SchemaChanges {
     });
   }
 
-  /** Unique indexes go on under new numbers, so that no value from before counts as taken. */
+  /** Gives each unique index a new `claimsId`, so that values from before the truncation are free again. */
   async #withFreshClaims(entry: CatalogEntry): Promise<CatalogEntry> {
     const count = entry.info.indexes.filter(({ unique }) => unique).length;
     if (count === 0) return entry;
-    let next = await this.take('index', count);
+    let next = await this.#deps.ids.take('index', count);
     const indexes = entry.info.indexes.map((index) =>
       index.unique ? { ...index, claimsId: next++ } : index,
     );
     return { ...entry, info: { ...entry.info, indexes } };
   }
 
-  /** The index there is, or a new one in state `building`. */
-  addIndex(collection: CollectionInfo, spec: IndexSpec): Promise<IndexInfo> {
+  async createIndex(
+    collection: CollectionInfo,
+    spec: IndexSpec,
+    onProgress?: IndexProgress,
+  ): Promise<IndexInfo> {
+    const index = await this.#addIndex(collection, spec);
+    if (index.state === 'ready') return index;
+    let build = this.#builds.get(index.id);
+    if (build === undefined) {
+      build = this.#build(index, onProgress).finally(() => this.#builds.delete(index.id));
+      this.#builds.set(index.id, build);
+    }
+    return build;
+  }
+
+  async #build(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<IndexInfo> {
+    try {
+      const { indexKinds } = this.#deps;
+      if (indexKinds.checks(index) || !indexKinds.isInMemory(index))
+        await this.#deps.fillIndex(index, onProgress);
+      await this.#deps.indexLoaded(index);
+      return await this.#finishIndex(index);
+    } catch (error) {
+      const collection = this.#catalog.byId(index.collectionId);
+      const isThere = collection?.indexes.some(({ id }) => id === index.id);
+      // If this replica no longer leads, the next leader removes the unfinished index.
+      if (isThere && this.#deps.isLeading()) await this.removeIndex(index);
+      throw error;
+    }
+  }
+
+  async dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void> {
+    if (belongsToCollection(collection, index))
+      throw themisError('INVALID_INDEX', {
+        message: `index "${index.name}" belongs to collection "${collection.name}" and cannot be dropped`,
+      });
+    await this.removeIndex(index);
+  }
+
+  /** Returns the existing index with an equal definition, or adds a new one in state `building`. */
+  #addIndex(collection: CollectionInfo, spec: IndexSpec): Promise<IndexInfo> {
     return this.#exclusive(async () => {
       const entry = this.#mustFind(collection.id);
       const { indexes } = entry.info;
-      const same = indexes.find((index) => isSameIndex(this.#context.indexKinds, index, spec));
+      const same = indexes.find((index) => isSameIndex(this.#deps.indexKinds, index, spec));
       if (same !== undefined) return same;
       if (spec.name !== undefined && indexes.some(({ name }) => name === spec.name))
         throw themisError('INDEX_EXISTS', {
           message: `collection "${collection.name}" has an index "${spec.name}" with another definition`,
         });
-      const id = await this.take('index', 1);
-      const place = { id, collectionId: collection.id };
-      const index = defineIndex(this.#context.indexKinds, spec, place);
+      const id = await this.#deps.ids.take('index', 1);
+      const identity = { id, collectionId: collection.id };
+      const index = defineIndex(this.#deps.indexKinds, spec, identity);
       await this.#put(withIndexes(entry, [...indexes, index]));
       return index;
     });
   }
 
-  async finishIndex(index: IndexInfo): Promise<IndexInfo> {
+  async #finishIndex(index: IndexInfo): Promise<IndexInfo> {
     const info = await this.#alter(index.collectionId, (entry) => {
       mustHave(entry, index);
       const indexes = entry.info.indexes.map((each): IndexInfo => {
@@ -169,7 +198,8 @@ export class SchemaChanges {
     return info.indexes.find(({ id }) => id === index.id)!;
   }
 
-  async dropIndex(index: IndexInfo): Promise<void> {
+  /** Removes an index even if it belongs to its collection or is still being built. */
+  async removeIndex(index: IndexInfo): Promise<void> {
     await this.#alter(
       index.collectionId,
       (entry) => {
@@ -186,9 +216,9 @@ export class SchemaChanges {
   createGraph(namespace: string, spec: GraphSpec): Promise<GraphInfo> {
     return this.#exclusive(async () => {
       const graph = defineGraph(namespace, spec, this.#catalog);
-      const there = this.#catalog.findGraph(namespace, spec.name);
-      if (there === undefined) await this.#putGraphs([...this.#catalog.named.graphs, graph]);
-      else if (!isSameGraph(there, graph))
+      const existing = this.#catalog.findGraph(namespace, spec.name);
+      if (existing === undefined) await this.#putGraphs([...this.#catalog.named.graphs, graph]);
+      else if (!isSameGraph(existing, graph))
         throw themisError('GRAPH_EXISTS', {
           message: `namespace "${namespace}" has a graph "${spec.name}" with another definition`,
         });
@@ -210,11 +240,11 @@ export class SchemaChanges {
   createAnalyzer(namespace: string, name: string, definition: ValueObject): Promise<AnalyzerInfo> {
     return this.#exclusive(async () => {
       const analyzer = defineAnalyzer(namespace, name, definition);
-      const there = this.#catalog.findAnalyzer(namespace, name);
+      const existing = this.#catalog.findAnalyzer(namespace, name);
       const { analyzers } = this.#catalog.named;
-      if (there === undefined)
-        await this.commit({ type: 'analyzers', analyzers: [...analyzers, analyzer] });
-      else if (!isSameAnalyzer(there, analyzer))
+      if (existing === undefined)
+        await this.#deps.commit({ type: 'analyzers', analyzers: [...analyzers, analyzer] });
+      else if (!isSameAnalyzer(existing, analyzer))
         throw themisError('ANALYZER_EXISTS', {
           message: `namespace "${namespace}" has an analyzer "${name}" with another definition`,
         });
@@ -230,16 +260,16 @@ export class SchemaChanges {
           message: `namespace "${namespace}" has no analyzer "${name}"`,
         });
       const analyzers = this.#catalog.named.analyzers.filter((other) => other !== analyzer);
-      await this.commit({ type: 'analyzers', analyzers });
+      await this.#deps.commit({ type: 'analyzers', analyzers });
     });
   }
 
   async #putGraphs(graphs: readonly GraphInfo[]): Promise<void> {
-    await this.commit({ type: 'graphs', graphs });
+    await this.#deps.commit({ type: 'graphs', graphs });
   }
 
   get #catalog(): CatalogView {
-    return this.#context.views.current.catalog;
+    return this.#deps.catalog();
   }
 
   #mustFind(id: number): CatalogEntry {
@@ -250,7 +280,7 @@ export class SchemaChanges {
     });
   }
 
-  /** Runs something during which the catalogue stays as it is. */
+  /** Runs `run` while no schema change can start. */
   hold<T>(run: () => Promise<T>): Promise<T> {
     return this.#exclusive(run);
   }
@@ -274,114 +304,8 @@ export class SchemaChanges {
   }
 
   async #put(entry: CatalogEntry, effects: SideEffects = {}): Promise<void> {
-    await this.commit({ type: 'collection', entry, ...effects });
+    await this.#deps.commit({ type: 'collection', entry, ...effects });
   }
-
-  /** Writes a step into a command. */
-  form(command: CommandWriter, step: SchemaStep, at: CommitStamps): Omit<Formed, 'command'> {
-    if (step.type === 'collection') return this.#formEntry(command, step, at);
-    const { keys, pipeline } = this.#context;
-    const { type, ...named } = step;
-    const encoded =
-      step.type === 'graphs' ? encodeGraphs(step.graphs) : encodeAnalyzers(step.analyzers);
-    command.put(keys.meta(metaName[type]), encoded);
-    return { written: [], ranges: [], catalog: pipeline.catalog.withNamed(named) };
-  }
-
-  /** What nobody else may use while a step is being committed. */
-  locksOf(step: SchemaStep): Locks {
-    const { keys } = this.#context;
-    if (step.type !== 'collection')
-      return { keys: [keyText(keys.meta(metaName[step.type]))], ranges: [] };
-    const { id } = step.entry.info;
-    const ranges = this.#clearedIndexes(id, step.clear).map(({ id: index }) =>
-      textRangeOf(keys.owned(space.index, index)),
-    );
-    if (step.clear === 'collection') ranges.push(textRangeOf(keys.owned(space.record, id)));
-    const transfers = keyText(keys.meta(metaName.ownedRanges));
-    return { keys: [keyText(keys.meta(metaName.collection, id)), transfers], ranges };
-  }
-
-  #formEntry(
-    command: CommandWriter,
-    { entry: given, clear, change }: Extract<SchemaStep, { type: 'collection' }>,
-    at: CommitStamps,
-  ): Omit<Formed, 'command'> {
-    const { keys, statistics } = this.#context;
-    const { id, indexes } = given.info;
-    const entry = clear === 'collection' ? { ...given, historyStart: at.version } : given;
-    const key = keys.meta(metaName.collection, id);
-    command.put(key, encodeEntry(entry));
-    // Where another shard gave the ids, this one learns of them here.
-    this.#ids.noteTaken('collection', id + 1);
-    for (const index of indexes)
-      this.#ids.noteTaken('index', Math.max(index.id, index.claimsId) + 1);
-    command.put(keys.meta(metaName.ids), this.#ids.encode());
-    this.#startPresence(entry);
-    const ranges: TextRange[] = [];
-    const cleared = this.#clearedIndexes(id, clear);
-    for (const index of cleared) {
-      ranges.push(this.#clear(command, keys.owned(space.index, index.id)));
-      // Claims are spread over all tokens: they become void at once, and go later.
-      if (index.unique) command.put(keys.meta(metaName.voidClaims, index.claimsId), noValue);
-    }
-    const undo = clear === 'collection' ? this.#clearRecords(command, id, ranges) : undefined;
-    if (change !== undefined) {
-      const extras = at.version === at.timestamp ? undefined : { version: at.version };
-      const changes = [{ operation: change, collectionId: id }];
-      command.changes(encodeChanges(at.timestamp, changes, extras));
-    }
-    return {
-      written: [{ text: keyText(key) }],
-      ranges,
-      catalog: this.#context.pipeline.catalog.with(entry),
-      applied: () => cleared.forEach((index) => statistics.drop(index.id)),
-      ...(undo && { undo }),
-    };
-  }
-
-  /** The indexes to clear as the catalog has them now; the caller may hold an older description. */
-  #clearedIndexes(id: number, clear: SideEffects['clear']): readonly IndexInfo[] {
-    const indexes = this.#catalog.entry(id)?.info.indexes ?? [];
-    if (clear === undefined || clear === 'collection') return clear === undefined ? [] : indexes;
-    return indexes.filter((index) => index.id === clear);
-  }
-
-  /** What is new has nothing in it: all that comes, from the builder of an index too, is known. */
-  #startPresence(entry: CatalogEntry): void {
-    const { presence } = this.#context;
-    const known = this.#catalog.entry(entry.info.id);
-    if (known === undefined) presence.start(space.record, entry.info.id);
-    for (const index of entry.info.indexes) {
-      const isNew =
-        known?.info.indexes.every(({ claimsId }) => claimsId !== index.claimsId) ?? true;
-      if (index.unique && isNew) presence.start(space.placed, index.claimsId);
-    }
-  }
-
-  #clearRecords(command: CommandWriter, id: number, ranges: TextRange[]): () => void {
-    const { keys, counters, pages } = this.#context;
-    pages.drop(id);
-    ranges.push(this.#clear(command, keys.owned(space.record, id)));
-    this.#clear(command, keys.owned(space.history, id));
-    if (this.#catalog.entry(id)?.info.model === 'timeseries')
-      this.#clear(command, keys.owned(space.series, id));
-    command.put(keys.meta(metaName.count, id), encodeCount(0));
-    const count = counters.get(id);
-    counters.set(id, 0);
-    return () => counters.set(id, count);
-  }
-
-  #clear(command: CommandWriter, prefix: Uint8Array): TextRange {
-    const { gte, lt } = rangeOf(prefix);
-    command.deleteRange(gte, lt);
-    return textRangeOf(prefix);
-  }
-}
-
-function textRangeOf(prefix: Uint8Array): TextRange {
-  const { gte, lt } = rangeOf(prefix);
-  return { gte: keyText(gte), lt: keyText(lt) };
 }
 
 function withIndexes(entry: CatalogEntry, indexes: readonly IndexInfo[]): CatalogEntry {

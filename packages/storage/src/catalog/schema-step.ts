@@ -1,17 +1,17 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
-import type { ChangeOperation } from '../changes/change-codec.ts';
+import type { ChangeOperation } from '../format/change-codec.ts';
 import type { AnalyzerInfo, GraphInfo } from '../contract/catalog.ts';
 import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
 import { decodeEntry, encodeEntry } from './catalog-codec.ts';
 import type { CatalogEntry } from './catalog.ts';
 import { decodeGraphs, encodeGraphs } from './graphs.ts';
 
-/** One change of the catalogue: the same on every shard. */
+/** One change to the catalog, applied identically on every shard. */
 export type SchemaStep =
   | {
       readonly type: 'collection';
       readonly entry: CatalogEntry;
-      /** What goes with it: everything the collection holds, or only the index of this id. */
+      /** The data to delete: the whole collection, or only the index with this id. */
       readonly clear?: 'collection' | number | undefined;
       readonly change?: ChangeOperation | undefined;
     }

@@ -1,6 +1,6 @@
 import { assert } from '@themisdb/base';
 import type { IdSource } from '../contract/id-source.ts';
-import { openValue, sealValue } from './catalog-codec.ts';
+import { openValue, sealValue } from '../format/sealed-value.ts';
 
 /** The next ids of collections and indexes. */
 export interface NextIds {
@@ -10,7 +10,7 @@ export interface NextIds {
 
 const idEnd: number = 2 ** 32;
 
-/** The ids of a store that counts for itself. They stand in its meta space and go there with every change. */
+/** The store's own id counters, which are saved in the meta space with every schema change. */
 export class StoredIds implements IdSource {
   #next: NextIds;
 
@@ -18,7 +18,7 @@ export class StoredIds implements IdSource {
     this.#next = next;
   }
 
-  /** Another replica took some. */
+  /** Adopts the counters that another replica wrote. */
   set(next: NextIds): void {
     this.#next = next;
   }
@@ -29,7 +29,7 @@ export class StoredIds implements IdSource {
     return Promise.resolve(first);
   }
 
-  /** Ids below `end` are taken, wherever they came from. */
+  /** Marks all ids below `end` as used. */
   noteTaken(of: keyof NextIds, end: number): void {
     assert(end <= idEnd, `ids of ${of} are 32-bit numbers and have run out`);
     if (end > this.#next[of]) this.#next = { ...this.#next, [of]: end };

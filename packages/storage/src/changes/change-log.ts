@@ -1,22 +1,22 @@
-import { getU53 } from '../codec/integers.ts';
+import type { KvEngine } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
-import type { ChangesPage, ChangesRequest, ChangeToken } from '../contract/store.ts';
+import type { ChangesPage, ChangesRequest, ResumeToken } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { StoreContext } from '../context.ts';
-import { rangeOf, space, type KeySpace } from '../keys.ts';
-import type { KvEngine } from '@themisdb/kv';
-import type { View } from '../transaction/views.ts';
-import { changeCount, decodeChanges } from './change-codec.ts';
-import { beforeAll, placeOfToken, tokenOfPlace, type LogPlace } from './log-place.ts';
-import { findChange, withDocuments, type FoundChange } from './tell-changes.ts';
+import { changeCount, decodeChanges } from '../format/change-codec.ts';
+import { getU53 } from '../format/codec/integers.ts';
+import { rangeOf, space, type KeySpace } from '../format/keys.ts';
+import type { ReadView } from '../mvcc/read-views.ts';
+import type { ShardState } from '../mvcc/shard-state.ts';
+import { findChange, withDocuments, type FoundChange } from './describe-changes.ts';
+import { beforeAll, positionOfToken, tokenOfPosition, type LogPosition } from './log-position.ts';
 
-/** How many changes that nobody asked for one read passes over. */
+/** The maximum number of changes that one read examines, including those that its filter skips. */
 export const passedOverMax = 10_000;
 
-/** The last change there is. */
-export interface LastChange extends LogPlace {
-  /** When its command was formed. */
+/** The most recent change in the log. */
+export interface LastChange extends LogPosition {
+  /** The timestamp of its command. */
   readonly timestamp: Timestamp;
 }
 
@@ -25,20 +25,20 @@ interface Waiter {
   resolve(): void;
 }
 
-/** Reads the change log and wakes those who wait for it to grow. */
+/** Reads the change log of one shard, and wakes callers that wait for new changes. */
 export class ChangeLog {
-  readonly #context: StoreContext;
-  readonly #retained: { readonly trimmedIndex: number };
+  readonly #context: ShardState;
+
   #last: LastChange;
   readonly #waiters = new Set<Waiter>();
 
   constructor(
-    context: StoreContext,
-    retained: { readonly trimmedIndex: number },
+    context: ShardState,
+
     last: LastChange,
   ) {
     this.#context = context;
-    this.#retained = retained;
+
     this.#last = last;
   }
 
@@ -46,7 +46,7 @@ export class ChangeLog {
     return this.#last;
   }
 
-  /** Changes up to this one can be read now. */
+  /** Reports that all changes up to `last` are visible. */
   noteApplied(last: LastChange): void {
     this.#last = last;
     for (const waiter of this.#waiters) if (waiter.isWokenBy(last)) waiter.resolve();
@@ -64,21 +64,21 @@ export class ChangeLog {
     }
   }
 
-  end(): ChangeToken {
-    return tokenOfPlace({ index: this.#context.views.current.index, n: Infinity });
+  end(): ResumeToken {
+    return tokenOfPosition({ index: this.#context.views.current.index, n: Infinity });
   }
 
-  hasReached(token: ChangeToken): boolean {
-    return placeOfToken(token).index <= this.#context.views.current.index;
+  hasReached(token: ResumeToken): boolean {
+    return positionOfToken(token).index <= this.#context.views.current.index;
   }
 
-  /** The log is not looked at: resolves at once when there may be changes after `token`. */
-  async wait(token: ChangeToken, signal: AbortSignal): Promise<void> {
-    const after = placeOfToken(token);
+  /** Resolves as soon as there may be changes after `token`, without reading the log. */
+  async wait(token: ResumeToken, signal: AbortSignal): Promise<void> {
+    const after = positionOfToken(token);
     await this.waitUntil((last) => isAfter(last, after), signal);
   }
 
-  /** Resolves when the last change is one that was waited for. */
+  /** Resolves when the most recent change satisfies `isWokenBy`. */
   waitUntil(isWokenBy: (last: LastChange) => boolean, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason as Error);
@@ -99,30 +99,30 @@ export class ChangeLog {
     for (const waiter of this.#waiters) waiter.resolve();
   }
 
-  /** CHANGES_TRIMMED, INVALID_FIELD. */
-  #startOf(after: ChangesRequest['after']): LogPlace {
-    const { trimmedIndex } = this.#retained;
+  /** @throws CHANGES_TRIMMED, INVALID_FIELD */
+  #startOf(after: ChangesRequest['after']): LogPosition {
+    const { trimmedIndex } = this.#context.retained.current;
     if (after === undefined)
       return trimmedIndex === 0 ? beforeAll : { index: trimmedIndex, n: Infinity };
-    const place = placeOfToken(after === 'now' ? this.end() : after);
-    if (place.index >= trimmedIndex) return place;
+    const position = positionOfToken(after === 'now' ? this.end() : after);
+    if (position.index >= trimmedIndex) return position;
     throw themisError('CHANGES_TRIMMED', {
-      message: `changes up to log index ${trimmedIndex} are not kept any more; asked for were those after ${place.index}`,
-      details: { oldest: tokenOfPlace({ index: trimmedIndex, n: Infinity }) },
+      message: `changes up to log index ${trimmedIndex} are no longer retained, but the request starts after ${position.index}`,
+      details: { oldest: tokenOfPosition({ index: trimmedIndex, n: Infinity }) },
     });
   }
 
-  async #readAt(view: View, request: ChangesRequest, after: LogPlace): Promise<ChangesPage> {
+  async #readAt(view: ReadView, request: ChangesRequest, after: LogPosition): Promise<ChangesPage> {
     const { keys, engine } = this.#context;
     const { limit, upTo } = request;
-    const end = upTo === undefined ? Infinity : placeOfToken(upTo).index;
+    const end = upTo === undefined ? Infinity : positionOfToken(upTo).index;
     const range = { gte: keys.change(after.index), lt: rangeOf(keys.whole(space.change)).lt };
     const found: FoundChange[] = [];
     let next = after;
     let looked = 0;
     const page = async (hasMore: boolean): Promise<ChangesPage> => {
       const changes = await withDocuments(this.#context, snapshot, found);
-      return { changes, next: tokenOfPlace(next), hasMore };
+      return { changes, next: tokenOfPosition(next), hasMore };
     };
     const snapshot = view.snapshot();
     const options = { snapshot, batchEntries: Math.min(256, limit) };
@@ -135,7 +135,7 @@ export class ChangeLog {
           if (found.length >= limit || looked >= passedOverMax) return page(true);
           looked++;
           next = { index, n };
-          const at = { token: tokenOfPlace(next), timestamp: version };
+          const at = { token: tokenOfPosition(next), timestamp: version };
           const change = findChange(view.catalog as CatalogView, request, records[n]!, at);
           if (change !== undefined) found.push(change);
         }
@@ -145,11 +145,11 @@ export class ChangeLog {
   }
 }
 
-function isAfter(a: LogPlace, b: LogPlace): boolean {
+function isAfter(a: LogPosition, b: LogPosition): boolean {
   return a.index > b.index || (a.index === b.index && a.n > b.n);
 }
 
-/** The last change there is; before everything when there is none. */
+/** Reads the most recent change. Returns `beforeAll` if the log is empty. */
 export async function lastChange(engine: KvEngine, keys: KeySpace): Promise<LastChange> {
   const range = rangeOf(keys.whole(space.change));
   for await (const [entry] of engine.scan(range, { reverse: true, limit: 1 })) {

@@ -8,7 +8,7 @@ function brief({ operation, collection, document, previousVersion }: Change): un
   return [operation, collection, document?.['n'], previousVersion !== undefined];
 }
 
-test('changes come in order, with their documents, and go on from a token', async () => {
+test('changes come in order, with their documents, and resume from a token', async () => {
   await withStore(1, async ({ store }) => {
     const a = await store.createCollection('default', { name: 'a' });
     const b = await store.createCollection('other', { name: 'b' });
@@ -71,7 +71,7 @@ test('waiting ends with a change, or with the signal', async () => {
   });
 });
 
-test('a schema change does not wake those who wait for changes', async () => {
+test('a schema change does not wake callers that wait for changes', async () => {
   await withStore(3, async ({ store, env }) => {
     const a = await store.createCollection('default', { name: 'a' });
     await write(store, (t) => t.insert(a, doc({ n: 1 })));

@@ -1,7 +1,7 @@
-/** Asks for the edges that have one of some vertices at one of their ends. */
+/** A request for the outgoing (`_from`) or incoming (`_to`) edges of some vertices. */
 export interface EdgeRequest {
   readonly end: '_from' | '_to';
-  /** Their `_id`s. */
+  /** The `_id`s of the vertices. */
   readonly vertices: readonly string[];
 }
 
@@ -9,9 +9,9 @@ export interface EdgeRequest {
 export interface EdgeList {
   /** The `_id` at the other end of each edge. */
   readonly targets: readonly string[];
-  /** Token and uuid of an edge, as they end its record key. */
+  /** Returns the ring token and uuid of an edge, which form the end of its record key. */
   ownerAt(position: number): Uint8Array;
 }
 
-/** A list for each vertex of a request. Where one is missing, the caller has to read the index. */
+/** One list per requested vertex. If a list is missing, the caller must read the edge index instead. */
 export type EdgeLists = readonly (EdgeList | undefined)[];

@@ -2,12 +2,12 @@ import type { EncryptionBody, Model, Uuid } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { IndexDefinition } from './index-kind.ts';
 
-/** What a user declares of a collection. Absent fields take the defaults named here. */
+/** The declaration of a collection. */
 export interface CollectionSpec {
   readonly name: string;
   /** Default `document`. */
   readonly model?: Model | undefined;
-  /** Edge collections demand `_from` and `_to` and get an index on each. Default `document`. */
+  /** Edge collections require `_from` and `_to`, and get an index on each. Default `document`. */
   readonly type?: 'document' | 'edge' | undefined;
   /** JSON Schema validation; see `models`. */
   readonly schema?: SchemaSpec | undefined;
@@ -23,34 +23,37 @@ export interface CollectionSpec {
 }
 
 export interface EncryptionSpec extends EncryptionBody {
-  /** Absent where clients have the keys, and in collections from before there were keyrings. */
+  /** Absent if clients hold the keys, and in collections created before keyrings existed. */
   readonly keyring?: Keyring | undefined;
 }
 
 /** The keys of one collection. */
 export interface Keyring {
-  /** Stays the same through rotations, and differs from that of a later collection of the same name. */
+  /** Stable across key rotations. A later collection with the same name gets a different id. */
   readonly id: string;
   /** All keys that the collection has had, encrypted with a root key. */
   readonly wrapped: string;
   readonly version: number;
-  /** The versions of the keys whose tokens may be in indexes; the last makes new tokens. Default: the first key alone. */
+  /**
+   * The versions of the keys whose search tokens may be in indexes. The last one generates new tokens.
+   * Default: only the first key.
+   */
   readonly tokenKeys?: readonly number[];
   /** `rewriting`: some entities may still be encrypted with an older key. */
   readonly state: 'ready' | 'rewriting' | 'destroyed';
 }
 
-/** What can be changed of a collection later. */
+/** The properties of a collection that can be altered. */
 export type AlterableSpec = Pick<
   CollectionSpec,
   'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption'
 >;
 
-/** A vector index that comes with its collection and goes with it. */
+/** A vector index that is created and dropped with its collection. */
 export interface VectorSpec {
   /** Default `embedding`. */
   readonly field?: string | undefined;
-  /** How many numbers each vector has. */
+  /** The number of components in each vector. */
   readonly dimension: number;
   /** Default `cosine`. */
   readonly metric?: string | undefined;
@@ -71,7 +74,7 @@ export interface ColumnSpec {
   readonly name: string;
   readonly type: ColumnType;
   readonly notNull?: boolean | undefined;
-  /** A unique index on this column is made with the collection. */
+  /** Whether to create a unique index on this column. */
   readonly unique?: boolean | undefined;
   readonly default?: Value | undefined;
 }
@@ -98,13 +101,13 @@ export interface CollectionInfo {
   readonly indexes: readonly IndexInfo[];
   /** For `uuidOfKey` of protocol. */
   readonly uuidNamespace: Uint8Array;
-  /** Rises with every change of this entry: part of plan cache keys. */
+  /** Incremented by every change to this entry. Part of the plan cache key. */
   readonly schemaVersion: number;
 }
 
 export interface IndexSpec {
   readonly name?: string | undefined;
-  /** The kind of index, `persistent` for one; see `IndexKind`. */
+  /** The kind of index, such as `persistent`; see `IndexKind`. */
   readonly type: string;
   /** Dotted attribute paths; `[*]` after the last or a middle step expands an array. */
   readonly fields: readonly string[];
@@ -115,7 +118,7 @@ export interface IndexSpec {
   readonly storedValues?: readonly string[] | undefined;
   /** With array expansion: whether equal elements of one entity make one entry. Default true. */
   readonly deduplicate?: boolean | undefined;
-  /** Settings that only this kind has. */
+  /** Settings specific to the kind of index. */
   readonly params?: ValueObject | undefined;
 }
 
@@ -124,17 +127,18 @@ export interface IndexInfo extends IndexDefinition {
   readonly id: number;
   readonly collectionId: number;
   readonly name: string;
-  /** May be a kind this program does not know: ask before reading its entries. */
+  /** May be a kind that this build does not know, so check it before reading entries. */
   readonly type: string;
   /** `fields` parsed: one list of steps per field. */
   readonly paths: readonly AttributePath[];
   readonly storedPaths: readonly AttributePath[];
   /**
-   * The number under which the values of a unique index are claimed: its id, until the collection is
-   * truncated. That takes a new number, so the claims before are void at once, wherever they stand.
+   * The id under which a unique index stores its claims (the entries that reserve each unique value). It
+   * equals `id` until the collection is truncated. Truncation assigns a new id, which invalidates the
+   * old claims on all shards at once.
    */
   readonly claimsId: number;
-  /** Only `ready` indexes answer queries; writes maintain both. */
+  /** Queries use only `ready` indexes. Writes maintain indexes in both states. */
   readonly state: 'building' | 'ready';
 }
 
@@ -148,19 +152,22 @@ export interface IndexStatistics {
   /** Estimated entries, and distinct keys divided by entries (1 = unique). */
   readonly entries: number;
   readonly selectivity: number;
-  /** Only resident indexes have it; it tells how the index stands at this replica. */
-  readonly resident?: ResidentStatistics | undefined;
+  /** The status of an in-memory index on this replica. */
+  readonly inMemory?: InMemoryStatistics | undefined;
 }
 
-export interface ResidentStatistics {
-  /** While it is `loading`, searches wait; with `over-memory` they end with INDEX_OVER_MEMORY. */
+export interface InMemoryStatistics {
+  /**
+   * Searches wait while the index is `loading`, and fail with INDEX_MEMORY_EXCEEDED if it is
+   * `over-memory`.
+   */
   readonly state: 'loading' | 'ready' | 'over-memory';
   readonly entities: number;
-  /** How many there will be once it is loaded, roughly. */
+  /** The approximate number of entities once loading completes. */
   readonly expected: number;
-  /** Entities that are searched in a slower way until the index has taken them in. */
+  /** Entities that are not indexed yet, and are searched by a slower method until they are. */
   readonly waiting: number;
-  /** Memory taken, roughly; with `over-memory` what it would take. */
+  /** The approximate memory use or, if `over-memory`, the memory that the index would need. */
   readonly bytes: number;
 }
 
@@ -185,30 +192,33 @@ export interface GraphInfo extends GraphSpec {
   readonly orphanCollections: readonly string[];
 }
 
-/** A name for an analyzer of texts. What is defined stands in `@themisdb/models`; storage only remembers it. */
+/** A named text analyzer. Storage only stores the definition; `@themisdb/models` interprets it. */
 export interface AnalyzerInfo {
   readonly namespace: string;
   readonly name: string;
   readonly definition: ValueObject;
 }
 
-/** An immutable view; a schema change makes a new one. */
+/** An immutable snapshot of the schema. Every schema change creates a new one. */
 export interface Catalog {
   readonly version: number;
-  /** True when it lacks collections that its reader may not see: what is made of it is for him alone. */
+  /**
+   * True if collections that the reader may not see were filtered out. Anything derived from such a
+   * catalog must not be shared with other users.
+   */
   readonly isPartial?: boolean;
   namespaces(): readonly string[];
   collections(namespace: string): readonly CollectionInfo[];
   find(namespace: string, name: string): CollectionInfo | undefined;
   byId(id: number): CollectionInfo | undefined;
-  /** By name. */
+  /** Returns the named graphs of a namespace. */
   graphs(namespace: string): readonly GraphInfo[];
   findGraph(namespace: string, name: string): GraphInfo | undefined;
   analyzers(namespace: string): readonly AnalyzerInfo[];
   findAnalyzer(namespace: string, name: string): AnalyzerInfo | undefined;
 }
 
-/** Where an entity is: everything but the shard, which follows from the uuid. */
+/** Identifies an entity. Its shard follows from the uuid. */
 export interface EntityId {
   readonly collection: CollectionInfo;
   readonly uuid: Uuid;

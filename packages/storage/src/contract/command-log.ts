@@ -1,29 +1,30 @@
 import type { Timestamp } from './transaction.ts';
 
 /**
- * Where the commands of a store get their one order and become durable: a replicated log, or a local
- * one. The store forms commands and hands them over; the log gives them back, in log order, once they
- * can never be lost or replaced (committed).
+ * The log, replicated or local, that orders a store's commands and makes them durable. The store builds
+ * and proposes commands. Once they are committed, the log passes them to `StateMachine.apply` in order.
  *
- * Indexes rise by one from entry to entry. An entry whose `data` is undefined is the log's own (the
- * first entry of a term, a change of membership): it takes an index and means nothing to the store.
+ * Indexes are consecutive. An entry without `data` is internal to the log (the first entry of a term, or
+ * a membership change), and the store only advances its applied index.
  */
 export interface CommandLog {
   /** The index the next entry gets, while the store leads. */
   readonly nextIndex: number;
   /**
-   * Appends entries at `nextIndex` and after it; synchronous, so that nothing comes between the look at
-   * `nextIndex` and this call. Taken is not committed: that shows in `StateMachine.apply`.
+   * Appends entries starting at `nextIndex`. The call is synchronous, so `nextIndex` cannot change
+   * between reading it and proposing. Accepted entries are not yet committed; `StateMachine.apply`
+   * reports that.
    */
   propose(entries: readonly Uint8Array[]): Proposed;
   /**
-   * Rejects with `DISK_FULL` where appending so many bytes would fail; undefined when they fit. Asked
-   * before commands are formed: a command that was proposed cannot be taken back.
+   * Reserves disk space, returning undefined if it is available. Called before commands are built,
+   * because a proposed command cannot be withdrawn.
+   * @throws DISK_FULL
    */
   reserve(bytes: number): Promise<void> | undefined;
-  /** The store has failed and stopped for good. It will not apply any more entries. */
+  /** Reports that the store has failed permanently and will apply no more entries. */
   failed(cause: unknown): void;
-  /** The engine holds everything up to `index` durably: entries up to it may go when nobody needs them. */
+  /** Reports that the engine is durable up to `index`, so that the log may be truncated up to it. */
   release(index: number): Promise<void>;
 }
 
@@ -31,77 +32,84 @@ export type Proposed =
   | {
       readonly type: 'taken';
       readonly term: number;
-      /** Resolves when this node's copy is durable, or needed no more; never rejects. */
+      /** Resolves when the local copy is durable or no longer needed. Never rejects. */
       readonly stored: Promise<void>;
     }
-  /** None was appended. */
+  /** No entry was appended. */
   | { readonly type: 'dropped'; readonly error: Error };
 
 export interface LogEntry {
   readonly index: number;
   readonly term: number;
   readonly data: Uint8Array | undefined;
-  /** The encoded membership from this entry on; kept with the applied index, not looked into. */
+  /**
+   * The encoded membership from this entry on. The store saves it with the applied index without
+   * interpreting it.
+   */
   readonly membership?: Uint8Array | undefined;
 }
 
 /**
- * The store as its log sees it. Calls come one after the other: `apply` is called again only when its
- * promise has resolved. An `apply` that rejects has stopped the store for good.
+ * The store as a replicated state machine, driven by its log. Calls to `apply` must not overlap. If
+ * `apply` rejects, the store has stopped permanently.
  */
 export interface StateMachine {
-  /** How far the engine is. */
-  readonly applied: AppliedPlace;
+  /** The last log entry applied to the engine. */
+  readonly applied: AppliedPosition;
   /** The membership at `applied`; undefined when none was ever stored. */
   readonly membership: Uint8Array | undefined;
   /** Call this once, before anything else. */
   attach(log: CommandLog): void;
   /**
-   * This replica leads in `term`, and everything before is applied: commits are taken from now on.
-   * Resolves when left-overs of former leaders are tidied up; commits need not wait for that.
+   * Starts accepting commits as the leader of `term`. All earlier entries must have been applied.
+   * Resolves when the unfinished work of previous leaders is cleaned up, but commits need not wait for
+   * that.
    */
   lead(term: number): Promise<void>;
   /**
-   * This replica does not lead (any more). Commits that wait are refused with `NOT_LEADER`, those that
-   * were proposed end with `UNKNOWN_OUTCOME` unless they are known to be committed.
+   * Stops accepting commits. Queued commits are rejected with NOT_LEADER, and proposed ones with
+   * UNKNOWN_OUTCOME unless they are known to be committed.
    */
   follow(state: { readonly leader: number | undefined; readonly committedIndex: number }): void;
   /**
-   * Committed entries that follow the last one given; resolves when they are visible. Rejects with
-   * SHUTTING_DOWN when the engine has no space for them and the store closes: they are to be given again
-   * at the next start.
+   * Applies the next committed entries, and resolves when they are visible.
+   * @throws SHUTTING_DOWN if the store closes while the disk is full, in which case the entries must be
+   * applied again at the next start; STORE_FAILED.
    */
   apply(entries: readonly LogEntry[]): Promise<void>;
-  /** After an error that leaves memory and disk of uncertain agreement. */
+  /** Stops the store after an error that may have left memory and disk inconsistent. */
   fail(cause: unknown): void;
-  /** Holds the current state until it is released, for a snapshot to be read from it. */
+  /** Pins the current state, so that it can be sent as a Raft snapshot. */
   hold(): HeldState;
   /**
-   * Replaces everything by a state that was exported elsewhere. Not atomic: the caller remembers durably
-   * that it is under way, and begins again after a crash. Resolves when the new state is durable and
-   * visible.
+   * Replaces all data with a Raft snapshot, and resolves when it is durable and visible. This is not
+   * atomic: the caller must durably record that an installation is in progress, and restart it after a
+   * crash.
    */
   install(batches: AsyncIterable<readonly StateEntry[]>): Promise<void>;
-  /** A state for `install` in which nothing was ever applied, with that membership. */
+  /** Returns a snapshot for `install` that contains only the given membership. */
   emptyState(membership: Uint8Array): readonly StateEntry[];
 }
 
-export interface AppliedPlace {
+export interface AppliedPosition {
   readonly index: number;
   readonly term: number;
   readonly timestamp: Timestamp;
 }
 
-/** One key of the state with its value; keys are complete, shard included. */
+/** One key and value of a snapshot. The key includes the shard prefix. */
 export interface StateEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
 export interface HeldState {
-  readonly applied: AppliedPlace;
+  readonly applied: AppliedPosition;
   readonly membership: Uint8Array | undefined;
-  /** All keys from `after` (exclusive) on, in order; the applied place and membership among them. */
+  /**
+   * Iterates in key order over all entries after the key `after`, including the applied position and the
+   * membership.
+   */
   entries(after?: Uint8Array): AsyncIterable<readonly StateEntry[]>;
   release(): void;
 }

@@ -1,48 +1,48 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import type { IndexInfo, IndexSpec } from './catalog.ts';
-import type { ResidentIndex } from './resident-index.ts';
+import type { InMemoryIndex } from './in-memory-index.ts';
 
 /**
- * One kind of index: what `type` in a declaration names. `openMachine` is given the kinds there are, as
- * it is given the rules of collections; a new one is a folder in `models` and a line in its
+ * One kind of index, selected by `type` in a declaration. The available kinds are passed to
+ * `openMachine`. To add one, create a folder in `models` and register it in that package's
  * `index-kinds.ts`.
  *
  * There are two forms:
  *
- * - An **entry index** (`tuplesOf`) is a list of tuples of values, sorted in AQL's order, each followed by the
- *   entity it leads to. A kind only says which tuples a document stands under. Storage does the rest the same way
- *   for all of them: entries change in the commit that changes the document, uniqueness, stored values, building
- *   over existing data, a transaction's own writes, `verify`. What a range of tuples means is known to the kind
- *   alone. Whoever reads an index (`scanIndex`) must therefore have looked at its `type`; see `isPersistent`.
- * - A **resident index** (`open`) is a structure in the memory of each replica, read by `Transaction.search`: see
- *   `ResidentIndex`.
+ * - An **entry index** (`tuplesOf`) is an on-disk list of value tuples in AQL order, each pointing to an
+ * entity. The kind only maps a document to its tuples. Storage handles transactional maintenance,
+ * uniqueness, stored values, online builds and `verify`. Only the kind knows what a range of tuples
+ * means, so callers of `scanIndex` must check the index's `type` first; see `isPersistent`.
+ * - An **in-memory index** (`open`) is a structure that each replica builds for itself, and is read by
+ * `Transaction.search`; see `InMemoryIndex`.
  *
- * An index whose kind this program does not know is never read, and its collection refuses writes,
- * since they would leave the index wrong. Dropping the index ends that.
+ * An index of a kind that this build does not know is never read. Its collection rejects writes, which
+ * would leave the index stale, until the index is dropped.
  */
 export interface IndexKind {
   readonly type: string;
   /**
-   * Checks a declaration and fills in the defaults: INVALID_INDEX. Two declarations with equal results
-   * ask for the same index.
+   * Validates a declaration and fills in the defaults. Declarations with equal results denote the same
+   * index.
+   * @throws INVALID_INDEX
    */
   define(spec: IndexSpec): IndexDefinition;
   /**
-   * Called once per index; the function it returns is called for every version of every document. It
-   * must be pure and never change: what it says of an old version decides which entries are removed.
-   * Tuples have at most one value per field of the definition. Equal tuples make one entry.
+   * Returns the function that maps a document to its tuples. The function must be pure and stable across
+   * releases, because its result for an old version determines which entries are removed. A tuple has at
+   * most one value per field, and equal tuples produce one entry.
    */
   tuplesOf?(index: IndexInfo): (document: Value) => readonly (readonly Value[])[];
-  /** Makes an empty resident index. */
-  open?(index: IndexInfo): ResidentIndex;
+  /** Creates an empty in-memory index. */
+  open?(index: IndexInfo): InMemoryIndex;
   /**
-   * For indexes that cannot hold every document. Called once per index; the function it returns gets each
-   * document before it is written, and throws to refuse it. Pure. Bulk imports are slower with it.
+   * Returns a pure function that is called before each write, and throws if the index cannot hold the
+   * document. Defining it slows down bulk imports.
    */
   check?(index: IndexInfo): (document: Value) => void;
 }
 
-/** What the catalog remembers of a declaration. */
+/** The normalized declaration of an index, as stored in the catalog. */
 export interface IndexDefinition {
   /** Attribute paths, such as "name.last" or "items[*].sku". */
   readonly fields: readonly string[];
@@ -50,6 +50,6 @@ export interface IndexDefinition {
   readonly sparse: boolean;
   readonly deduplicate: boolean;
   readonly storedValues: readonly string[];
-  /** What only this kind knows; empty for most. */
+  /** Settings specific to the kind of index; usually empty. */
   readonly params: ValueObject;
 }

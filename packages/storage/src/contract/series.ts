@@ -1,43 +1,43 @@
 import type { Value, ValueObject } from '@themisdb/base';
 
 /**
- * Points of one series, by rising time, each time once. Times are whole milliseconds since 1970; both columns
- * have the same length. Whoever gets them must not change them.
+ * Points of one series in strictly ascending time order, as two columns of equal length. Times are
+ * integer milliseconds since 1970. The arrays must not be modified.
  */
 export interface Points {
   readonly times: Float64Array;
   readonly values: Float64Array;
 }
 
-/** Points of one series as a caller has them: in any order; of equal times the last one holds. */
+/** Points to write to one series, in any order. If times are equal, the last point wins. */
 export interface SeriesWrite {
-  /** Strings, numbers or booleans by name; together they name the series. */
+  /** The strings, numbers or booleans that together identify the series. */
   readonly tags: ValueObject;
   /** Milliseconds since 1970, or ISO 8601 dates. */
   readonly times: readonly Value[];
-  /** As many as there are times. */
+  /** One value per time. */
   readonly values: readonly Value[];
 }
 
 export interface SeriesWritten {
   readonly written: number;
-  /** Points older than the collection keeps them, by their positions in what was given. */
+  /** The input positions of points that were skipped because they are older than the retention period. */
   readonly tooOld: readonly { readonly series: number; readonly point: number }[];
 }
 
 export interface PointRange {
-  /** The first time wanted. */
+  /** The inclusive start time. */
   readonly from?: number | undefined;
-  /** The last time wanted. */
+  /** The inclusive end time. */
   readonly to?: number | undefined;
-  /** Pieces come latest first; the points of a piece rise in any case. */
+  /** Returns the batches latest first. Points within a batch are always in ascending order. */
   readonly reverse?: boolean | undefined;
 }
 
-/** What some points of one series add up to. */
+/** Aggregates over consecutive points of one series. */
 export interface PointTotals {
   count: number;
-  /** With what it lost by rounding beside it: ten times 0.1 is 1 then. */
+  /** A compensated sum: `lost` accumulates the rounding error, so that ten times 0.1 is exactly 1. */
   sum: number;
   lost: number;
   min: number;
@@ -46,9 +46,9 @@ export interface PointTotals {
   first: number;
   lastTime: number;
   last: number;
-  /** How much a counter has risen from the first of these points to the last; NaN where it is not known exactly. */
+  /** The increase of a counter from the first point to the last; NaN if it is not known exactly. */
   increase: number;
 }
 
-/** Points, or what points in a row add up to, in order of time. */
+/** Either raw points or aggregates over consecutive points, in time order. */
 export type PointsOrTotals = Points | readonly PointTotals[];

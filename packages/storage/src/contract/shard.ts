@@ -1,8 +1,8 @@
 import type { Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
-import type { OwnedRanges } from '../transfer/owned.ts';
-import type { SearchRequest } from './resident-index.ts';
+import type { SearchRequest } from './in-memory-index.ts';
 import type { Timestamp, Transaction } from './transaction.ts';
 
 /**
@@ -23,13 +23,13 @@ export interface Shard {
    */
   latest(): Promise<Timestamp>;
   /** Holds the state at a moment until `release`. SNAPSHOT_TOO_OLD. */
-  open(moment: Timestamp): Promise<OpenState>;
+  open(readTimestamp: Timestamp): Promise<ShardSnapshot>;
   /**
    * `latest` and `open` in one: the state at `moment` if that has everything that was acknowledged before this was
    * called, and undefined if it may not. Without a moment, the state as it is now; it is good only for keys under
    * the tokens in its `owned`, which lacks those that are just being given away.
    */
-  openNow(moment?: Timestamp): Promise<OpenState | undefined>;
+  openNow(readTimestamp?: Timestamp): Promise<ShardSnapshot | undefined>;
 
   /**
    * Resolves to the timestamp of the last command that changed entities: once that is above `after`, or after a short
@@ -37,7 +37,7 @@ export interface Shard {
    */
   changed(after: Timestamp): Promise<Timestamp>;
   /** Commits a transaction that concerns no other shard. WRITE_CONFLICT. */
-  commit(part: Uint8Array): Promise<Timestamp>;
+  commit(writeSet: Uint8Array): Promise<Timestamp>;
 
   /**
    * This shard will decide a transaction: until it has, or a while has passed, others are told to wait. Resolves to the
@@ -45,17 +45,17 @@ export interface Shard {
    */
   expect(): Promise<string>;
   /** Validates and locks; resolves to the timestamp of that. WRITE_CONFLICT: nothing is locked. */
-  prepare(id: string, decider: number, part: Uint8Array): Promise<Timestamp>;
+  prepare(id: string, primaryShard: number, writeSet: Uint8Array): Promise<Timestamp>;
   /**
    * Commits the transaction, with a timestamp above all of `after`. WRITE_CONFLICT: it never will be.
    * UNKNOWN_OUTCOME.
    */
-  decide(id: string, part: Uint8Array, decision: DecideOptions): Promise<Timestamp>;
+  decide(id: string, writeSet: Uint8Array, decision: DecideOptions): Promise<Timestamp>;
   /**
    * Makes the prepared part visible, at the version of the decision. Again: no effect. Resolves to whether there was
    * one.
    */
-  finish(id: string, version: Timestamp): Promise<boolean>;
+  commitPrepared(id: string, version: Timestamp): Promise<boolean>;
   /** Gives the prepared part up; on the deciding shard, expects it no more. Again: no effect. */
   abort(id: string): Promise<void>;
   /** What became of a transaction that this shard decides. */
@@ -78,7 +78,7 @@ export type Outcome =
   | { readonly type: 'open' };
 
 /** The state of one shard at a moment. */
-export interface OpenState {
+export interface ShardSnapshot {
   /** The last log index whose command may be in it: what came later was not seen. */
   readonly index: number;
   /** When that was. */
@@ -113,4 +113,15 @@ export type FragmentRunner = (
 /** A record that a search found. */
 export interface RecordHit extends KvEntry {
   readonly score: number;
+}
+
+/**
+ * The token ranges of a shard, in ascending order. A shard that has never given nor taken a range remembers none: it
+ * has those with which the database was created.
+ */
+export type OwnedRanges = readonly TokenRange[];
+
+export interface OwnershipChange {
+  readonly before: OwnedRanges;
+  readonly after: OwnedRanges;
 }

@@ -1,11 +1,11 @@
-import type { Value, ValueObject } from '@themisdb/base';
+import { type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type {
-  Catalog,
   AlterableSpec,
+  AnalyzerInfo,
+  Catalog,
   CollectionInfo,
   CollectionSpec,
-  AnalyzerInfo,
   GraphInfo,
   GraphSpec,
   IndexInfo,
@@ -14,62 +14,78 @@ import type {
 } from './catalog.ts';
 import type { FragmentRunner } from './shard.ts';
 import type {
-  RememberedAnswer,
+  IdempotencyRecord,
   RowEncoder,
   RowEncoderOptions,
   StoredRecord,
   Timestamp,
   Transaction,
   TransactionOptions,
-  Turn,
+  PriorityLock,
 } from './transaction.ts';
 
 export interface RefreshOptions extends Pick<TransactionOptions, 'asOf'> {
   /**
-   * By the monotonic clock. A moment that was sought since will do, because nothing that the caller must see was
-   * acknowledged later. Default: now.
+   * A time on the monotonic clock. The caller needs only the commits acknowledged before it, so any read
+   * timestamp requested since then can be reused. Default: now.
    */
   readonly sinceMs?: number | undefined;
 }
 
 /**
- * One shard's data: catalog, entities, indexes, transactions, change log, over one kv engine and one
- * log. Acknowledged means on disk. All names are looked up by the caller in `catalog()`.
+ * A transactional store: catalog, entities, indexes and change log. `ShardStore` implements it for one
+ * shard, and `Coordinator` for all shards of a database. Acknowledged commits are durable. Methods take
+ * descriptions from `catalog()` rather than names.
  */
 export interface Store {
   /** The current catalog; immutable. */
   catalog(): Catalog;
+  /**
+   * Begins a transaction. Call `refresh` first, or use `runTransaction`. @throws SNAPSHOT_TOO_OLD,
+   * SNAPSHOT_IN_FUTURE for `asOf`.
+   */
   begin(options?: TransactionOptions): Transaction;
   /**
-   * Await this before `begin`, and before each repetition, where it gives something to wait for. A store over several
-   * shards asks them for a moment at which all can be read; what begins then sees every commit that was
-   * acknowledged before this was called. On one shard there is nothing to wait for.
+   * Obtains a read timestamp from the shards, so that transactions begun afterwards see every commit
+   * acknowledged before this call. Await it before `begin` and before each retry. Returns undefined if
+   * there is nothing to wait for, as on a single shard.
    */
   refresh(options?: RefreshOptions): Promise<void> | undefined;
   /**
-   * Begins transactions that are likely to concern these entities alone, which ask their shard alone; undefined
-   * unless one shard has them all. Only a store over several shards has it.
+   * Returns a source of transactions that contact only the shard holding these entities, or undefined if
+   * they are on different shards. Only a sharded store has this method.
    */
-  near?(uuids: Iterable<Uuid>): Pick<Store, 'begin' | 'refresh' | 'awaitTurn'> | undefined;
-  /** Parts of queries that run on each shard. Only a store over several shards has it; the query engine sets the runner. */
+  near?(uuids: Iterable<Uuid>): Pick<Store, 'begin' | 'refresh' | 'acquirePriority'> | undefined;
+  /**
+   * Support for query fragments that run on each shard. Only a sharded store has it. The query engine
+   * sets `runner`.
+   */
   readonly fragments?: { readonly shards: number; runner: FragmentRunner | undefined };
   /**
-   * Right of way for the next attempt of a transaction that ended in WRITE_CONFLICT, over everything its
-   * attempts so far read and wrote. Give the result to `begin`, and back when that one conflicts as well; call
-   * `end` when all is over. Rejects with the reason of the signal when that aborts while others are first.
+   * Acquires retry priority over everything that a conflicted transaction read and wrote. Pass the lock
+   * to `begin`, and call its `end` after the last attempt.
+   * @param before The lock of the previous attempt, if that one conflicted too.
+   * @param signal Aborts the wait for older transactions.
    */
-  awaitTurn(
+  acquirePriority(
     conflicted: Transaction,
-    before?: Turn,
+    before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
-  ): Promise<Turn>;
+  ): Promise<PriorityLock>;
 
+  /** @throws COLLECTION_EXISTS, INVALID_NAME, INVALID_FIELD */
   createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo>;
-  /** Changes schema, columns, foreign keys; existing data is not validated again unless stated. */
+  /**
+   * Changes the schema, columns, foreign keys, retention or encryption. Existing documents are not
+   * validated again.
+   */
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo>;
   dropCollection(collection: CollectionInfo): Promise<void>;
   truncateCollection(collection: CollectionInfo): Promise<void>;
-  /** Idempotent: an equal definition returns the index there is. Builds it over existing data. */
+  /**
+   * Builds an index online, or returns the existing index with an equal definition. @throws
+   * INVALID_INDEX, INDEX_EXISTS, UNIQUE_VIOLATION
+   */
   createIndex(
     collection: CollectionInfo,
     spec: IndexSpec,
@@ -77,63 +93,73 @@ export interface Store {
   ): Promise<IndexInfo>;
   dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void>;
 
-  /** Idempotent: an equal definition returns the graph there is. INVALID_GRAPH, GRAPH_EXISTS. */
+  /**
+   * Creates a named graph, or returns the existing one if it is equal. @throws INVALID_GRAPH,
+   * GRAPH_EXISTS
+   */
   createGraph(namespace: string, spec: GraphSpec): Promise<GraphInfo>;
-  /** The collections stay. GRAPH_NOT_FOUND. */
+  /** Drops a named graph, but not its collections. @throws GRAPH_NOT_FOUND */
   dropGraph(namespace: string, name: string): Promise<void>;
-  /** Idempotent: an equal definition returns the analyzer there is. INVALID_NAME, ANALYZER_EXISTS. */
+  /**
+   * Creates a named analyzer, or returns the existing one if it is equal. @throws INVALID_NAME,
+   * ANALYZER_EXISTS
+   */
   createAnalyzer(namespace: string, name: string, definition: ValueObject): Promise<AnalyzerInfo>;
-  /** Indexes made with it keep its definition. ANALYZER_NOT_FOUND. */
+  /** Drops a named analyzer. Indexes that use it keep their own copy. @throws ANALYZER_NOT_FOUND */
   dropAnalyzer(namespace: string, name: string): Promise<void>;
 
   /**
-   * For `Transaction.insertRows`. Undefined where documents have to be seen as values: edges,
-   * collections with rules, unique indexes or those that check documents; `insertMany` is for those.
+   * Returns an encoder for `Transaction.insertRows`, or undefined if documents must be decoded for
+   * validation (edges, rules, unique or checking indexes). Use `insertMany` in that case.
    */
   rowEncoder(collection: CollectionInfo, options?: RowEncoderOptions): RowEncoder | undefined;
 
   /** For the planner; cheap, possibly stale. */
   approximateCount(collection: CollectionInfo): number;
   indexStatistics(index: IndexInfo): IndexStatistics;
-  /** How many hits a search of a resident index will have, roughly; undefined where nobody knows. */
+  /** Estimates the number of hits in an in-memory index. Returns undefined if there is no estimate. */
   estimateSearch(index: IndexInfo, query: Value): number | undefined;
 
-  findAnswer(key: string): Promise<RememberedAnswer | undefined>;
+  findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined>;
 
   /**
-   * The next changes in the order of their versions, those of one transaction together; empty when there are none
-   * yet. CHANGES_TRIMMED; INVALID_FIELD for what is no token of this store.
+   * Reads the next changes in version order. Changes of one transaction are adjacent. The page is empty
+   * if there are no new changes.
+   * @throws CHANGES_TRIMMED; INVALID_FIELD for a resume token from another store.
    */
   readChanges(request: ChangesRequest): Promise<ChangesPage>;
   /** Resolves when there may be a change after `token`, or rejects with the signal's reason. */
-  waitForChange(token: ChangeToken, signal: AbortSignal): Promise<void>;
-  /** The token after all changes that a transaction sees which begins now. */
-  changesEnd(): ChangeToken;
-  /** Whether `readChanges` knows all changes up to the token; another node may be further ahead. INVALID_FIELD. */
-  hasReached(token: ChangeToken): boolean;
+  waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void>;
+  /** Returns the resume token after all changes that are visible to a transaction beginning now. */
+  changesEnd(): ResumeToken;
+  /**
+   * Whether this node has caught up with a resume token, which may come from a node that is further
+   * ahead. @throws INVALID_FIELD
+   */
+  hasReached(token: ResumeToken): boolean;
 
   readonly lastCommit: Timestamp;
   stats(): StoreStats;
-  /** Writes the engine's state out and drops log segments no longer needed. */
+  /** Flushes the engine and truncates the log. */
   checkpoint(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** A position in the change feed. Only the store that made it knows what it means. */
-export type ChangeToken = string;
+/** An opaque position in the change feed, valid only for the store that issued it. */
+export type ResumeToken = string;
 
 export interface ChangesRequest {
   /** Exclusive; `now`: only changes to come. Default: the oldest that are kept. */
-  readonly after?: ChangeToken | undefined;
+  readonly after?: ResumeToken | undefined;
   /** Inclusive; a token of `changesEnd`. Default: the end. */
-  readonly upTo?: ChangeToken | undefined;
+  readonly upTo?: ResumeToken | undefined;
   readonly limit: number;
   readonly namespace?: string | undefined;
   readonly collection?: string | undefined;
 }
 
 export interface Change {
-  readonly token: ChangeToken;
+  readonly token: ResumeToken;
   readonly timestamp: Timestamp;
   readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop';
   readonly namespace: string;
@@ -147,9 +173,9 @@ export interface Change {
 
 export interface ChangesPage {
   readonly changes: readonly Change[];
-  /** The token to go on from: the last change read, or the end of what was searched. */
-  readonly next: ChangeToken;
-  /** Reading ended before the end of the log, so that `next` has changes behind it. */
+  /** The token from which to resume: the last change read, or the end of the scanned range. */
+  readonly next: ResumeToken;
+  /** Whether more changes follow `next`. */
   readonly hasMore: boolean;
 }
 
@@ -162,8 +188,8 @@ export interface StoreStats {
 }
 
 /**
- * What a data model adds to a plain entity. `models` makes them; storage calls them in the write
- * path, inside the transaction, before the effect is buffered. Throwing refuses that one write.
+ * The hooks through which a data model (see `models`) validates and transforms writes. Storage calls
+ * them inside the transaction. Throwing rejects that one write.
  */
 export interface CollectionRules {
   /** Validates and completes (defaults) a document to be written. Pure. */
@@ -179,7 +205,7 @@ export interface CollectionRules {
    * random numbers.
    */
   encrypt?(document: ValueObject, uuid: Uuid): ValueObject;
-  /** What `encrypt` was given. Changes to a document begin with it. */
+  /** Reverses `encrypt`, so that an update can be applied to the plaintext. */
   decrypt?(stored: ValueObject, uuid: Uuid): ValueObject;
   /** Reads related entities (foreign keys) and may write more (cascade). */
   afterWrite?(
@@ -197,5 +223,3 @@ export type RulesFactory = (
   collection: CollectionInfo,
   catalog: Catalog,
 ) => CollectionRules | undefined;
-
-export type { Value };

@@ -2,8 +2,7 @@ import type { Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
-import type { SearchHit, SearchRequest } from './resident-index.ts';
-import type { PathReader } from '../codec/path-reader.ts';
+import type { SearchHit, SearchRequest } from './in-memory-index.ts';
 import type {
   PointRange,
   Points,
@@ -20,25 +19,25 @@ export interface TransactionOptions {
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
   /**
-   * Reads the state as of this timestamp, within the retention; implies `readOnly`. Every read of one
-   * moment at a leader gives the same: where commits stamped before it are still on their way, reads wait
-   * for them. NOT_LEADER when leadership is lost meanwhile.
+   * Reads the state as of this timestamp, which must be within the retention period. Implies `readOnly`.
+   * Such reads are repeatable on the leader, because they wait for in-flight commits with an earlier
+   * timestamp. They fail with NOT_LEADER if leadership is lost while waiting.
    */
   readonly asOf?: Timestamp | undefined;
-  /** Right of way over what an earlier attempt read and wrote: `Store.awaitTurn`. */
-  readonly turn?: Turn | undefined;
+  /** The retry priority from `Store.acquirePriority`. */
+  readonly priorityLock?: PriorityLock | undefined;
   /**
-   * How long a commit waits for transactions with right of way: rejects with the reason once it aborts, and
-   * nothing is done then. Asked for only when there is something to wait for. Default: as long as it takes.
+   * Returns a signal that aborts a commit, without effect, while it waits for transactions with retry
+   * priority. Called only if the commit has to wait. Default: no limit.
    */
   readonly signal?: (() => AbortSignal | undefined) | undefined;
 }
 
 /**
- * The right of a transaction that met a conflict to run undisturbed: until `end`, commits of others that would
- * change what it read or wrote wait.
+ * The retry priority of a transaction that had a conflict. Until `end` is called, other commits that
+ * would change what it read or wrote must wait.
  */
-export interface Turn {
+export interface PriorityLock {
   end(): void;
 }
 
@@ -63,13 +62,16 @@ export interface StoredRecord {
    * Several attributes in one pass: sets `target[offset + i]` to the value of `reader.paths[i]`.
    * Make the reader once per scan: `new PathReader(paths)`.
    */
-  readPaths(reader: PathReader, target: Value[], offset?: number): void;
+  readPaths(reader: AttributeReader, target: Value[], offset?: number): void;
 }
 
 export interface ScanRequest {
   readonly reverse?: boolean | undefined;
   readonly limit?: number | undefined;
-  /** Only entities whose tokens are below this one, so that other shards are not asked. Not for indexes or `asOf`. */
+  /**
+   * Scans only entities with ring tokens below this one, which avoids contacting other shards. Not for
+   * indexes or `asOf`.
+   */
   readonly tokensEnd?: bigint | undefined;
   /** Rows per batch; a hint. */
   readonly batchRows?: number | undefined;
@@ -89,7 +91,10 @@ export interface IndexBound {
   readonly inclusive: boolean;
 }
 
-/** What a fragment of a query gives on one shard. It runs while it is read; returning ends it. */
+/**
+ * The rows of a query fragment on one shard. The fragment runs as the generator is consumed, and stops
+ * when it is closed.
+ */
 export interface ShardRows {
   /** Such as `shard-001`. */
   readonly shard: string;
@@ -103,15 +108,15 @@ export interface IndexEntry {
   readonly stored: readonly Value[];
 }
 
-/** Looks at an entity before it is written, undefined where there is none; throws to refuse the write. */
+/** Inspects the current record, if any, before a write. Throws to reject the write. */
 export type WriteCheck = (current: StoredRecord | undefined) => void;
 
 export interface WriteOptions {
-  /** What the caller names the entity by, for the messages of errors. */
+  /** The `_key` by which the caller addressed the entity, for error messages. */
   readonly key?: string | undefined;
   /** The current version must be this one, else PRECONDITION_FAILED. */
   readonly ifVersion?: Timestamp | undefined;
-  /** Comes before everything else that could refuse the write. */
+  /** Runs before all other checks of the write. */
   readonly check?: WriteCheck | undefined;
   /** update: remove attributes that are null in the patch. Default false (null is kept). */
   readonly removeNulls?: boolean | undefined;
@@ -124,7 +129,7 @@ export interface WriteOptions {
 }
 
 export interface PutOptions extends WriteOptions {
-  /** What happens to an entity that is there: `update` takes the document as a patch. Default `replace`. */
+  /** How to treat an existing entity: `update` applies the document as a patch. Default `replace`. */
   readonly existing?: 'replace' | 'update' | undefined;
 }
 
@@ -152,20 +157,20 @@ export interface WriteResult {
  *   the transaction as it was before that write, and usable.
  * - `_rev` of buffered writes is provisional until commit: `commit` returns the final timestamp, and
  *   records handed out by this transaction show it from then on.
- * - Calls are not reentrant while a write is under way: await each write. Reads may run in parallel.
+ * - Writes must not overlap, so await each one. Reads may run in parallel.
  * - Every transaction must end in `commit` or `rollback`; `rollback` after an end is a no-op.
  */
 export interface Transaction {
   readonly readTimestamp: Timestamp;
   /**
-   * What `_rev` of this transaction's own writes shows until it committed: unlike every real version
-   * and every other transaction's, so that answers can be corrected afterwards.
+   * The `_rev` of this transaction's writes until it commits. It differs from all real versions and from
+   * that of other transactions, so it can be replaced in responses afterwards.
    */
   readonly provisionalVersion: Timestamp;
-  /** The catalog as of the snapshot: plan with this one, not with a newer. */
+  /** The catalog as of the snapshot. Plan queries with it, not with a newer one. */
   readonly catalog: Catalog;
   readonly readOnly: boolean;
-  /** False when it reads an earlier moment, for which there are no index entries: use `scan`. */
+  /** False for `asOf` transactions, because indexes have no history. Use `scan` instead. */
   readonly indexesReadable: boolean;
   readonly state: 'open' | 'committed' | 'rolled-back';
   /** Writes buffered so far. */
@@ -187,14 +192,15 @@ export interface Transaction {
     request?: ScanRequest,
   ): AsyncIterableIterator<IndexEntry[]>;
   /**
-   * The edges of many vertices from adjacency lists in memory, with one request a shard. There are none for transactions
-   * that write, for very large vertices, and while the lists are not loaded; being asked for is what loads them.
+   * Reads the edges of many vertices from in-memory adjacency lists, with one request per shard. Lists
+   * are unavailable to read-write transactions, for vertices of very high degree, and until enough
+   * requests have triggered loading.
    */
   edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists>;
   /**
-   * Searches a resident index: hits best first, the transaction's own writes among them, until there are no more. An
-   * empty list lets the caller see to deadlines and to others, while the search is at work or the index is still
-   * being loaded. Not for `asOf` transactions.
+   * Searches an in-memory index, best hits first, including the transaction's own writes. Yields empty
+   * batches while the search or index load is in progress, so that the caller can check deadlines. Not
+   * for `asOf` transactions.
    */
   search(
     collection: CollectionInfo,
@@ -202,8 +208,8 @@ export interface Transaction {
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]>;
   /**
-   * What a resident index measures (`ResidentIndex.measure`) of everything in sight, the transaction's own writes
-   * among it. Pauses as `search` does.
+   * Computes `InMemoryIndex.measure` over the snapshot and the transaction's own writes. Yields
+   * periodically, like `search`.
    */
   measure(
     collection: CollectionInfo,
@@ -211,19 +217,22 @@ export interface Transaction {
     query: Value,
   ): AsyncGenerator<void, readonly number[], void>;
   /**
-   * Runs a fragment of a query on every shard, by its leader: see `Store.fragments`. Only for transactions that write
-   * nothing, as what a fragment reads is not validated.
+   * Runs a query fragment on the leader of every shard; see `Store.fragments`. Only for read-only
+   * transactions, because a fragment's reads are not validated.
    */
   runOnShards(collection: CollectionInfo, fragment: Value): readonly ShardRows[];
   /** Exact within this snapshot. */
   count(collection: CollectionInfo): Promise<number>;
   /**
-   * Two transactions that get the same edition of a collection see the same in it, so what one has computed holds for
-   * the other. Undefined where that cannot be promised, as for transactions that may write or read an earlier moment.
+   * Returns a cache key for the collection's contents: transactions that get equal versions see equal
+   * data. Undefined if that cannot be guaranteed, as for read-write and `asOf` transactions.
    */
-  edition(collection: CollectionInfo): Promise<string | undefined>;
+  collectionVersion(collection: CollectionInfo): Promise<string | undefined>;
 
-  /** `_key` is made when absent. KEY_EXISTS when taken. */
+  /**
+   * Inserts a document, generating `_key` if it is absent. @throws KEY_EXISTS, UNIQUE_VIOLATION,
+   * INVALID_KEY
+   */
   insert(
     collection: CollectionInfo,
     document: ValueObject,
@@ -235,50 +244,53 @@ export interface Transaction {
     documents: readonly ValueObject[],
   ): Promise<(WriteResult | { readonly error: unknown })[]>;
   /**
-   * `insertMany` for rows made by a `RowEncoder`, many times as fast; a transaction of its own for each
-   * batch is best. For each row undefined when it was inserted, else why not.
+   * A much faster `insertMany` for rows from a `RowEncoder`. Use one transaction per batch. Returns
+   * undefined for each inserted row, and the error for each rejected one.
    */
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]>;
   /**
-   * Creates the entity, or changes the one that has the document's `_key`; `before` of the result tells
-   * which it was. One read, and no window between looking and writing: of two transactions that create
-   * the same entity the second gets WRITE_CONFLICT and changes it when it runs again. With `ifVersion`
-   * the entity must be there: ENTITY_NOT_FOUND.
+   * Upserts a document by its `_key`. The result has `before` if the entity existed. If two transactions
+   * create the same entity, the second gets WRITE_CONFLICT and updates it on retry.
+   * @throws ENTITY_NOT_FOUND if `ifVersion` is given and the entity does not exist.
    */
   put(
     collection: CollectionInfo,
     document: ValueObject,
     options?: PutOptions,
   ): Promise<WriteResult>;
+  /** Replaces a document. @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED, UNIQUE_VIOLATION */
   replace(
     collection: CollectionInfo,
     uuid: Uuid,
     document: ValueObject,
     options?: WriteOptions,
   ): Promise<WriteResult>;
+  /** Merges a patch into a document. @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED, UNIQUE_VIOLATION */
   update(
     collection: CollectionInfo,
     uuid: Uuid,
     patch: ValueObject,
     options?: WriteOptions,
   ): Promise<WriteResult>;
+  /** Removes an entity. @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */
   remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Promise<WriteResult>;
 
   /**
-   * Adds points to a collection of model `timeseries`, whose entities are series: what names them is their
-   * tags. Series that are new are created. A point at a time that has one takes its place. Documents given to
-   * `insert` and `insertMany` are points as well: `{time, value, …tags}`. INVALID_POINT.
+   * Adds points to a `timeseries` collection, whose entities are series identified by their tags.
+   * Missing series are created, and a point replaces any existing point at the same time. `insert` and
+   * `insertMany` also accept points, as `{time, value, …tags}`.
+   * @throws INVALID_POINT
    */
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten>;
-  /** The points of a series, in pieces. Not for `asOf` transactions. */
+  /** Reads the points of a series in batches. Not for `asOf` transactions. */
   readPoints(
     collection: CollectionInfo,
     series: Uuid,
     range?: PointRange,
   ): AsyncIterableIterator<Points>;
   /**
-   * The same by rising time, but where `suffices` accepts what some points add up to, that stands for them: so a year
-   * is read about as fast as a few days. It is never older than the points.
+   * Like `readPoints` in ascending order, but returns precomputed aggregates instead of points wherever
+   * `suffices` accepts them. The aggregates are never stale.
    */
   readTotals(
     collection: CollectionInfo,
@@ -295,16 +307,19 @@ export interface Transaction {
     points: readonly Value[],
   ): Promise<(WriteResult | { readonly error: unknown })[]>;
 
-  /** The answer stored under an idempotency key, as of the snapshot. */
-  findAnswer(key: string): Promise<RememberedAnswer | undefined>;
+  /** Returns the record stored under an idempotency key, as of the snapshot. */
+  findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined>;
   /**
-   * Stores an answer under an idempotency key with the effect; visible to `findAnswer` after commit.
-   * `fingerprint` identifies the request, so that another request under the key is refused. Saves a
-   * read where this transaction's `findAnswer` found none before.
+   * Stores an idempotency record atomically with the transaction's writes. Its `fingerprint` identifies
+   * the request, so that a different request with the same key is rejected. An earlier
+   * `findIdempotencyRecord` for the key saves a read at commit.
    */
-  rememberAnswer(key: string, answer: RememberedAnswer): void;
+  putIdempotencyRecord(key: string, idempotencyRecord: IdempotencyRecord): void;
 
-  /** Resolves when the effect is on disk and visible. */
+  /**
+   * Resolves with the commit timestamp once the writes are durable and visible. @throws WRITE_CONFLICT,
+   * NOT_LEADER, DISK_FULL, UNKNOWN_OUTCOME
+   */
   commit(): Promise<Timestamp>;
   rollback(): void;
 }
@@ -314,23 +329,22 @@ export interface RefusedRow {
 }
 
 /**
- * Gathers documents to be inserted, in the form in which they are stored. `tryAddJson` takes their text
- * without making values of it, and false for an answer means only that the text has to be parsed and
- * given to `addDocument`.
+ * Collects documents for a bulk insert in their stored encoding. `tryAddJson` encodes JSON text
+ * directly. If it returns false, parse the text and call `addDocument`.
  */
 export interface RowEncoder {
   readonly count: number;
-  /** What the rows take so far. */
+  /** The encoded size of the rows so far. */
   readonly bytes: number;
   tryAddJson(text: Uint8Array, start: number, end: number): boolean;
-  /** INVALID_KEY, LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE. */
+  /** @throws INVALID_KEY, LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE */
   addDocument(document: ValueObject): void;
   /** The rows added since the last call. */
   take(): EncodedRows;
 }
 
 export interface RowEncoderOptions {
-  /** Limits of the JSON parser in whose place this one stands. */
+  /** The limits of the JSON parser that this encoder bypasses. */
   readonly depthMax?: number | undefined;
   readonly attributesMax?: number | undefined;
 }
@@ -343,9 +357,23 @@ export interface EncodedRows {
   document(i: number): ValueObject;
 }
 
-export interface RememberedAnswer {
+export interface IdempotencyRecord {
   readonly fingerprint: string;
   readonly body: Value;
-  /** Given by `findAnswer`: the commit that stored the answer, and so the `_rev` of what it wrote. */
+  /**
+   * Set by `findIdempotencyRecord`: the timestamp of the commit that stored the record, which is also
+   * the `_rev` of its writes.
+   */
   readonly timestamp?: Timestamp | undefined;
+}
+
+/** Reads a fixed list of attributes from encoded documents. `PathReader` implements it. */
+export interface AttributeReader {
+  readonly paths: readonly AttributePath[];
+  /** The paths that name a derived attribute, which the encoded document does not contain. */
+  readonly derived: readonly {
+    readonly position: number;
+    readonly name: '_id' | '_rev' | '_urn';
+  }[];
+  read(bytes: Uint8Array, start: number, target: Value[], offset?: number): void;
 }

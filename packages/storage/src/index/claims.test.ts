@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ownerOf, rangeOf, space } from '../keys.ts';
+import { ownerOf, rangeOf, space } from '../format/keys.ts';
 import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, withStore, write, type TestStore } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { compareBytes, type Value } from '@themisdb/base';
 import type { IndexSpec } from '../contract/catalog.ts';
-import { KeySpace } from '../keys.ts';
+import { KeySpace } from '../format/keys.ts';
 import { doc, persistent } from '../testing/test-store.ts';
 import { EntryEncoder, StoredEntry } from './entries.ts';
-import { persistentIndex } from './persistent.ts';
+import { persistentIndex } from '../catalog/persistent-index.ts';
 import { keyRangeOf } from './range.ts';
 
 const owner = new Uint8Array(24).fill(9);

@@ -4,23 +4,24 @@ import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import type { IndexEntry } from '../contract/transaction.ts';
-import { decodeValueAt } from '../codec/decode.ts';
-import { encodeValue } from '../codec/encode.ts';
-import { valueAt } from '../codec/path-reader.ts';
-import { ownedPrefixBytes, ownerBytes, space, type KeySpace } from '../keys.ts';
-import { defaultLimits } from '../limits.ts';
+import { decodeValueAt } from '../format/codec/decode.ts';
+import { encodeValue } from '../format/codec/encode.ts';
+import { valueAt } from '../format/codec/path-reader.ts';
+import { ownedPrefixBytes, ownerBytes, space, type KeySpace } from '../format/keys.ts';
+import { defaultLimits } from '../format/limits.ts';
 
 /**
- * Index entries: one per tuple that the kind of the index makes of a document.
+ * An index has one entry for each tuple that its kind derives from a document.
  *
  * Key: `[shard][index space][index u32][tuple of the indexed values][token u64][uuid 16]`. Value: empty,
- * or a byte of flags and what they announce, in order:
+ * or a byte of flags followed by the fields that they indicate, in order:
  * - 2 stored values: msgpack array;
  * - 4 exact values: the indexed values as msgpack array, where the key does not keep them exactly
  *   (arrays and objects lose nulls and order of attributes, −0 its sign).
  *
- * An index finds, a claim forbids: each entry of a unique index comes with a claim, whose key holds the
- * values alone, so that a second entity cannot have one. Its value is token and uuid of the entity.
+ * Each entry of a unique index comes with a claim, the entry that enforces uniqueness. A claim's key
+ * contains only the values, so two entities with equal values collide on it. Its value is the token and
+ * uuid of the owning entity.
  */
 const flag = { stored: 2, exact: 4 } as const;
 
@@ -49,7 +50,7 @@ export class EntryEncoder {
     this.check = kind.check?.(index);
   }
 
-  /** `owner` is token and uuid as they stand in the record key. */
+  /** `owner` is the token and uuid from the record key. */
   entriesOf(document: Value, owner: Uint8Array): RawEntry[] {
     const entries = this.#tuplesOf(document).map((values) => this.#entry(values, document, owner));
     return entries.length < 2 ? entries : withoutTwins(entries, this.index);
@@ -100,7 +101,7 @@ function keptByKey(value: Value): boolean {
   return typeof value !== 'object' || value === null;
 }
 
-/** Equal tuples of one document make one entry, or violate a unique index that does not allow them. */
+/** Merges equal tuples of one document. In a unique index without `deduplicate`, they are a violation. */
 function withoutTwins(entries: readonly RawEntry[], index: IndexInfo): RawEntry[] {
   const byKey = new Map(entries.map((entry) => [entry.key.join(), entry]));
   if (index.unique && !index.deduplicate && byKey.size < entries.length)
@@ -117,14 +118,14 @@ export function ownerOfEntry(key: Uint8Array): Uint8Array {
 }
 
 /**
- * Whether every entry with these values has an empty value, so that its key says it all. Zero may stand
- * for −0, which the key does not keep.
+ * Whether an entry with these values is fully described by its key. Zero is excluded, because the key
+ * does not distinguish it from −0.
  */
 export function isKeyEnough({ storedPaths }: IndexInfo, values: readonly Value[]): boolean {
   return storedPaths.length === 0 && values.every((value) => value !== 0 && keptByKey(value));
 }
 
-/** Whether an entry with this value keeps the indexed values beside its key. */
+/** Whether an entry's value contains an exact copy of the indexed values. */
 export function hasExactValues(value: Uint8Array): boolean {
   return value.length > 0 && (value[0]! & flag.exact) !== 0;
 }

@@ -3,7 +3,7 @@ import { compareValues, hasCode, type Prng, type Value, type ValueObject } from 
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo, IndexSpec } from '../contract/catalog.ts';
 import type { IndexRange, StoredRecord, Transaction } from '../contract/transaction.ts';
-import { valueAt } from '../codec/path-reader.ts';
+import { valueAt } from '../format/codec/path-reader.ts';
 import { makeWorld, randomDocument, type ModelWorld } from '../testing/model.ts';
 import { allOf, idOf, withStore } from '../testing/test-store.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { encodeTuple } from '@themisdb/kv';
 import { concatBytes } from '@themisdb/base';
 import { persistent } from '../testing/test-store.ts';
-import { IndexStatisticsBook } from './statistics.ts';
+import { IndexStatisticsCache } from './statistics.ts';
 
 const index = persistent({ fields: ['a'] });
 const unique = persistent({ fields: ['a'], unique: true }, 2);
@@ -10,7 +10,7 @@ const keyOf = (value: number): Uint8Array =>
   concatBytes(new Uint8Array(9), encodeTuple([value]), new Uint8Array(24));
 
 test.each([1, 10, 500, 20_000])('%i distinct values among 20,000 entries', (distinct) => {
-  const book = new IndexStatisticsBook();
+  const book = new IndexStatisticsCache();
   for (let i = 0; i < 20_000; i++) book.note(1, keyOf(i % distinct), false, 1);
   const { entries, selectivity } = book.of(index);
   expect(entries).toBe(20_000);
@@ -19,7 +19,7 @@ test.each([1, 10, 500, 20_000])('%i distinct values among 20,000 entries', (dist
 });
 
 test('removals lower the number of entries; a unique index has selectivity 1', () => {
-  const book = new IndexStatisticsBook();
+  const book = new IndexStatisticsCache();
   for (let i = 0; i < 10; i++) book.note(2, keyOf(i), true, 1);
   for (let i = 0; i < 4; i++) book.note(2, keyOf(i), true, -1);
   expect(book.of(unique)).toEqual({ entries: 6, selectivity: 1 });
@@ -28,14 +28,14 @@ test('removals lower the number of entries; a unique index has selectivity 1', (
 });
 
 test('saved and loaded; damage is ignored', () => {
-  const book = new IndexStatisticsBook();
+  const book = new IndexStatisticsCache();
   for (let i = 0; i < 1000; i++) book.note(1, keyOf(i % 30), false, 1);
   const saved = book.save(1);
-  const loaded = new IndexStatisticsBook();
+  const loaded = new IndexStatisticsCache();
   loaded.load(1, saved);
   expect(loaded.of(index)).toEqual(book.of(index));
   saved[100]! ^= 1;
-  const fresh = new IndexStatisticsBook();
+  const fresh = new IndexStatisticsCache();
   fresh.load(1, saved);
   expect(fresh.of(index).entries).toBe(0);
 });

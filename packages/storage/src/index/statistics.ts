@@ -1,16 +1,16 @@
 import { crc32c } from '@themisdb/base';
-import { ownedPrefixBytes, ownerBytes } from '../keys.ts';
+import { ownedPrefixBytes, ownerBytes } from '../format/keys.ts';
 import type { IndexInfo, IndexStatistics } from '../contract/catalog.ts';
 
 /**
- * Entries and distinct keys of every index, kept in memory and saved at checkpoints; estimates, this
- * node's own, never part of replicated state.
+ * Estimates of the entries and distinct keys in each index. They are local to this node, kept in memory,
+ * and saved at checkpoints.
  *
- * Distinct keys are counted by HyperLogLog (Flajolet et al. 2007) with 1,024 registers, standard error
- * 3 %. Registers never go down, so the ratio is taken over all entries ever added: right as long as
- * removed entries repeated as much as those that stayed.
+ * Distinct keys are counted with HyperLogLog (Flajolet et al. 2007), using 1,024 registers for a
+ * standard error of 3%. Registers never decrease, so selectivity is computed over all entries ever
+ * added. This is accurate if removed entries had the same distribution as the rest.
  */
-export class IndexStatisticsBook {
+export class IndexStatisticsCache {
   readonly #sketches = new Map<number, Sketch>();
 
   /** A commit put (1), replaced (0) or removed (-1) an entry. */
@@ -55,13 +55,13 @@ export class IndexStatisticsBook {
     return this.#sketch(indexId).encode();
   }
 
-  /** Ignores what fails its checksum: estimates grow again. */
+  /** Ignores damaged statistics, which later writes rebuild. */
   load(indexId: number, bytes: Uint8Array): void {
     const sketch = Sketch.tryDecode(bytes);
     if (sketch !== undefined) this.#sketches.set(indexId, sketch);
   }
 
-  replace(by: IndexStatisticsBook): void {
+  replace(by: IndexStatisticsCache): void {
     this.#sketches.clear();
     for (const [id, sketch] of by.#sketches) this.#sketches.set(id, sketch);
   }

@@ -1,9 +1,9 @@
-import { getU32, getU53, getU64, setU32, setU53, setU64 } from '../codec/integers.ts';
+import { getU32, getU53, getU64, setU32, setU53, setU64 } from '../format/codec/integers.ts';
 import { crc32c } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Timestamp } from '../contract/transaction.ts';
 
-/** How far the engine has come in the log. Written in the same batch as the last effect. */
+/** The last log entry applied to the engine. It is written in the same batch as that entry's effects. */
 export interface Applied {
   readonly index: number;
   readonly term: number;

@@ -1,45 +1,48 @@
 import { assert, emptyBytes } from '@themisdb/base';
 import type { KvOperation, KvWrite } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
-import { changeCount, versionOfChanges } from '../changes/change-codec.ts';
 import type { LastChange } from '../changes/change-log.ts';
-import type { AppliedPlace, LogEntry } from '../contract/command-log.ts';
-import type { StoreContext } from '../context.ts';
-import { idAtEnd, isMeta, metaName } from '../keys.ts';
+import type { AppliedPosition, LogEntry } from '../contract/command-log.ts';
+import { changeCount, versionOfChanges } from '../format/change-codec.ts';
+import { operationsOf, timestampOfCommand } from '../format/command.ts';
+import { idAtEnd, isMeta, metaName } from '../format/keys.ts';
 import type { AppliedCommand } from '../participant/recent-states.ts';
 import { encodeApplied } from './applied.ts';
-import { operationsOf, timestampOfCommand } from './command.ts';
+import type { StoreContext } from './context.ts';
 import type { PartCollector } from './entries.ts';
-import { ForeignEffects } from './foreign-effects.ts';
 import type { Proposals, Proposed } from './proposals.ts';
+import { ReplicatedEffects } from './replicated-effects.ts';
 
-/** Collects what one call of `apply` will do to the engine, and to memory after that. */
+/** Collects the engine writes of one `apply` call, and the updates to memory that follow them. */
 export class ApplyStep {
   readonly operations: KvWrite[] = [];
   /** Commits of this replica among the entries. */
   readonly own: Proposed[] = [];
-  /** The same as `RecentStates` wants them; none where there is one shard. */
+  /** Those commits in the form that `RecentStates` needs. Empty if the database is not sharded. */
   readonly states: AppliedCommand[] = [];
-  applied: AppliedPlace;
+  applied: AppliedPosition;
   catalog: CatalogView;
-  /** Where it changed. */
+  /** The catalog changes in this batch, by log index. */
   readonly catalogs: { readonly index: number; readonly catalog: CatalogView }[] = [];
   lastChange: LastChange | undefined;
   membership: Uint8Array | undefined;
   bytes = 0;
   commands = 0;
   readonly #context: StoreContext;
-  readonly #foreign: ForeignEffects;
+  readonly #replicated: ReplicatedEffects;
 
-  constructor(context: StoreContext, applied: AppliedPlace) {
+  constructor(context: StoreContext, applied: AppliedPosition) {
     this.#context = context;
     this.applied = applied;
     this.catalog = context.views.current.catalog;
-    this.#foreign = new ForeignEffects(context);
+    this.#replicated = new ReplicatedEffects(context);
   }
 
   add(entry: LogEntry, proposals: Proposals, parts: PartCollector): void {
-    assert(entry.index > this.applied.index, 'an entry is applied once');
+    assert(
+      entry.index > this.applied.index,
+      'invariant 5 of the pipeline: each entry is applied once',
+    );
     if (entry.membership !== undefined) this.membership = entry.membership;
     const own = proposals.take(entry);
     if (own === undefined) this.#addBytes(entry, parts);
@@ -50,7 +53,7 @@ export class ApplyStep {
     this.applied = { index, term, timestamp: this.applied.timestamp };
   }
 
-  /** Closes the batch: the applied place goes with the effects. */
+  /** Completes the batch with the applied position, so that both are written atomically. */
   finish(): void {
     const { keys } = this.#context;
     this.#dropOverwrittenCounts();
@@ -64,10 +67,10 @@ export class ApplyStep {
     this.operations.push({ type: 'put', key: keys.meta(metaName.applied), value });
   }
 
-  /** Once the engine shows the new state. */
+  /** Updates memory. Call this after the engine write. */
   publish(): void {
-    this.#foreign.publish();
-    for (const each of this.own) each.formed.applied?.(each);
+    this.#replicated.publish();
+    for (const each of this.own) each.built.applied?.(each);
   }
 
   /** Each insert writes the count of its collection, and the engine needs only the last of a batch. */
@@ -88,12 +91,12 @@ export class ApplyStep {
 
   #addOwn(own: Proposed, parts: PartCollector): void {
     parts.clear();
-    const { formed, index, timestamp } = own;
-    const { operations, changes } = formed.command;
+    const { built, index, timestamp } = own;
+    const { operations, changes } = built.command;
     for (const operation of operations) this.operations.push(operation);
-    const told = changes === undefined ? [] : this.#addChanges(own, changes);
-    if (this.#spans) this.states.push(stateOf(own, told));
-    if (formed.catalog !== undefined) this.#setCatalog(index, formed.catalog);
+    const changeOperations = changes === undefined ? [] : this.#addChanges(own, changes);
+    if (this.#isSharded) this.states.push(stateOf(own, changeOperations));
+    if (built.catalog !== undefined) this.#setCatalog(index, built.catalog);
     this.own.push(own);
     this.commands++;
     assert(timestamp > this.applied.timestamp, 'timestamps rise from command to command');
@@ -101,9 +104,8 @@ export class ApplyStep {
   }
 
   /**
-   * Handles commands that another replica formed, and the parts of an own command before its last. If this
-   * replica is deposed before the last part comes, the command belongs to another leader, and its bytes
-   * are all there is.
+   * Handles commands built by another replica, and the leading parts of a local command. Those parts are
+   * collected in case this replica is deposed and has to decode the command from its bytes.
    */
   #addBytes(entry: LogEntry, parts: PartCollector): void {
     const payload = parts.add(entry.data);
@@ -112,9 +114,9 @@ export class ApplyStep {
     const timestamp = timestampOfCommand(payload);
     const operations = operationsOf(payload, entry.index, keys);
     for (const operation of operations) this.operations.push(operation);
-    this.#setCatalog(entry.index, this.#foreign.note(entry.index, operations, this.catalog));
-    const changes = this.#foreign.changesOf(operations);
-    if (changes !== undefined && this.#spans)
+    this.#setCatalog(entry.index, this.#replicated.note(entry.index, operations, this.catalog));
+    const changes = this.#replicated.changesOf(operations);
+    if (changes !== undefined && this.#isSharded)
       this.operations.push(this.#inOrder(entry.index, changes));
     if (changes !== undefined)
       this.lastChange = { index: entry.index, n: changeCount(changes) - 1, timestamp };
@@ -134,28 +136,28 @@ export class ApplyStep {
     const puts: KvOperation[] = [
       { type: 'put', key: this.#context.keys.change(index), value: changes },
     ];
-    if (this.#spans) puts.push(this.#inOrder(index, changes));
+    if (this.#isSharded) puts.push(this.#inOrder(index, changes));
     for (const put of puts) this.operations.push(put);
     this.lastChange = { index, n: changeCount(changes) - 1, timestamp };
     return puts;
   }
 
-  /** Over several shards, changes are told in the order of versions, which is not quite that of the log. */
+  /** Indexes the changes by version. A sharded feed uses version order, which can differ from log order. */
   #inOrder(index: number, changes: Uint8Array): KvOperation {
     const key = this.#context.keys.changeAt(versionOfChanges(changes), index);
     return { type: 'put', key, value: emptyBytes };
   }
 
-  get #spans(): boolean {
+  get #isSharded(): boolean {
     return this.#context.pipeline.states !== undefined;
   }
 }
 
 function stateOf(
-  { index, timestamp, formed }: Proposed,
+  { index, timestamp, built }: Proposed,
   changes: readonly KvOperation[],
 ): AppliedCommand {
-  const { command, version = timestamp, counts = noCounts } = formed;
+  const { command, version = timestamp, counts = noCounts } = built;
   const operations = [...command.operations, ...changes];
   return { index, timestamp, version, operations, counts };
 }

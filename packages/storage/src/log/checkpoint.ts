@@ -1,55 +1,49 @@
 import { assert, hasCode, type TimerHandle } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
-import type { Timestamp } from '../contract/transaction.ts';
-import type { StoreContext } from '../context.ts';
-import { Collector } from '../history/collect.ts';
-import { metaName } from '../keys.ts';
-import type { Retained } from './retained.ts';
+import { ExpiredIdempotencyRecords } from '../changes/expired-idempotency-records.ts';
+import { metaName } from '../format/keys.ts';
+import { GarbageCollector } from '../mvcc/garbage-collector.ts';
+import { VoidClaims } from '../mvcc/void-claims.ts';
+import { ExpiredPoints } from '../series/expired-points.ts';
+import type { StoreContext } from './context.ts';
 import { sharedFlush } from './shared-flush.ts';
 
 export interface CheckpointOptions {
-  /** A checkpoint is due when so much was logged since the last, */
+  /** A checkpoint is due after this many bytes were logged. */
   readonly everyBytes: number;
-  /** or when so much time went by since the first command after it. */
+  /** A checkpoint is also due this long after the first command since the previous one. */
   readonly everyMs: number;
 }
 
 /**
- * Makes the engine's state durable, then drops what nobody needs any more: log segments below the flushed
- * index, and history, changes and answers past their retention.
+ * Runs checkpoints: collects expired data, flushes the engine, and truncates the log up to the flushed
+ * index.
  */
 export class Checkpointer {
   readonly #context: StoreContext;
   readonly #options: CheckpointOptions;
-  readonly #collector: Collector;
-  #underWay: Promise<void> | undefined;
+  readonly #collectors: readonly { run(): Promise<void> }[];
+  #inFlight: Promise<void> | undefined;
   #timer: TimerHandle | undefined;
   #bytesAtLast = 0;
   #isClosed = false;
   flushedIndex: number;
 
-  constructor(context: StoreContext, options: CheckpointOptions, retained: Retained) {
+  constructor(context: StoreContext, options: CheckpointOptions) {
     this.#context = context;
     this.#options = options;
-    this.#collector = new Collector(context, retained);
+    this.#collectors = [
+      new GarbageCollector(context),
+      new ExpiredIdempotencyRecords(context),
+      new VoidClaims(context),
+      new ExpiredPoints(context),
+    ];
     this.flushedIndex = 0;
   }
 
-  get historyStart(): Timestamp {
-    return this.#collector.retained.historyStart;
-  }
-
-  get trimmedIndex(): number {
-    return this.#collector.retained.trimmedIndex;
-  }
-
-  setRetained(retained: Retained): void {
-    this.#collector.setRetained(retained);
-  }
-
-  /** Starts one in the background when enough was logged since the last, or later by time. */
+  /** Starts a background checkpoint if enough bytes were logged, and otherwise schedules one. */
   runWhenDue(): void {
-    if (this.#underWay !== undefined || this.#isClosed) return;
+    if (this.#inFlight !== undefined || this.#isClosed) return;
     const { pipeline, env } = this.#context;
     if (pipeline.bytesLogged - this.#bytesAtLast >= this.#options.everyBytes) this.#start();
     else this.#timer ??= env.timers.after(this.#options.everyMs, () => this.#start());
@@ -58,14 +52,14 @@ export class Checkpointer {
   run(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#underWay ??= this.#run().finally(() => (this.#underWay = undefined));
-    return this.#underWay;
+    this.#inFlight ??= this.#run().finally(() => (this.#inFlight = undefined));
+    return this.#inFlight;
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    await this.#underWay?.catch(() => undefined);
+    await this.#inFlight?.catch(() => undefined);
   }
 
   #start(): void {
@@ -82,21 +76,21 @@ export class Checkpointer {
     const { engine, pipeline } = this.#context;
     pipeline.mustBeAlive();
     this.#bytesAtLast = pipeline.bytesLogged;
-    // What is past its retention goes by ordinary commands, which only a leader can give.
+    // Garbage collection uses log commands, which only the leader can propose.
     if (pipeline.isLeading) await this.#collect();
     await this.#saveStatistics();
     const { index } = pipeline.applied;
-    assert(index >= this.flushedIndex, 'what was flushed stays flushed');
+    assert(index >= this.flushedIndex, 'the flushed index never decreases');
     await sharedFlush(engine);
     await pipeline.release(index);
     this.flushedIndex = index;
   }
 
-  /** If this is refused, the checkpoint goes on: it makes room in the log, and does not need this step. */
+  /** A rejected collection does not stop the checkpoint, which must still free space in the log. */
   async #collect(): Promise<void> {
     const { pipeline } = this.#context;
     try {
-      await this.#collector.run();
+      for (const collector of this.#collectors) await collector.run();
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL', 'NOT_LEADER', 'UNKNOWN_OUTCOME')) throw error;
       pipeline.mustBeAlive();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { entriesNeeded, entriesOf, entryForm, PartCollector } from './entries.ts';
-import { recordKind, RecordReader } from './wal-records.ts';
+import { entryDataOf, entryRecordKind } from './wal-records.ts';
 
 const partBytesMax = 100;
 
@@ -44,8 +44,7 @@ test('parts whose leader was deposed are forgotten, whatever follows', () => {
   expect(collector.isOpen).toBe(false);
 });
 
-test('records give entries back, those of format 1 too', () => {
-  const reader = new RecordReader();
+test('records give entries back', () => {
   const record = (kind: number, payload: Uint8Array) => ({
     group: 1,
     index: 9,
@@ -55,18 +54,10 @@ test('records give entries back, those of format 1 too', () => {
   });
   for (const data of [small(1), Uint8Array.of(entryForm.lastPart, 1), undefined]) {
     const payload = data ?? new Uint8Array(0);
-    expect(reader.data(record(recordKind.entry, payload))).toEqual(data);
+    expect(entryDataOf(record(entryRecordKind, payload))).toEqual(data);
   }
-  const bare = [recordKind.bare, recordKind.bare, recordKind.command].map((kind, i) =>
-    reader.data(record(kind, Uint8Array.of(i))),
-  );
-  expect(bare.map((data) => [...data!])).toEqual([
-    [entryForm.firstPart, 0],
-    [entryForm.middlePart, 1],
-    [entryForm.lastPart, 2],
-  ]);
-  expect(reader.data(record(recordKind.command, small(3)))).toEqual(small(3));
-  expect(() => reader.data(record(99, small(1)))).toThrow(
+
+  expect(() => entryDataOf(record(99, small(1)))).toThrow(
     expect.objectContaining({ code: 'FORMAT_UNKNOWN' }),
   );
 });

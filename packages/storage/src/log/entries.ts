@@ -1,13 +1,13 @@
 import { assert, concatBytes } from '@themisdb/base';
 
 /**
- * A command as entries of the log. The first byte of an entry tells what it is:
+ * The first byte of a log entry gives its form:
  *
- * - 5: a whole command (it is the first byte of the command's own format); 1: one of an older format;
+ * - 5: a whole command (it is the first byte of the command's own format);
  * - 2, 3, 4: first, middle and last part of a command longer than one entry may be; the part follows.
  *
- * The command's index is that of its last entry. Parts without an end were never acknowledged: they are
- * forgotten when anything but the next part follows.
+ * A command's index is that of its last entry. An incomplete command was never acknowledged, so its
+ * parts are discarded when any other entry follows.
  */
 export const entryForm = { command: 5, firstPart: 2, middlePart: 3, lastPart: 4 } as const;
 
@@ -31,7 +31,10 @@ export function entriesOf(payload: Uint8Array, partBytesMax: number): readonly U
   });
 }
 
-/** Puts parts together: call with every entry in order; gives the command when it is whole. */
+/**
+ * Reassembles commands from their parts. Call `add` with every entry in order; it returns each command
+ * once complete.
+ */
 export class PartCollector {
   #parts: Uint8Array[] = [];
 

@@ -2,17 +2,17 @@ import { hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Wal, WalRecord } from '@themisdb/wal';
 import type { CommandLog, LogEntry, Proposed, StateMachine } from '../contract/command-log.ts';
-import { recordKind, RecordReader } from './wal-records.ts';
+import { entryDataOf, entryRecordKind } from './wal-records.ts';
 
 const term = 1;
 const replayBytes: number = 8 * 1024 * 1024;
 const retryMs = 200;
-/** Log records handed over at once: of a very large command, not all. */
+/** The maximum size of one WAL append. A very large command takes several. */
 const appendRecordsBytes: number = 128 * 1024 * 1024;
 
 /**
- * A log without replicas: what is durable here is committed. For the packages below replication, whose
- * tests want a store; a server uses the replicated log, with one replica at least.
+ * An unreplicated log, in which an entry is committed once it is durable locally. It exists for tests of
+ * packages below `replication`. A server always uses the replicated log.
  */
 export class LocalLog implements CommandLog {
   readonly #env: Env;
@@ -32,7 +32,7 @@ export class LocalLog implements CommandLog {
     this.nextIndex = machine.applied.index + 1;
   }
 
-  /** Applies what the log has beyond the engine, then takes commits. LOG_CORRUPT. */
+  /** Replays the log from the applied index, then starts accepting commits. @throws LOG_CORRUPT */
   static async start(env: Env, wal: Wal, group: number, machine: StateMachine): Promise<LocalLog> {
     const from = machine.applied.index;
     checkBounds(wal, group, from);
@@ -65,12 +65,11 @@ export class LocalLog implements CommandLog {
   }
 
   async #replay(fromIndex: number): Promise<void> {
-    const reader = new RecordReader();
     let entries: LogEntry[] = [];
     let bytes = 0;
     for await (const records of this.#wal.replay(this.#group, fromIndex)) {
       for (const record of records) {
-        entries.push({ index: record.index, term: record.term, data: reader.data(record) });
+        entries.push({ index: record.index, term: record.term, data: entryDataOf(record) });
         bytes += record.payload.length;
       }
       if (bytes < replayBytes) continue;
@@ -83,7 +82,7 @@ export class LocalLog implements CommandLog {
   async #append(entries: readonly (LogEntry & { readonly data: Uint8Array })[]): Promise<void> {
     const group = this.#group;
     const records = entries.map(({ index, data }): WalRecord => {
-      return { group, index, term, kind: recordKind.entry, payload: data };
+      return { group, index, term, kind: entryRecordKind, payload: data };
     });
     try {
       for (const part of portions(records)) await this.#appendPortion(part);
@@ -95,7 +94,7 @@ export class LocalLog implements CommandLog {
     this.#applying ??= this.#applyAll();
   }
 
-  /** Space was reserved; where it is gone all the same, the commits wait for it: they are in the log. */
+  /** Retries if the disk fills up despite the reservation, because accepted entries cannot be withdrawn. */
   async #appendPortion(records: readonly WalRecord[]): Promise<void> {
     for (;;) {
       try {
@@ -114,7 +113,7 @@ export class LocalLog implements CommandLog {
       try {
         await this.#machine.apply(entries);
       } catch (error) {
-        // The store has stopped, or given up while it closes, and has told everybody.
+        // The store has stopped and has already rejected all waiting commits.
         if (!hasCode(error, 'STORE_FAILED', 'SHUTTING_DOWN')) throw error;
       }
     }
@@ -122,7 +121,7 @@ export class LocalLog implements CommandLog {
   }
 }
 
-/** The log must go on where the engine stopped, and must not end before. */
+/** Checks that the log contains the engine's applied position, with no gap after it. */
 function checkBounds(wal: Wal, group: number, index: number): void {
   const bounds = wal.bounds(group);
   if (bounds === undefined || (bounds.first <= index + 1 && bounds.last >= index)) return;

@@ -87,7 +87,7 @@ test('after a crash between parts they are read again from the first, which the 
   });
 });
 
-test('a command whose last parts a crash took does not keep the applied place back', async () => {
+test('a command whose last parts were lost in a crash does not hold back the applied index', async () => {
   const env = makeSimEnv(4);
   await env.run(async () => {
     const engine = makeMemoryEngine({ crashable: true });

@@ -14,7 +14,7 @@ import { failingEngine } from '../testing/failing-engine.ts';
 import { openHeld } from '../testing/held-log.ts';
 import { verify } from '../verify.ts';
 
-test('commits of one turn share one append, and one engine batch', () =>
+test('commits submitted together share one append and one engine batch', () =>
   withStore(1, async ({ store, wal, engine }) => {
     const c = await store.createCollection('default', { name: 'c' });
     const before = { ...wal.stats(), ...engine.stats() };
@@ -115,7 +115,7 @@ test('a failure outside leaves the outcome of what is in the log open, and refus
     const proposed = codeOf(write(store, (t) => t.insert(c, doc({ n: 1 }))));
     await env.timers.sleep(10);
     expect(log.held.length).toBe(1);
-    // Not even its turn has come.
+    // This commit has not been built yet.
     log.reserve = () => new Promise(() => {});
     const waiting = codeOf(write(store, (t) => t.insert(c, doc({ n: 2 }))));
     await env.timers.sleep(10);
@@ -188,7 +188,7 @@ test('timestamps rise over a restart, even when the wall clock was set back', as
   });
 });
 
-test('closing lets commits under way end, and takes no more', async () => {
+test('closing finishes the commits in flight and rejects new ones', async () => {
   const env = makeSimEnv(8);
   await env.run(async () => {
     const { store, engine } = await openTestStore(env);

@@ -1,61 +1,26 @@
 import { assert, hasCode, type Env, type Log } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
-import type { AppliedPlace, CommandLog, LogEntry } from '../contract/command-log.ts';
 import type { LastChange } from '../changes/change-log.ts';
+import type { AppliedPosition, CommandLog, LogEntry } from '../contract/command-log.ts';
+import { closingError, notLeading, unknownOutcome } from '../contract/errors.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { StoreContext } from '../context.ts';
+import { ReadView } from '../mvcc/read-views.ts';
+import type { CommitPosition, Proposal, Proposer } from '../mvcc/shard-state.ts';
 import type { RecentStates } from '../participant/recent-states.ts';
-import type { TextRange, Written } from '../transaction/recent-writes.ts';
-import { View } from '../transaction/views.ts';
-import { OldCommands } from '../upgrade/old-commands.ts';
 import { ApplyStep } from './apply-step.ts';
-import type { Command } from './command.ts';
+import type { StoreContext } from './context.ts';
 import { entriesNeeded, entriesOf, partBytesDefault, PartCollector } from './entries.ts';
-import { closingError, notLeading, unknownOutcome } from './errors.ts';
-import { MomentWaits } from './moment-waits.ts';
 import { Proposals, type Proposed } from './proposals.ts';
-
-/** A commit that waits for its place in the log. */
-export interface Proposal {
-  /**
-   * Called once, when the commit's turn has come. Checks everything against what was committed before
-   * it and builds the command. Throwing refuses the commit; nothing has happened then.
-   */
-  form(timestamp: Timestamp): Formed;
-  /** Bytes the command will have, roughly. */
-  readonly sizeHint: number;
-}
-
-export interface Formed {
-  readonly command: Command;
-  /** The keys that the command writes; later commits are validated against them. */
-  readonly written: readonly Written[];
-  readonly ranges?: readonly TextRange[];
-  /** Takes back what `form` changed in memory: the command did not reach the log. */
-  undo?(): void;
-  /** The catalog from this command on. */
-  readonly catalog?: CatalogView | undefined;
-  /** The version of what it writes, where that is not its own timestamp. */
-  readonly version?: Timestamp | undefined;
-  /** Change of the number of entities, by collection; kept for reads of several shards. */
-  readonly counts?: ReadonlyMap<number, number> | undefined;
-  /** Called when the effect is visible, before the commit resolves. */
-  applied?(place: CommitPlace): void;
-}
-
-export interface CommitPlace {
-  readonly index: number;
-  readonly timestamp: Timestamp;
-}
+import { VisibilityWaits } from './visibility-waits.ts';
 
 export interface Waiting {
   readonly proposal: Proposal;
-  readonly resolve: (place: CommitPlace) => void;
+  readonly resolve: (position: CommitPosition) => void;
   readonly reject: (reason: unknown) => void;
 }
 
-/** Commands formed at once; more wait for the next sync. */
+/** The limits of one batch. Further commits wait for the next log sync. */
 const batchCommandsMax = 4096;
 const batchBytesMax: number = 48 * 1024 * 1024;
 /** A generous estimate of the bytes that the log adds to an entry. */
@@ -63,61 +28,71 @@ const entryOverheadBytes = 80;
 const applyRetryMs = 200;
 
 /**
- * Brings commits into the log, and from there into the engine, in one order.
+ * The commit pipeline of a shard: state machine replication with group commit.
  *
- * While this replica leads, the waiting commits are validated and formed one after the other and
- * proposed together; the next batch is formed when this node's copy of the last one is durable, so that
- * commits gather meanwhile. What the log gives back is applied with one engine batch, and published as a
- * new view. Commits of other leaders come the same way and are read from their bytes.
+ * 1. Submit. The commit is queued, provided that this replica leads.
+ * 2. Build. Queued commits are timestamped, validated and encoded as commands, one at a time. Memory is
+ * updated at once, so that later commits are validated against earlier ones that are still in flight.
+ * 3. Propose. The batch is appended to the log. The next batch is built when this one is durable
+ * locally, so commits accumulate during the sync.
+ * 4. Commit. The log commits the entries on a majority. This is the commit point.
+ * 5. Apply. Committed entries are written to the engine in one atomic batch with the applied index, and
+ * published as a new `ReadView`. Followers perform only this step, decoding the commands from their
+ * bytes.
  *
- * Numbered promises, cited by the tests:
+ * A crash before step 3 loses the commit without a trace. Between steps 3 and 4, the next leader either
+ * commits or discards the entry. After step 4, recovery replays the log from the applied index in the
+ * engine.
+ *
+ * Invariants (tests cite them by number):
  * 1. A commit resolves only after its command is committed in the log and visible in the engine.
- * 2. What a proposal that was dropped, or a leader that was deposed, left in memory (counters, recent
- *    writes) is taken back before anything else is formed.
- * 3. A commit that was refused (conflict, DISK_FULL, NOT_LEADER) has had no effect and never will have;
- *    one that ends with UNKNOWN_OUTCOME may.
- * 4. After a fatal error nothing is accepted any more; every call rejects with STORE_FAILED. Commits
- *    that are in the log by then end with UNKNOWN_OUTCOME: they may come back with it.
+ * 2. The changes to memory (counters, recent writes) of a dropped proposal or a deposed leader are
+ * undone before the next command is built.
+ * 3. A rejected commit (conflict, DISK_FULL, NOT_LEADER) has no effect and never will. A commit that
+ * ends with UNKNOWN_OUTCOME may have one.
+ * 4. After a fatal error, every call rejects with STORE_FAILED. Commits that are already in the log end
+ * with UNKNOWN_OUTCOME, because recovery may apply them.
+ * 5. Each entry is applied once, in log order, and the log is truncated only up to the applied index.
  */
-export class CommitPipeline {
+export class CommitPipeline implements Proposer {
   readonly #context: StoreContext;
   readonly #env: Env;
   readonly #log: Log;
   readonly #proposals = new Proposals();
   readonly #parts = new PartCollector();
-  readonly #oldCommands: OldCommands;
+
   #commandLog: CommandLog | undefined;
   #waiting: Waiting[] = [];
   #idlers: (() => void)[] = [];
-  #appendUnderWay: Promise<void> | undefined;
+  #appendInFlight: Promise<void> | undefined;
   #applyStalled: unknown;
   #failure: unknown;
   #closing = false;
   #hasGivenUp = false;
-  /** Own commits that are being applied. */
-  #ownUnderWay: readonly Proposed[] = [];
-  readonly #momentWaits = new MomentWaits();
+  /** This replica's commits that are being applied. */
+  #ownInFlight: readonly Proposed[] = [];
+  readonly #visibilityWaits = new VisibilityWaits();
   #isLeading = false;
   #leader: number | undefined;
-  #applied: AppliedPlace;
-  /** What commands formed here have made of the catalog, in log order. */
+  #applied: AppliedPosition;
+  /** The catalogs produced by commands that are built but not yet applied, in log order. */
   #catalogs: { readonly index: number; readonly catalog: CatalogView }[] = [];
   readonly #partBytesMax: number;
   membership: Uint8Array | undefined;
   bytesLogged = 0;
   commits = 0;
-  /** Where this is one of several shards: the states of the last few seconds. */
+  /** The states of the last few seconds. Only set in a sharded database. */
   states: RecentStates | undefined;
-  /** Called after each applied batch, with the place of the last change in it, if there is one. */
-  onApplied: (lastChange: LastChange | undefined) => void = () => {};
+  /** Notified after each applied batch, with the position of its last change, if any. */
+  readonly #listeners: ((lastChange: LastChange | undefined) => void)[] = [];
 
   constructor(
     context: StoreContext,
-    at: { applied: AppliedPlace; membership?: Uint8Array | undefined },
+    at: { applied: AppliedPosition; membership?: Uint8Array | undefined },
     partBytesMax: number = partBytesDefault,
   ) {
     this.#context = context;
-    this.#oldCommands = new OldCommands(context);
+
     this.#env = context.env;
     this.#log = context.env.log;
     this.#applied = at.applied;
@@ -125,18 +100,22 @@ export class CommitPipeline {
     this.#partBytesMax = partBytesMax;
   }
 
+  onApplied(listener: (lastChange: LastChange | undefined) => void): void {
+    this.#listeners.push(listener);
+  }
+
   attach(log: CommandLog): void {
     this.#commandLog = log;
   }
 
-  /** The catalog after the last command formed, applied or not: the next one builds on it. */
+  /** The catalog after the last command that was built, whether or not it is applied. */
   get catalog(): CatalogView {
     const { index, catalog } = this.#context.views.current;
-    this.#catalogs = this.#catalogs.filter((formed) => formed.index > index);
+    this.#catalogs = this.#catalogs.filter((built) => built.index > index);
     return this.#catalogs.at(-1)?.catalog ?? catalog;
   }
 
-  get applied(): AppliedPlace {
+  get applied(): AppliedPosition {
     return this.#applied;
   }
 
@@ -148,13 +127,13 @@ export class CommitPipeline {
     return this.#isLeading;
   }
 
-  /** The engine is durable up to here. */
+  /** Allows the log to be truncated up to `index`, which must be durable in the engine. */
   async release(index: number): Promise<void> {
-    assert(index <= this.#applied.index, 'the log still needs what is not applied');
+    assert(index <= this.#applied.index, 'invariant 5: only applied entries are released');
     await this.#commandLog?.release(index);
   }
 
-  submit(proposal: Proposal): Promise<CommitPlace> {
+  submit(proposal: Proposal): Promise<CommitPosition> {
     return new Promise((resolve, reject) => {
       const refusal = this.#refusal();
       if (refusal !== undefined) {
@@ -162,7 +141,7 @@ export class CommitPipeline {
         return;
       }
       this.#waiting.push({ proposal, resolve, reject });
-      this.#appendUnderWay ??= this.#appendLoop();
+      this.#appendInFlight ??= this.#appendLoop();
     });
   }
 
@@ -170,7 +149,7 @@ export class CommitPipeline {
     if (this.#failure !== undefined) throw this.#failedError();
   }
 
-  /** Refuses new work while the store closes; work under way may still end. */
+  /** Rejects new work once the store is closing. Work in flight may still finish. */
   mustTakeMore(): void {
     this.mustBeAlive();
     if (this.#closing) throw closingError();
@@ -180,23 +159,23 @@ export class CommitPipeline {
     this.#isLeading = true;
   }
 
-  /** NOT_LEADER, STORE_FAILED. */
+  /** @throws NOT_LEADER, STORE_FAILED, SHUTTING_DOWN */
   mustLead(): void {
     this.mustTakeMore();
     if (!this.#isLeading) throw notLeading(this.#leader);
   }
 
   /**
-   * The engine holds another state than before, and shows it. Own commits up to there that are left are
-   * those `follow` was told are committed: a state of a later place has them in it, so they have
-   * succeeded. What they changed in memory was replaced with everything else.
+   * Resets the pipeline after a Raft snapshot was installed. Any local proposals that remain up to its
+   * index were reported as committed to `follow`, so the snapshot contains them and they resolve
+   * successfully.
    */
-  restart(applied: AppliedPlace, membership: Uint8Array | undefined): void {
+  restart(applied: AppliedPosition, membership: Uint8Array | undefined): void {
     this.#applied = applied;
     this.membership = membership;
     this.#catalogs = [];
     this.#parts.clear();
-    this.#oldCommands.clear();
+
     for (const { index, timestamp, resolve } of this.#proposals.cutUpTo(applied.index))
       resolve({ index, timestamp });
     this.#wakeIdlers();
@@ -205,23 +184,23 @@ export class CommitPipeline {
   follow(leader: number | undefined, committedIndex: number): void {
     this.#isLeading = false;
     this.#leader = leader;
-    this.#momentWaits.end(notLeading(leader));
+    this.#visibilityWaits.end(notLeading(leader));
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const each of waiting) each.reject(notLeading(leader));
     const lost = this.#proposals.cutAfter(committedIndex);
-    this.#takeBack(lost);
+    this.#undo(lost);
     for (const each of lost) each.reject(unknownOutcome());
     this.#wakeIdlers();
   }
 
-  /** After an error that leaves memory and disk of uncertain agreement. */
+  /** Stops the shard after an error that may have left memory and disk inconsistent. */
   fail(cause: unknown): void {
-    // A second failure changes nothing, and after giving up there is nothing left to fail.
+    // Ignore a second failure, and failures after the store has stopped applying entries.
     if (this.#failure !== undefined || this.#hasGivenUp) return;
     this.#failure = cause;
     this.#log.write('error', 'the store stopped after a fatal error', { error: String(cause) });
-    this.#momentWaits.end(this.#failedError());
+    this.#visibilityWaits.end(this.#failedError());
     for (const each of this.#waiting.splice(0)) each.reject(this.#failedError());
     // Another leader may still commit them, or the next start may apply them.
     for (const each of this.#proposals.cutAfter(0)) each.reject(stoppedBefore());
@@ -229,11 +208,11 @@ export class CommitPipeline {
     this.#commandLog?.failed(cause);
   }
 
-  /** Resolves when all that was submitted is applied or refused. */
+  /** Resolves when every submitted commit has been applied or rejected. */
   async idle(): Promise<void> {
     while (
-      this.#appendUnderWay !== undefined ||
-      this.#ownUnderWay.length > 0 ||
+      this.#appendInFlight !== undefined ||
+      this.#ownInFlight.length > 0 ||
       !this.#proposals.isEmpty
     ) {
       if (this.#failure !== undefined) return;
@@ -241,7 +220,7 @@ export class CommitPipeline {
     }
   }
 
-  /** Ends when all commits have ended. From now on, nothing waits for space on a full disk. */
+  /** Resolves when all commits have ended. From now on, nothing waits for disk space. */
   async close(): Promise<void> {
     this.#closing = true;
     await this.idle();
@@ -251,38 +230,41 @@ export class CommitPipeline {
     this.mustBeAlive();
     if (this.#hasGivenUp) throw closingError();
     const step = new ApplyStep(this.#context, this.#applied);
-    const old = this.#oldCommands;
+
     try {
-      await this.#apply(step, old.isAmong(entries) ? await old.renew(entries) : entries);
+      await this.#apply(step, entries);
     } catch (error) {
       this.fail(error);
       const reason = this.#hasGivenUp ? closedBefore() : stoppedBefore();
       for (const each of step.own) each.reject(reason);
       throw this.#hasGivenUp ? error : this.#failedError();
     } finally {
-      this.#ownUnderWay = [];
+      this.#ownInFlight = [];
       this.#wakeIdlers();
     }
   }
 
   /**
-   * Resolves when all commits stamped at or before `moment` are visible; undefined when they are. The clock
-   * must have observed `moment`, so that none is stamped below it later. NOT_LEADER when another replica
-   * may have to tell what became of them; STORE_FAILED.
+   * Resolves when all commits with a timestamp up to `readTimestamp` are visible. Returns undefined if
+   * they already are. The clock must have observed `readTimestamp`, so that no later commit gets a lower
+   * timestamp.
+   * @throws NOT_LEADER if leadership is lost while waiting; STORE_FAILED.
    */
-  visibleUpTo(moment: Timestamp): Promise<void> | undefined {
+  visibleUpTo(readTimestamp: Timestamp): Promise<void> | undefined {
     const oldest = this.#oldestPending();
-    return oldest === undefined || oldest > moment ? undefined : this.#momentWaits.add(moment);
+    return oldest === undefined || oldest > readTimestamp
+      ? undefined
+      : this.#visibilityWaits.add(readTimestamp);
   }
 
   #oldestPending(): Timestamp | undefined {
-    return (this.#ownUnderWay[0] ?? this.#proposals.first)?.timestamp;
+    return (this.#ownInFlight[0] ?? this.#proposals.first)?.timestamp;
   }
 
   /** Called whenever commits may have ended. */
   #wakeIdlers(): void {
     for (const wake of this.#idlers.splice(0)) wake();
-    this.#momentWaits.settle(this.#oldestPending());
+    this.#visibilityWaits.settle(this.#oldestPending());
   }
 
   #refusal(): unknown {
@@ -300,10 +282,10 @@ export class CommitPipeline {
   }
 
   async #appendLoop(): Promise<void> {
-    // Commits of the same turn belong into the same batch.
+    // Wait one microtask, so that commits submitted together share a batch.
     await Promise.resolve();
     while (this.#waiting.length > 0 && this.#failure === undefined) await this.#appendBatch();
-    this.#appendUnderWay = undefined;
+    this.#appendInFlight = undefined;
     this.#wakeIdlers();
   }
 
@@ -317,11 +299,11 @@ export class CommitPipeline {
       return;
     }
     const firstIndex = log.nextIndex;
-    const { batch, entries } = this.#formBatch(firstIndex);
+    const { batch, entries } = this.#buildBatch(firstIndex);
     if (batch.length === 0) return;
     const outcome = log.propose(entries);
     if (outcome.type === 'dropped') {
-      this.#takeBack(batch);
+      this.#undo(batch);
       for (const each of batch) each.reject(outcome.error);
       return;
     }
@@ -342,7 +324,7 @@ export class CommitPipeline {
     return commandBytes + entriesNeeded(commandBytes, this.#partBytesMax) * entryOverheadBytes;
   }
 
-  #formBatch(firstIndex: number): { batch: Proposed[]; entries: Uint8Array[] } {
+  #buildBatch(firstIndex: number): { batch: Proposed[]; entries: Uint8Array[] } {
     const batch: Proposed[] = [];
     const entries: Uint8Array[] = [];
     let bytes = 0;
@@ -351,11 +333,11 @@ export class CommitPipeline {
       const waiting = this.#waiting[taken]!;
       if (batch.length > 0 && bytes + waiting.proposal.sizeHint > batchBytesMax) break;
       try {
-        const formed = this.#form(waiting, firstIndex + entries.length);
-        const { payload } = formed.formed.command;
+        const built = this.#build(waiting, firstIndex + entries.length);
+        const { payload } = built.built.command;
         for (const entry of entriesOf(payload, this.#partBytesMax)) entries.push(entry);
         bytes += payload.length;
-        batch.push(formed);
+        batch.push(built);
       } catch (error) {
         waiting.reject(error);
       }
@@ -365,53 +347,54 @@ export class CommitPipeline {
     return { batch, entries };
   }
 
-  #form(waiting: Waiting, firstIndex: number): Proposed {
+  #build(waiting: Waiting, firstIndex: number): Proposed {
     const { clock, recent } = this.#context;
     const timestamp = clock.next();
-    const formed = waiting.proposal.form(timestamp);
-    const { payload } = formed.command;
+    const built = waiting.proposal.build(timestamp);
+    const { payload } = built.command;
     const index = firstIndex + entriesNeeded(payload.length, this.#partBytesMax) - 1;
-    recent.record(index, formed.written, formed.ranges ?? []);
-    if (formed.catalog !== undefined) this.#catalogs.push({ index, catalog: formed.catalog });
-    return { ...waiting, formed, firstIndex, index, timestamp, term: 0 };
+    recent.record(index, built.written, built.ranges ?? []);
+    if (built.catalog !== undefined) this.#catalogs.push({ index, catalog: built.catalog });
+    return { ...waiting, built, firstIndex, index, timestamp, term: 0 };
   }
 
-  #takeBack(batch: readonly Proposed[]): void {
+  #undo(batch: readonly Proposed[]): void {
     const first = batch[0];
     if (first === undefined) return;
-    for (const { formed } of [...batch].reverse()) formed.undo?.();
+    for (const { built } of [...batch].reverse()) built.undo?.();
     this.#context.recent.undo(first.firstIndex);
     this.#catalogs = this.#catalogs.filter(({ index }) => index < first.firstIndex);
   }
 
   async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<void> {
-    const { views, engine, recent, residents, editions, catalogs } = this.#context;
+    const { views, engine, recent, inMemoryIndexes, collectionVersions, catalogs } = this.#context;
     for (const entry of entries) step.add(entry, this.#proposals, this.#parts);
     step.finish();
-    this.#ownUnderWay = step.own;
+    this.#ownInFlight = step.own;
     views.freeze();
     await this.#write(step);
     const { index, timestamp } = step.applied;
-    residents.note(step.operations, index);
-    editions.note(step.operations, index);
+    inMemoryIndexes.note(step.operations, index);
+    collectionVersions.note(step.operations, index);
     for (const each of step.catalogs) catalogs.note(each.index, each.catalog);
-    views.publish(new View(engine, { index, timestamp, catalog: step.catalog }));
-    residents.follow();
+    views.publish(new ReadView(engine, { index, timestamp, catalog: step.catalog }));
+    inMemoryIndexes.follow();
     if (this.#isLeading) this.states?.note(step.states, step.own.length === step.commands);
     this.#applied = step.applied;
     if (step.membership !== undefined) this.membership = step.membership;
     this.commits += step.commands;
     this.bytesLogged += step.bytes;
     step.publish();
+    assert(views.current.index === index, 'invariant 1: a commit is visible before it resolves');
     for (const each of step.own) each.resolve({ index: each.index, timestamp: each.timestamp });
     recent.forget(views.oldestIndex());
-    this.onApplied(step.lastChange);
+    for (const listener of this.#listeners) listener(step.lastChange);
   }
 
   /**
-   * What is in the log must be applied. A full disk may pass: new commits are refused meanwhile, those
-   * in the log wait, unless the store closes. Anything else is fatal. Opening the store again replays the
-   * log, in either case.
+   * Writes a batch to the engine. Committed entries must be applied, so a full disk is retried until the
+   * store closes, and new commits are rejected in the meantime. Any other error is fatal. In both cases,
+   * reopening the store replays the log.
    */
   async #write({ operations }: ApplyStep): Promise<void> {
     for (;;) {
@@ -426,22 +409,22 @@ export class CommitPipeline {
           throw closingError();
         }
         this.#applyStalled = error;
-        this.#log.write('warn', 'the engine has no space left; trying again', {});
+        this.#log.write('warn', 'the storage engine is out of disk space; retrying', {});
         await this.#env.timers.sleep(applyRetryMs);
         if (this.#failure !== undefined) throw error;
       }
     }
   }
 
-  /** Nothing is applied any more. */
+  /** Stops applying entries, because the store is closing with a full disk. */
   #giveUp(): void {
     this.#hasGivenUp = true;
     this.#log.write(
       'warn',
-      'closing with no space for what is in the log; it is applied at the next start',
+      'closing with a full disk; the remaining log entries will be applied at the next start',
       {},
     );
-    this.#momentWaits.end(closingError());
+    this.#visibilityWaits.end(closingError());
     for (const each of this.#waiting.splice(0)) each.reject(closingError());
     for (const each of this.#proposals.cutAfter(0)) each.reject(closedBefore());
     this.#wakeIdlers();
@@ -449,7 +432,7 @@ export class CommitPipeline {
 }
 
 function closedBefore(): Error {
-  return unknownOutcome('the store closed, with no space for what is in its log,');
+  return unknownOutcome('the store closed with a full disk');
 }
 
 function stoppedBefore(): Error {

@@ -1,9 +1,10 @@
 import { assert } from '@themisdb/base';
-import type { CommitPlace, Formed, Waiting } from './pipeline.ts';
+import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
+import type { Waiting } from './pipeline.ts';
 
-/** A commit that has its place in the log. */
-export interface Proposed extends Waiting, CommitPlace {
-  readonly formed: Formed;
+/** A commit that has been assigned a log index. */
+export interface Proposed extends Waiting, CommitPosition {
+  readonly built: BuiltCommand;
   /** The index of its first entry; `index` is that of the last. */
   readonly firstIndex: number;
   readonly term: number;
@@ -32,7 +33,7 @@ export class Proposals {
     for (const each of proposed) this.#queue.push(each);
   }
 
-  /** The commit whose last entry this is. */
+  /** Removes and returns the commit that ends with this entry, if this replica proposed it. */
   take(entry: { readonly index: number; readonly term: number }): Proposed | undefined {
     const next = this.first;
     if (next === undefined || next.index !== entry.index || next.term !== entry.term)
@@ -48,7 +49,7 @@ export class Proposals {
     return next;
   }
 
-  /** Takes out those that end at `index` or before, in log order. */
+  /** Removes and returns the commits that end at or before `index`, in log order. */
   cutUpTo(index: number): Proposed[] {
     const all = this.#queue.slice(this.#head);
     this.#queue = all.filter((each) => each.index > index);
@@ -56,7 +57,7 @@ export class Proposals {
     return all.filter((each) => each.index <= index);
   }
 
-  /** Takes out those that end behind `index`, in log order. */
+  /** Removes and returns the commits that end after `index`, in log order. */
   cutAfter(index: number): Proposed[] {
     const all = this.#queue.slice(this.#head);
     this.#queue = all.filter((each) => each.index <= index);

@@ -1,21 +1,21 @@
-import type { Log } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { decodeAnalyzers } from '../catalog/analyzers.ts';
 import { decodeEntry } from '../catalog/catalog-codec.ts';
 import { CatalogView, type CatalogEntry } from '../catalog/catalog.ts';
 import { decodeGraphs } from '../catalog/graphs.ts';
 import { decodeNextIds, type NextIds } from '../catalog/stored-ids.ts';
-import { IndexStatisticsBook } from '../index/statistics.ts';
-import { idAtEnd, metaName, rangeOf, space, transactionOf, type KeySpace } from '../keys.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import { decodeHorizon } from '../participant/horizon.ts';
-import type { PreparedBook } from '../participant/prepared-book.ts';
+import { Counters, decodeCount } from '../format/counters.ts';
+import { idAtEnd, metaName, rangeOf, space, transactionOf, type KeySpace } from '../format/keys.ts';
+import { decodeOwnership } from '../format/owned-ranges.ts';
+import { decodeRetained, type Retained } from '../format/retained.ts';
+import { openValue, sealValue } from '../format/sealed-value.ts';
+import { checkFormatVersion, formatVersion } from '../format/versions.ts';
+import { IndexStatisticsCache } from '../index/statistics.ts';
+import type { PreparedTransactions } from '../participant/prepared-transactions.ts';
 import { decodeDecision, decodePrepared } from '../participant/proposals.ts';
-import { decodeOwnership } from '../transfer/owned.ts';
-import { formatToUpgrade, upgradeState } from '../upgrade/upgrade-state.ts';
+import { decodeReadLimit } from '../participant/read-timestamp-limit.ts';
 import { decodeApplied, nothingApplied, type Applied } from './applied.ts';
-import { decodeRetained, type Retained } from './retained.ts';
-import { Counters, decodeCount } from './counters.ts';
 
 /** Everything that a store reads from the engine when it opens. */
 export interface Recovered {
@@ -24,44 +24,42 @@ export interface Recovered {
   readonly counters: Counters;
   readonly ids: NextIds;
   readonly retained: Retained;
-  readonly statistics: IndexStatisticsBook;
+  readonly statistics: IndexStatisticsCache;
   /** Encoded by the log; absent where none was ever stored. */
   readonly membership: Uint8Array | undefined;
-  /** See `Horizon`. */
-  readonly horizon: Timestamp;
+  /** See `ReadTimestampLimit`. */
+  readonly readLimit: Timestamp;
 }
 
 /**
- * Reads what the engine holds, in an older format too; what the log has beyond it comes through
- * `StateMachine.apply`. FORMAT_UNKNOWN, DATA_CORRUPT.
+ * Reads the shard's metadata from the engine. Later log entries are replayed through `StateMachine.apply`.
+ * @throws FORMAT_UNKNOWN, DATA_CORRUPT
  */
-export async function recover(engine: KvEngine, keys: KeySpace, log: Log): Promise<Recovered> {
-  const parts = { engine, keys, log };
-  const older = await formatToUpgrade(parts);
+export async function recover(engine: KvEngine, keys: KeySpace): Promise<Recovered> {
+  await checkFormat(engine, keys);
   const catalog = await readCatalog(engine, keys);
-  if (older !== undefined) await upgradeState(parts, older, catalog.catalog);
   return {
     applied: await readApplied(engine, keys),
     membership: await engine.get(keys.meta(metaName.membership)),
-    horizon: decodeHorizon(await engine.get(keys.meta(metaName.horizon))),
+    readLimit: decodeReadLimit(await engine.get(keys.meta(metaName.readLimit))),
     ...catalog,
     retained: decodeRetained(await engine.get(keys.meta(metaName.retention))),
     statistics: await readStatistics(engine, keys),
   };
 }
 
-/** Transactions over several shards that were prepared or decided here when the engine was last written to. */
+/** Loads the prepare records and commit decisions of distributed transactions. */
 export async function readPrepared(
   engine: KvEngine,
   keys: KeySpace,
-  book: PreparedBook,
+  prepared: PreparedTransactions,
 ): Promise<void> {
-  book.clear();
+  prepared.clear();
   for await (const batch of engine.scan(rangeOf(keys.whole(space.txn))))
     for (const { key, value } of batch) {
       const { kind, id } = transactionOf(key);
-      if (kind === 'prepared') book.add(decodePrepared(id, value));
-      else book.decisions.set(id, decodeDecision(value));
+      if (kind === 'prepared') prepared.add(decodePrepared(id, value));
+      else prepared.decisions.set(id, decodeDecision(value));
     }
 }
 
@@ -70,8 +68,8 @@ async function readApplied(engine: KvEngine, keys: KeySpace): Promise<Applied> {
   return stored === undefined ? nothingApplied : decodeApplied(stored);
 }
 
-async function readStatistics(engine: KvEngine, keys: KeySpace): Promise<IndexStatisticsBook> {
-  const statistics = new IndexStatisticsBook();
+async function readStatistics(engine: KvEngine, keys: KeySpace): Promise<IndexStatisticsCache> {
+  const statistics = new IndexStatisticsCache();
   for await (const batch of engine.scan(rangeOf(keys.meta(metaName.statistics)))) {
     for (const { key, value } of batch) statistics.load(idAtEnd(key), value);
   }
@@ -107,4 +105,13 @@ async function readCatalog(
     counters,
     ids: stored === undefined ? { collection: 1, index: 1 } : decodeNextIds(stored),
   };
+}
+
+/** Checks the data format of an existing store, or records it in a new one. */
+async function checkFormat(engine: KvEngine, keys: KeySpace): Promise<void> {
+  const key = keys.meta(metaName.format);
+  const stored = await engine.get(key);
+  if (stored === undefined)
+    await engine.write([{ type: 'put', key, value: sealValue(formatVersion) }]);
+  else checkFormatVersion(openValue(stored, 'the format version') as number);
 }

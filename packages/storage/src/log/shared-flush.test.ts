@@ -13,7 +13,7 @@ class SlowFlushes {
   }
 }
 
-test('those that ask while a flush is under way share the next one', async () => {
+test('calls made during a flush share the next one', async () => {
   const engine = new SlowFlushes();
   const flush = (): Promise<void> => sharedFlush(engine as unknown as KvEngine);
   const first = flush();
@@ -32,7 +32,7 @@ test('those that ask while a flush is under way share the next one', async () =>
   await last;
 });
 
-test('a flush that fails does not stand for the next one', async () => {
+test('a failed flush does not fail the next one', async () => {
   const engine = new SlowFlushes();
   const first = sharedFlush(engine as unknown as KvEngine);
   const second = sharedFlush(engine as unknown as KvEngine);

@@ -1,21 +1,21 @@
 import type { KvEngine } from '@themisdb/kv';
 
 interface Flushes {
-  readonly underWay: Promise<void>;
-  /** Begins when the one under way has ended. */
+  readonly inFlight: Promise<void>;
+  /** The flush that starts when the one in flight ends. */
   next: Promise<void> | undefined;
 }
 
 const flushes = new WeakMap<KvEngine, Flushes>();
 
 /**
- * Makes everything durable that was written to the engine before the call. The stores of a node share
- * its engine: those that ask while a flush is under way wait for the next one together.
+ * Makes all earlier writes to the engine durable. The stores of a node share one engine, so calls made
+ * during a flush share the next flush.
  */
 export function sharedFlush(engine: KvEngine): Promise<void> {
   const current = flushes.get(engine);
   if (current === undefined) return begin(engine);
-  current.next ??= current.underWay.then(
+  current.next ??= current.inFlight.then(
     () => begin(engine),
     () => begin(engine),
   );
@@ -23,12 +23,12 @@ export function sharedFlush(engine: KvEngine): Promise<void> {
 }
 
 function begin(engine: KvEngine): Promise<void> {
-  const underWay = engine.flush();
-  const current: Flushes = { underWay, next: undefined };
+  const inFlight = engine.flush();
+  const current: Flushes = { inFlight, next: undefined };
   flushes.set(engine, current);
   const ended = (): void => {
     if (current.next === undefined) flushes.delete(engine);
   };
-  underWay.then(ended, ended);
-  return underWay;
+  inFlight.then(ended, ended);
+  return inFlight;
 }

@@ -1,15 +1,19 @@
 import { expect, test } from 'vitest';
+import { loadTokenHash } from '@themisdb/sharding';
 import { makeSimEnv } from '@themisdb/testing';
-import { encodePart, sinceNothing } from './part.ts';
 import { ShardGroup } from '../testing/shard-group.ts';
+import { encodeWriteSet, sinceNothing } from './write-set.ts';
 
-const nothing = encodePart({
+// Compiling the hash takes real time, which the simulated clock does not wait for.
+await loadTokenHash();
+
+const nothing = encodeWriteSet({
   since: sinceNothing,
   reads: undefined,
   guards: [],
   records: [],
   entries: [],
-  answers: [],
+  idempotencyRecords: [],
   points: [],
   schema: undefined,
 });
@@ -52,11 +56,11 @@ test('where the end of a part is lost with its leader, all who asked for it hear
     const group = await ShardGroup.open(env, 1, 2);
     const { participant } = group.replicas[0]!.store;
     const id = await participant.expect();
-    const stamp = await participant.prepare(id, 2, nothing);
+    const prepareTimestamp = await participant.prepare(id, 2, nothing);
     const elected = group.elect(1, 'none');
     const heard: string[] = [];
     for (let n = 0; n < 2; n++)
-      participant.finish(id, stamp + 1n).then(
+      participant.commitPrepared(id, prepareTimestamp + 1n).then(
         () => heard.push('finished'),
         () => heard.push('failed'),
       );

@@ -1,44 +1,41 @@
 import { assert, ByteReader, ByteWriter } from '@themisdb/base';
-import { getU64 } from '../codec/integers.ts';
 import { decodeStep } from '../catalog/schema-step.ts';
-import type { SchemaChanges } from '../catalog/schema-changes.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { StoreContext } from '../context.ts';
-import { CommandWriter } from '../log/command.ts';
-import type { Formed, Proposal } from '../log/pipeline.ts';
+import { getU64 } from '../format/codec/integers.ts';
+import { CommandWriter } from '../format/command.ts';
+import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
+import { EffectsWriter, type CommitTimestamps } from '../transaction/effects-writer.ts';
+import { Validation, type Effects, type Locks } from '../transaction/validation.ts';
+import type { ParticipantContext } from './context.ts';
+import { Prepared, type Decision } from './prepared-transactions.ts';
+import { SchemaWriter } from './schema-writer.ts';
 import {
   decodeTransfer,
-  formTransfer,
+  buildTransfer,
   locksOfTransfer,
   mustHaveArrivedWhole,
   mustOwnStill,
-} from '../transfer/transfer.ts';
-import { EffectsWriter, type CommitStamps } from '../transaction/effects-writer.ts';
-import { Validation, type Effects } from '../transaction/validation.ts';
-import { effectsOf, type Part } from './part.ts';
-import { Prepared, type Decision, type Locks } from './prepared-book.ts';
-
-/** What proposals of a participant work with. */
-export interface ParticipantParts {
-  readonly context: StoreContext;
-  readonly schema: SchemaChanges;
-}
+} from './transfer.ts';
+import { effectsOf, type ShardWriteSet } from './write-set.ts';
 
 const commandOverhead = 1024;
 
 /** Writes what a part changes into a command, beside other things. */
-function writePart(
-  { context, schema }: ParticipantParts,
+function applyWriteSet(
+  context: ParticipantContext,
   command: CommandWriter,
-  part: Part,
+  writeSet: ShardWriteSet,
   effects: Effects,
-  at: CommitStamps,
-): Omit<Formed, 'command'> {
-  if (part.schema !== undefined)
-    return { ...schema.form(command, decodeStep(part.schema), at), version: at.version };
-  if (part.transfer !== undefined)
+  at: CommitTimestamps,
+): Omit<BuiltCommand, 'command'> {
+  if (writeSet.schema !== undefined)
     return {
-      ...formTransfer(context, command, decodeTransfer(part.transfer), at.version),
+      ...new SchemaWriter(context).build(command, decodeStep(writeSet.schema), at),
+      version: at.version,
+    };
+  if (writeSet.transfer !== undefined)
+    return {
+      ...buildTransfer(context, command, decodeTransfer(writeSet.transfer), at.version),
       version: at.version,
     };
   const writer = new EffectsWriter(context, effects);
@@ -51,50 +48,50 @@ function writePart(
   };
 }
 
-function validated({ context, schema }: ParticipantParts, part: Part): Effects {
-  if (part.transfer !== undefined) {
-    const transfer = decodeTransfer(part.transfer);
+function validated(context: ParticipantContext, writeSet: ShardWriteSet): Effects {
+  if (writeSet.transfer !== undefined) {
+    const transfer = decodeTransfer(writeSet.transfer);
     mustOwnStill(transfer, context.pipeline.catalog.owned);
     mustHaveArrivedWhole(transfer);
   }
-  const effects = effectsOf(context, part);
-  const locks = locksOfChange(context, schema, part);
+  const effects = effectsOf(context, writeSet);
+  const locks = locksOfChange(context, writeSet);
   new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();
   return effects;
 }
 
 /** What a change of the catalogue, or of the owner of a range, locks beyond keys that it names. */
 export function locksOfChange(
-  context: StoreContext,
-  schema: SchemaChanges,
-  { schema: step, transfer }: Part,
+  context: ParticipantContext,
+
+  { schema: step, transfer }: ShardWriteSet,
 ): Locks | undefined {
   if (transfer !== undefined) return locksOfTransfer(context, decodeTransfer(transfer));
-  return step && schema.locksOf(decodeStep(step));
+  return step && new SchemaWriter(context).locksOf(decodeStep(step));
 }
 
 /** Validates a part and locks what is in it, until the transaction is finished or aborted. */
 export class PrepareProposal implements Proposal {
-  readonly #parts: ParticipantParts;
-  readonly #given: Pick<Prepared, 'id' | 'decider' | 'bytes'>;
-  readonly #part: Part;
+  readonly #context: ParticipantContext;
+  readonly #given: Pick<Prepared, 'id' | 'primaryShard' | 'bytes'>;
+  readonly #writeSet: ShardWriteSet;
   readonly sizeHint: number;
 
   constructor(
-    parts: ParticipantParts,
-    given: Pick<Prepared, 'id' | 'decider' | 'bytes'>,
-    part: Part,
+    context: ParticipantContext,
+    given: Pick<Prepared, 'id' | 'primaryShard' | 'bytes'>,
+    writeSet: ShardWriteSet,
   ) {
-    this.#parts = parts;
+    this.#context = context;
     this.#given = given;
-    this.#part = part;
+    this.#writeSet = writeSet;
     this.sizeHint = given.bytes.length + commandOverhead;
   }
 
-  form(timestamp: Timestamp): Formed {
-    const { keys, prepared } = this.#parts.context;
-    validated(this.#parts, this.#part);
-    const entry = new Prepared({ ...this.#given, stamp: timestamp });
+  build(timestamp: Timestamp): BuiltCommand {
+    const { keys, prepared } = this.#context;
+    validated(this.#context, this.#writeSet);
+    const entry = new Prepared({ ...this.#given, prepareTimestamp: timestamp });
     const command = new CommandWriter(timestamp, this.sizeHint);
     command.put(keys.transaction('prepared', entry.id), encodePrepared(entry));
     prepared.add(entry);
@@ -105,39 +102,39 @@ export class PrepareProposal implements Proposal {
 
 /** Commits a part that needs no other shard, or whose others have all prepared. */
 export class DecideProposal implements Proposal {
-  readonly #parts: ParticipantParts;
-  readonly #part: Part;
+  readonly #context: ParticipantContext;
+  readonly #writeSet: ShardWriteSet;
   readonly #decided: { readonly id: string; readonly others: readonly number[] } | undefined;
   readonly sizeHint: number;
 
   constructor(
-    parts: ParticipantParts,
-    part: Part,
+    context: ParticipantContext,
+    writeSet: ShardWriteSet,
     bytes: number,
     decided?: { readonly id: string; readonly others: readonly number[] },
   ) {
-    this.#parts = parts;
-    this.#part = part;
+    this.#context = context;
+    this.#writeSet = writeSet;
     this.#decided = decided;
     this.sizeHint = bytes * 2 + commandOverhead;
   }
 
-  form(timestamp: Timestamp): Formed {
-    const effects = validated(this.#parts, this.#part);
+  build(timestamp: Timestamp): BuiltCommand {
+    const effects = validated(this.#context, this.#writeSet);
     const command = new CommandWriter(timestamp, this.sizeHint);
     const at = { timestamp, version: timestamp };
-    const formed = writePart(this.#parts, command, this.#part, effects, at);
-    if (this.#decided === undefined) return { ...formed, command: command.finish() };
-    const { keys, prepared } = this.#parts.context;
+    const built = applyWriteSet(this.#context, command, this.#writeSet, effects, at);
+    if (this.#decided === undefined) return { ...built, command: command.finish() };
+    const { keys, prepared } = this.#context;
     const { id, others } = this.#decided;
     const decision = { version: timestamp, others };
     command.put(keys.transaction('decided', id), encodeDecision(decision));
     return {
-      ...formed,
+      ...built,
       command: command.finish(),
       applied: (place) => {
         prepared.decisions.set(id, decision);
-        formed.applied?.(place);
+        built.applied?.(place);
       },
     };
   }
@@ -145,62 +142,67 @@ export class DecideProposal implements Proposal {
 
 /** Ends a prepared part: with its effects at the version of the decision, or without them. */
 export class EndProposal implements Proposal {
-  readonly #parts: ParticipantParts;
+  readonly #context: ParticipantContext;
   readonly #entry: Prepared;
   /** Undefined: aborted. */
   readonly #version: Timestamp | undefined;
   readonly sizeHint: number;
 
-  constructor(parts: ParticipantParts, entry: Prepared, version: Timestamp | undefined) {
-    this.#parts = parts;
+  constructor(context: ParticipantContext, entry: Prepared, version: Timestamp | undefined) {
+    this.#context = context;
     this.#entry = entry;
     this.#version = version;
     this.sizeHint = entry.bytes.length * 2 + commandOverhead;
   }
 
-  form(timestamp: Timestamp): Formed {
-    const { keys, prepared } = this.#parts.context;
+  build(timestamp: Timestamp): BuiltCommand {
+    const { keys, prepared } = this.#context;
     const entry = this.#entry;
     assert(entry.isLocking, 'a prepared part ends once');
     const command = new CommandWriter(timestamp, this.sizeHint);
     command.delete(keys.transaction('prepared', entry.id));
-    const formed = this.#effects(command, timestamp);
+    const built = this.#effects(command, timestamp);
     entry.isLocking = false;
     return {
-      ...formed,
+      ...built,
       command: command.finish(),
       undo: () => {
         entry.isLocking = true;
-        formed.undo?.();
+        built.undo?.();
       },
       applied: (place) => {
-        formed.applied?.(place);
+        built.applied?.(place);
         prepared.remove(entry.id);
       },
     };
   }
 
-  #effects(command: CommandWriter, timestamp: Timestamp): Omit<Formed, 'command'> {
+  #effects(command: CommandWriter, timestamp: Timestamp): Omit<BuiltCommand, 'command'> {
     if (this.#version === undefined) return { written: [] };
-    const { part } = this.#entry;
-    const effects = effectsOf(this.#parts.context, part);
+    const { writeSet } = this.#entry;
+    const effects = effectsOf(this.#context, writeSet);
     const at = { timestamp, version: this.#version };
-    return writePart(this.#parts, command, part, effects, at);
+    return applyWriteSet(this.#context, command, writeSet, effects, at);
   }
 }
 
-/** `[stamp u64][decider u32][part]`. */
-function encodePrepared({ stamp, decider, bytes }: Prepared): Uint8Array {
+/** `[stamp u64][primaryShard u32][part]`. */
+function encodePrepared({ prepareTimestamp, primaryShard, bytes }: Prepared): Uint8Array {
   const out = new ByteWriter(bytes.length + 12);
-  out.u64(stamp);
-  out.u32(decider);
+  out.u64(prepareTimestamp);
+  out.u32(primaryShard);
   out.raw(bytes);
   return out.slice();
 }
 
 export function decodePrepared(id: string, stored: Uint8Array): Prepared {
-  const decider = new ByteReader(stored.subarray(8)).u32();
-  return new Prepared({ id, stamp: getU64(stored, 0), decider, bytes: stored.subarray(12) });
+  const primaryShard = new ByteReader(stored.subarray(8)).u32();
+  return new Prepared({
+    id,
+    prepareTimestamp: getU64(stored, 0),
+    primaryShard,
+    bytes: stored.subarray(12),
+  });
 }
 
 /** `[version u64]`, then each shard as u32. */

@@ -2,9 +2,9 @@ import type { Env } from '@themisdb/base';
 import type { KvWrite } from '@themisdb/kv';
 import { eachOperation } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
-import { keyText, type KeyText } from '../keys.ts';
-import { SortedTexts } from '../transaction/sorted-texts.ts';
-import type { View, Views } from '../transaction/views.ts';
+import { keyText, type KeyText } from '../format/keys.ts';
+import { SortedTexts } from '../mvcc/sorted-texts.ts';
+import type { ReadView, ReadViews } from '../mvcc/read-views.ts';
 
 /** A command as it was applied. */
 export interface AppliedCommand {
@@ -26,17 +26,17 @@ export interface Rewound {
 
 /** The state at a moment: a view, and what has to be laid over it. Release it. */
 export interface StateAt {
-  readonly view: View;
+  readonly view: ReadView;
   /** The last command whose timestamp is not above the moment, and that timestamp. */
   readonly index: number;
   readonly timestamp: Timestamp;
-  readonly overlay: SortedTexts<Rewound> | undefined;
+  readonly writeBuffer: SortedTexts<Rewound> | undefined;
   /** What the numbers of entities in the view lack. */
   readonly counts: ReadonlyMap<number, number>;
 }
 
 interface Segment {
-  readonly base: View;
+  readonly base: ReadView;
   readonly commands: AppliedCommand[];
   readonly startedMs: number;
   operations: number;
@@ -54,11 +54,11 @@ const segmentOperations = 5000;
  * commands after it; the state at a moment is the view before it and the commands up to there.
  */
 export class RecentStates {
-  readonly #views: Views;
+  readonly #views: ReadViews;
   readonly #clock: Env['clock'];
   #segments: Segment[] = [];
 
-  constructor(views: Views, clock: Env['clock']) {
+  constructor(views: ReadViews, clock: Env['clock']) {
     this.#views = views;
     this.#clock = clock;
   }
@@ -97,26 +97,26 @@ export class RecentStates {
    * The state that holds everything with a version up to `moment`, and nothing else. All that was stamped up to it
    * must be visible. Undefined where the moment is too long ago.
    */
-  at(moment: Timestamp): StateAt | undefined {
+  at(readTimestamp: Timestamp): StateAt | undefined {
     const { current } = this.#views;
-    if (current.timestamp <= moment)
+    if (current.timestamp <= readTimestamp)
       return {
         view: this.#views.hold(),
         index: current.index,
         timestamp: current.timestamp,
-        overlay: undefined,
+        writeBuffer: undefined,
         counts: new Map(),
       };
-    const first = this.#segments.findLastIndex(({ base }) => base.timestamp <= moment);
+    const first = this.#segments.findLastIndex(({ base }) => base.timestamp <= readTimestamp);
     if (first === -1) return undefined;
     const { base } = this.#segments[first]!;
     let { index, timestamp } = base;
-    const overlay = new SortedTexts<Rewound>();
+    const writeBuffer = new SortedTexts<Rewound>();
     const counts = new Map<number, number>();
     for (const { commands } of this.#segments.slice(first))
       for (const command of commands) {
-        if (command.timestamp <= moment) ({ index, timestamp } = command);
-        if (command.version > moment) continue;
+        if (command.timestamp <= readTimestamp) ({ index, timestamp } = command);
+        if (command.version > readTimestamp) continue;
         if (clearsRange(command)) return undefined;
         for (const [id, change] of command.counts) counts.set(id, (counts.get(id) ?? 0) + change);
         for (const operation of eachOperation(command.operations)) {
@@ -124,11 +124,11 @@ export class RecentStates {
           const { key } = operation;
           const text = keyText(key);
           const value = operation.type === 'put' ? operation.value : undefined;
-          overlay.set(text, { text, key, value });
+          writeBuffer.set(text, { text, key, value });
         }
       }
     this.#views.holdAgain(base);
-    return { view: base, index, timestamp, overlay, counts };
+    return { view: base, index, timestamp, writeBuffer, counts };
   }
 
   release({ view }: StateAt): void {

@@ -2,38 +2,53 @@ import { hasCode } from '@themisdb/base';
 import type { Outcome } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 
-// The rules of transactions over several shards that are pure functions. The store follows them, and the model in
-// `packages/simulator` searches every order of events with the very same ones.
+// The rules of distributed transactions that are pure functions. The store and the model checker in
+// `packages/simulator` share them.
 
-export { HybridClock } from '../timestamp.ts';
-export { ownsStill, withoutRange, withRange } from '../transfer/owned.ts';
+export { HybridClock } from '../format/timestamp.ts';
+export { ownsStill, withoutRange, withRange } from '../format/owned-ranges.ts';
 
-interface Stamped {
-  readonly stamp: Timestamp;
+interface HasPrepareTimestamp {
+  readonly prepareTimestamp: Timestamp;
 }
 
-/** Whether something on a shard may have been acknowledged with a version above the moment. */
+/** Whether the shard may have acknowledged a commit with a version above `readTimestamp`. */
 export function hasPassed(
-  moment: Timestamp,
-  { applied, prepared }: { readonly applied: Timestamp; readonly prepared: readonly Stamped[] },
+  readTimestamp: Timestamp,
+  {
+    applied,
+    prepared,
+  }: { readonly applied: Timestamp; readonly prepared: readonly HasPrepareTimestamp[] },
 ): boolean {
-  return applied > moment || prepared.some(({ stamp }) => stamp > moment);
+  return (
+    applied > readTimestamp ||
+    prepared.some(({ prepareTimestamp }) => prepareTimestamp > readTimestamp)
+  );
 }
 
-/** Whether the next leader, by what the log tells it, might stamp a commit at or below the moment. */
-export function isBeyondHorizon(
-  moment: Timestamp,
-  { applied, horizon }: { readonly applied: Timestamp; readonly horizon: Timestamp },
+/**
+ * Whether a new leader, knowing only the log, could assign a commit a timestamp at or below
+ * `readTimestamp`.
+ */
+export function exceedsReadLimit(
+  readTimestamp: Timestamp,
+  { applied, readLimit }: { readonly applied: Timestamp; readonly readLimit: Timestamp },
 ): boolean {
-  return moment > applied && moment > horizon;
+  return readTimestamp > applied && readTimestamp > readLimit;
 }
 
-/** Whether a read at the moment waits for a prepared part, whose version will be above its stamp. */
-export function isAwaited({ stamp }: Stamped, moment: Timestamp): boolean {
-  return stamp <= moment;
+/**
+ * Whether a read must wait for a prepared transaction, whose version will be above its prepare
+ * timestamp.
+ */
+export function isAwaited(
+  { prepareTimestamp }: HasPrepareTimestamp,
+  readTimestamp: Timestamp,
+): boolean {
+  return prepareTimestamp <= readTimestamp;
 }
 
-/** Whether a commit is refused for the locks of a prepared part. To touch is to read or to write. */
+/** Whether a commit conflicts with the locks of a prepared transaction. "Touched" means read or written. */
 export function isLockedOut<Keys>(
   wanted: { writesInto(keys: Keys): boolean; touches(keys: Keys): boolean },
   held: { readonly written: Keys; readonly touched: Keys },
@@ -41,19 +56,22 @@ export function isLockedOut<Keys>(
   return wanted.writesInto(held.touched) || wanted.touches(held.written);
 }
 
-/** What the deciding shard says of a transaction. `version` is that of its decision, if it has one. */
+/**
+ * Returns the outcome that the primary shard reports. `version` is that of the commit decision, if there
+ * is one.
+ */
 export function outcomeOf({
   version,
-  isExpected,
+  isPending,
 }: {
   readonly version: Timestamp | undefined;
-  readonly isExpected: boolean;
+  readonly isPending: boolean;
 }): Outcome {
   if (version !== undefined) return { type: 'committed', version };
-  return { type: isExpected ? 'open' : 'aborted' };
+  return { type: isPending ? 'open' : 'aborted' };
 }
 
-/** Whether a command that failed so was not done, and never will be. */
+/** Whether the error guarantees that the command had no effect and never will. */
 export function wasRefused(error: unknown): boolean {
   return hasCode(error, 'WRITE_CONFLICT', 'NOT_LEADER', 'NO_LEADER', 'DISK_FULL', 'MOVE_REFUSED');
 }

@@ -1,13 +1,13 @@
 import type { Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, uuidFromBytes } from '@themisdb/protocol';
+import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
-import { pagedScan, type PagedBatch } from '../cache/paged-scan.ts';
-import type { StoreContext } from '../context.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
-import type { SearchRequest } from '../contract/resident-index.ts';
-import type { OpenState, RecordHit } from '../contract/shard.ts';
+import type { SearchRequest } from '../contract/in-memory-index.ts';
+import type { OwnedRanges, RecordHit, ShardSnapshot } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import { decodeCount, encodeCount } from '../format/counters.ts';
 import {
   idAtEnd,
   isMeta,
@@ -16,33 +16,33 @@ import {
   rangeOf,
   space,
   uuidOffsetInRecordKey,
-} from '../keys.ts';
-import { decodeCount, encodeCount } from '../log/counters.ts';
-import { CommittedRecord } from '../record.ts';
-import type { EntityChange } from '../resident/index-reader.ts';
+} from '../format/keys.ts';
+import { CommittedRecord } from '../format/record.ts';
+import type { EntityChange } from '../index/memory/index-reader.ts';
+import { pagedScan, type PagedBatch } from '../mvcc/paged-scan.ts';
+import type { TransactionContext } from '../transaction/context.ts';
 import { mergeScan } from '../transaction/merge-scan.ts';
-import type { Fragments } from '../spanning/fragments.ts';
-import type { OwnedRanges } from '../transfer/owned.ts';
+import type { ParticipantContext } from './context.ts';
 import type { Rewound, StateAt } from './recent-states.ts';
 
 const noKey = '' as Rewound['text'];
 
 /** Reads the state at a moment: its view, with what differs laid over it. */
-export class StateReader implements OpenState {
+export class StateReader implements ShardSnapshot {
   readonly catalog: number;
   readonly owned: OwnedRanges | undefined;
-  readonly #context: StoreContext;
+  readonly #context: ParticipantContext;
   readonly #state: StateAt;
   readonly #release: (state: StateAt) => void;
-  readonly #fragments: Fragments | undefined;
+  readonly #fragments: FragmentHost | undefined;
   #isReleased = false;
 
   constructor(
-    context: StoreContext,
+    context: ParticipantContext,
     state: StateAt,
-    parts: Pick<OpenState, 'catalog' | 'owned'> & {
+    parts: Pick<ShardSnapshot, 'catalog' | 'owned'> & {
       readonly release: (state: StateAt) => void;
-      readonly fragments: Fragments | undefined;
+      readonly fragments: FragmentHost | undefined;
     },
   ) {
     this.catalog = parts.catalog;
@@ -64,16 +64,16 @@ export class StateReader implements OpenState {
   }
 
   async get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    if (keys.length === 1 && isMeta(keys[0]!, metaName.edition))
-      return [this.#edition(idAtEnd(keys[0]!))];
-    const { view, overlay, counts } = this.#state;
+    if (keys.length === 1 && isMeta(keys[0]!, metaName.collectionVersion))
+      return [this.#collectionVersion(idAtEnd(keys[0]!))];
+    const { view, writeBuffer, counts } = this.#state;
     const values = await this.#context.engine.multiGet(keys, { snapshot: view.snapshot() });
-    if (overlay === undefined) return values;
+    if (writeBuffer === undefined) return values;
     return values.map((value, i) => {
       const key = keys[i]!;
       if (isMeta(key, metaName.count))
         return encodeCount(decodeCount(value) + (counts.get(idAtEnd(key)) ?? 0));
-      const there = overlay.get(keyText(key));
+      const there = writeBuffer.get(keyText(key));
       return there === undefined ? value : there.value;
     });
   }
@@ -82,10 +82,11 @@ export class StateReader implements OpenState {
     range: KvRange,
     options: Omit<ScanOptions, 'snapshot'>,
   ): AsyncIterableIterator<KvEntry[]> {
-    const { view, overlay } = this.#state;
+    const { view, writeBuffer } = this.#state;
     const snapshot = view.snapshot();
     const { gte, lt } = range;
-    const over = overlay?.slice(gte === undefined ? noKey : keyText(gte), lt && keyText(lt)) ?? [];
+    const over =
+      writeBuffer?.slice(gte === undefined ? noKey : keyText(gte), lt && keyText(lt)) ?? [];
     if (over.length === 0) {
       yield* this.#context.engine.scan(range, { ...options, snapshot });
       return;
@@ -147,10 +148,13 @@ export class StateReader implements OpenState {
     return pagedScan({ view, snapshot: () => view.snapshot() }, this.#context, collection);
   }
 
-  #edition(collectionId: number): Uint8Array | undefined {
-    const { editions, views } = this.#context;
-    const edition = editions.of(collectionId, { index: this.index, current: views.current.index });
-    return edition === undefined ? undefined : encodeCount(edition);
+  #collectionVersion(collectionId: number): Uint8Array | undefined {
+    const { collectionVersions, views } = this.#context;
+    const collectionVersion = collectionVersions.of(collectionId, {
+      index: this.index,
+      current: views.current.index,
+    });
+    return collectionVersion === undefined ? undefined : encodeCount(collectionVersion);
   }
 
   #mustHave(index: number): IndexInfo {
@@ -163,10 +167,10 @@ export class StateReader implements OpenState {
 
   /** Entities of a collection as they were at the moment, where the view differs. */
   #changesOf({ collectionId }: Pick<IndexInfo, 'collectionId'>): readonly EntityChange[] {
-    const { view, overlay } = this.#state;
+    const { view, writeBuffer } = this.#state;
     const { gte, lt } = rangeOf(this.#context.keys.owned(space.record, collectionId));
     const collection = view.catalog.byId(collectionId)!;
-    const changed = overlay?.slice(keyText(gte), keyText(lt)) ?? [];
+    const changed = writeBuffer?.slice(keyText(gte), keyText(lt)) ?? [];
     return changed.map(({ key, value }) => ({
       uuid: uuidFromBytes(key, uuidOffsetInRecordKey()),
       after: value && new CommittedRecord(collection, key, value),
@@ -178,4 +182,15 @@ export class StateReader implements OpenState {
     this.#isReleased = true;
     this.#release(this.#state);
   }
+}
+
+/** Runs query fragments on a pinned state of a shard. The caller keeps the state pinned until the end. */
+export interface FragmentHost {
+  run(shard: number, pinned: PinnedState, fragment: Value): AsyncGenerator<Value, void>;
+}
+
+export interface PinnedState {
+  readonly state: ShardSnapshot;
+  readonly catalog: CatalogView;
+  readonly scanCached: NonNullable<TransactionContext['scanCached']>;
 }

@@ -1,8 +1,8 @@
 import type { ByteReader } from '@themisdb/base';
 
 /**
- * Integers from 0 to 2^53 - 1, each in `width` bits, the lowest bit first. They stand in planes of up to
- * 24 bits, so that all shifts are those of 32-bit integers.
+ * Bit-packs integers from 0 to 2^53 - 1 in `width` bits each, lowest bit first. They are split into
+ * planes of up to 24 bits, so that 32-bit shifts suffice.
  */
 const planeBits = 24;
 
@@ -21,7 +21,7 @@ export function bitWidth(value: number): number {
     : 64 - Math.clz32(Math.floor(value / 0x1_0000_0000));
 }
 
-/** Writes `source[from..to)` at `at`, where the bytes are 0. Returns where it ended. */
+/** Packs `source[from..to)` into zeroed bytes at `at`, and returns the end offset. */
 export function pack(
   target: Uint8Array,
   at: number,

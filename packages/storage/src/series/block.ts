@@ -1,15 +1,15 @@
 import { assert, ByteReader, ByteWriter, crc32c, hasCode, ShortBytes } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { getU32, setU32 } from '../codec/integers.ts';
+import { getU32, setU32 } from '../format/codec/integers.ts';
 import type { Points, PointTotals } from '../contract/series.ts';
 import { readIntegers, writeIntegers } from './integer-column.ts';
 import { decodeSummary, encodeSummary } from './summary.ts';
 import { readValues, writeValues } from './value-column.ts';
 
 /**
- * Points as they stand in the engine: `[crc32c u32][kind u8][count varint][times][values]`, the columns as in
- * `integer-column.ts` and `value-column.ts`. In memory a value of NaN says that the point was removed; a block
- * of removed points has no values. In a block with a summary it stands before the columns, with its length before it.
+ * The stored format of a block of points: `[crc32c u32][kind u8][count varint][times][values]`, with the
+ * columns of `integer-column.ts` and `value-column.ts`. In memory, NaN marks a removed point. A block of
+ * removed points has no value column. An optional, length-prefixed summary precedes the columns.
  */
 const kind = { points: 1, removed: 2, summarized: 3 } as const;
 const headerBytes = 5;
@@ -19,7 +19,7 @@ export function encodeBlock(points: Points): Uint8Array {
   return encode(points, undefined);
 }
 
-/** A block with a summary, if that is worth it. */
+/** Encodes a block, with a summary if it has enough points. */
 export function encodeChunk(points: Points): Uint8Array {
   return encode(points, encodeSummary(points));
 }
@@ -42,7 +42,7 @@ function encode({ times, values }: Points, summary: Uint8Array | undefined): Uin
   return bytes;
 }
 
-/** DATA_CORRUPT. */
+/** @throws DATA_CORRUPT */
 export function decodeBlock(bytes: Uint8Array): Points {
   try {
     if (bytes.length < headerBytes || getU32(bytes, 0) !== crc32c(bytes, 4)) throw new ShortBytes();
@@ -59,7 +59,7 @@ export function decodeBlock(bytes: Uint8Array): Points {
   }
 }
 
-/** The summary of a chunk, without looking at its points; undefined when it has none. DATA_CORRUPT. */
+/** Decodes only the summary of a chunk, if it has one. @throws DATA_CORRUPT */
 export function summaryOf(chunk: Uint8Array): readonly PointTotals[] | undefined {
   if (chunk[4] !== kind.summarized) return undefined;
   const reader = new ByteReader(chunk.subarray(headerBytes));

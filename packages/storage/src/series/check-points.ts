@@ -17,7 +17,7 @@ import {
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Points, SeriesWrite } from '../contract/series.ts';
 
-/** The time of a point in milliseconds. INVALID_POINT. */
+/** Converts a point's time to milliseconds since 1970. @throws INVALID_POINT */
 export function timeOf(given: Value): number {
   if (typeof given === 'number' && given >= secondsEnd && given <= instantMax)
     if (Math.floor(given) === given) return given;
@@ -55,7 +55,7 @@ export function looksLikeSeconds(time: number): boolean {
   return time >= 315_532_800 && time < secondsEnd;
 }
 
-/** INVALID_POINT. */
+/** @throws INVALID_POINT */
 export function valueOf(given: Value): number {
   if (typeof given === 'number' && Number.isFinite(given)) return given;
   if (typeof given === 'bigint')
@@ -66,7 +66,7 @@ export function valueOf(given: Value): number {
   );
 }
 
-/** Tags in the order of their names, without those that are null. INVALID_POINT. */
+/** Returns the non-null tags, sorted by name. @throws INVALID_POINT */
 export function tagsOf(given: ValueObject, except: ReadonlySet<string> = none): ValueObject {
   const tags = makeObject();
   for (const name of Object.keys(given).sort()) {
@@ -92,8 +92,8 @@ export function seriesKeyOf({ uuidNamespace }: CollectionInfo, tags: ValueObject
 }
 
 /**
- * The points of one series from one position to another, in order, each time once: of equal times the last one
- * holds. INVALID_POINT, with the position of the point in the details.
+ * Validates and sorts the points at positions [from, to). If times are equal, the last point wins.
+ * @throws INVALID_POINT, with the point's position in the details.
  */
 export function pointsOf({ times, values }: SeriesWrite, from: number, to: number): Points {
   if (times.length !== values.length)
@@ -138,7 +138,7 @@ function invalid(message: string, details?: { readonly point: number }): Error {
   return themisError('INVALID_POINT', { message, ...(details && { details }) });
 }
 
-/** MODEL_MISMATCH. */
+/** @throws MODEL_MISMATCH */
 export function mustHoldSeries(collection: CollectionInfo): CollectionInfo {
   if (collection.model === 'timeseries') return collection;
   throw themisError('MODEL_MISMATCH', {
@@ -146,7 +146,7 @@ export function mustHoldSeries(collection: CollectionInfo): CollectionInfo {
   });
 }
 
-/** MODEL_MISMATCH. */
+/** @throws MODEL_MISMATCH */
 export function mustNotHoldSeries(collection: CollectionInfo): CollectionInfo {
   if (collection.model !== 'timeseries') return collection;
   throw themisError('MODEL_MISMATCH', {

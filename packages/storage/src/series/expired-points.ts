@@ -1,9 +1,10 @@
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { StoreContext } from '../context.ts';
-import { rangeOf, space } from '../keys.ts';
-import { CommandWriter } from '../log/command.ts';
+import { CommandWriter } from '../format/command.ts';
+import { rangeOf, space } from '../format/keys.ts';
+import type { ShardState } from '../mvcc/shard-state.ts';
 import { chunkKey, dayOf, freshKey } from './keys.ts';
 import { oldestKept } from './retention.ts';
+import type { Sealer } from './sealer.ts';
 
 /** Expired points are not read, so they only cost space until the next run. */
 const everyMs = 3_600_000;
@@ -14,10 +15,10 @@ const deletesMax = 2000;
  * them may concern a chunk that stays.
  */
 export class ExpiredPoints {
-  readonly #context: StoreContext;
+  readonly #context: ShardState & { readonly sealer: Sealer };
   #nextMs = 0;
 
-  constructor(context: StoreContext) {
+  constructor(context: ShardState & { readonly sealer: Sealer }) {
     this.#context = context;
   }
 
@@ -63,7 +64,7 @@ export class ExpiredPoints {
     const sizeHint = 64 * dead.length;
     await this.#context.pipeline.submit({
       sizeHint,
-      form: (timestamp) => {
+      build: (timestamp) => {
         const command = new CommandWriter(timestamp, sizeHint);
         for (const key of dead) command.delete(key);
         return { command: command.finish(), written: [] };

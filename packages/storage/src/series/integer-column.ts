@@ -1,7 +1,7 @@
 import { assert, type ByteReader, type ByteWriter } from '@themisdb/base';
 import { bitWidth, pack, packedBytes, unpack } from './bits.ts';
 
-/** Integers packed with one width: large enough to make the byte that says it cheap. */
+/** The number of integers that share one bit width, which amortizes the width byte. */
 const groupSize = 32;
 
 /**
@@ -9,9 +9,9 @@ const groupSize = 32;
  * `[order u8][first or least, zigzag varint][common factor varint]`; where the factor is 0 all are equal, and
  * nothing follows. Then groups of 32, each `[width u8][packed integers]`, of
  *
- * - order 0: what an integer has more than the least one (noise around a level);
- * - order 1: the differences from one to the next (slow changes);
- * - order 2: the differences of differences, after the first difference (regular times, steady counters).
+ * - order 0: the offsets from the minimum (noise around a level);
+ * - order 1: deltas (slowly changing values);
+ * - order 2: the first delta, then deltas of deltas (regular times, steady counters).
  *
  * The order that takes the fewest bits is chosen. All are divided by their common factor first.
  */

@@ -1,19 +1,19 @@
 import { assert, concatBytes } from '@themisdb/base';
-import { getU32, getU53, setU32, setU53, setU64 } from '../codec/integers.ts';
+import { getU32, getU53, setU32, setU53, setU64 } from '../format/codec/integers.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import { recordKeyBytes, space } from '../keys.ts';
+import { recordKeyBytes, space } from '../format/keys.ts';
 
 /**
- * Points of a series stand in the series space, under the key of the series' record with another space byte:
- * so they are on the same shard, and move with it.
+ * Points are stored in the series space, under their series' record key with a different space byte.
+ * They are therefore on the same shard as the record, and move with it.
  *
  * | Part | Key after `[shard][space][collection u32][token u64][uuid 16]` | Value |
  * |---|---|---|
  * | chunk | `[0][last time u64]` | about a thousand points in a row; no two chunks overlap |
  * | fresh | `[1][day u32][commit timestamp u64][n u16]` | points of one day as one commit wrote them |
  *
- * Times stand as milliseconds from a moment before all that are allowed, days as days since then. A commit
- * only adds fresh blocks, so it reads nothing and disturbs no other; see `sealer.ts` for what becomes of them.
+ * Times and days are offset so that they are never negative. A commit only adds fresh blocks, so it
+ * needs no reads and conflicts with no other writer. `sealer.ts` later compacts them into chunks.
  */
 const part = { chunk: 0, fresh: 1 } as const;
 const dayMs = 86_400_000;

@@ -1,9 +1,9 @@
 import type { Timers } from '@themisdb/base';
 
-/** Points that take some milliseconds, whatever is done to them. */
+/** Processing this many points takes a few milliseconds. */
 const pointsAtOnce = 32_768;
 
-/** Lets others have their turn while somebody writes very many points. */
+/** Yields to the event loop periodically during a large write of points. */
 export class Pause {
   readonly #timers: Pick<Timers, 'yield'>;
   #points = 0;

@@ -1,19 +1,19 @@
 import type { Timers } from '@themisdb/base';
 import type { Points } from '../contract/series.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import { keyText, rangeOf, type KeyText } from '../keys.ts';
-import type { CommandWriter } from '../log/command.ts';
-import type { TextRange, Written } from '../transaction/recent-writes.ts';
+import type { CommandWriter } from '../format/command.ts';
+import { keyText, rangeOf, type KeyText, type TextRange } from '../format/keys.ts';
+import type { Written } from '../mvcc/recent-writes.ts';
 import { encodeBlock, pointsIn } from './block.ts';
-import { mergeAll, positionOf, slice } from './points.ts';
 import { dayOf, endOfDay, freshBlockKey, freshKey, seriesPrefix } from './keys.ts';
 import { Pause } from './pause.ts';
+import { mergeAll, positionOf, slice } from './points.ts';
 import type { Sealer } from './sealer.ts';
 
 const pointsPerBlock = 8192;
 
-/** What a transaction does to one series, encoded. */
-export interface PartPoints {
+/** A transaction's encoded writes to one series. */
+export interface PointWrites {
   readonly recordKey: Uint8Array;
   /** The series was removed, with all points it had before. */
   readonly isCleared: boolean;
@@ -28,17 +28,17 @@ interface Block {
 interface PendingSeries {
   readonly recordKey: Uint8Array;
   isCleared: boolean;
-  /** In the order they were written; NaN stands for a removed point. */
+  /** In write order. NaN marks a removed point. */
   parts: Points[];
   /** Made from the parts when the transaction commits. */
   blocks: readonly Block[];
 }
 
-/** What a transaction has done to points, by the records of their series, until it is committed. */
+/** The write buffer for time series points, by series. */
 export class PendingPoints {
   readonly #series = new Map<KeyText, PendingSeries>();
 
-  static of(parts: readonly PartPoints[]): PendingPoints {
+  static of(parts: readonly PointWrites[]): PendingPoints {
     const points = new PendingPoints();
     for (const part of parts) points.#series.set(keyText(part.recordKey), { ...part, parts: [] });
     return points;
@@ -60,7 +60,7 @@ export class PendingPoints {
     return series && { points: whole(series), isCleared: series.isCleared };
   }
 
-  /** Does most of the work before it is this commit's turn. */
+  /** Encodes the blocks ahead of time, outside the commit pipeline. */
   async encode(timers: Pick<Timers, 'yield'>): Promise<void> {
     const pause = new Pause(timers);
     for (const series of this.#series.values()) {
@@ -74,7 +74,7 @@ export class PendingPoints {
   }
 
   /** Call `encode` before. */
-  parts(): Iterable<PartPoints> {
+  parts(): Iterable<PointWrites> {
     return [...this.#series.values()].map(({ recordKey, isCleared, blocks }) => {
       return { recordKey, isCleared, blocks };
     });
@@ -95,7 +95,7 @@ export class PendingPoints {
     }
   }
 
-  /** What a commit will write, in ranges of keys: the keys themselves are not known yet. */
+  /** Visits the key ranges that the commit will write. The exact keys depend on its timestamp. */
   forEachRange(visit: (range: TextRange) => void): void {
     for (const series of this.#series.values()) {
       const { recordKey, blocks } = series;
@@ -131,7 +131,7 @@ function whole(series: PendingSeries): Points {
   return mergeAll(series.parts);
 }
 
-/** What becomes a block each: points of one day, and either points or removed ones. */
+/** Splits points into blocks, each within one day and containing either live or removed points. */
 function* partsByDay(
   series: PendingSeries,
 ): Generator<{ readonly day: number; readonly points: Points }> {

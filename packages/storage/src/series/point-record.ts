@@ -1,10 +1,10 @@
 import { makeObject, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import { valueOfPath, type PathReader } from '../codec/path-reader.ts';
+import { valueOfPath, type PathReader } from '../format/codec/path-reader.ts';
 import type { AttributePath } from '../contract/catalog.ts';
 import type { StoredRecord, Timestamp } from '../contract/transaction.ts';
 
-/** What the points of a series have in common. */
+/** The properties that all points of a series share. */
 export interface SeriesOfPoints {
   readonly uuid: Uuid;
   readonly version: Timestamp;
@@ -27,7 +27,7 @@ export class PointRecord implements StoredRecord {
     return this.#series.uuid;
   }
 
-  /** That of the series: a point has none of its own. */
+  /** The version of the series. Points have no version of their own. */
   get version(): Timestamp {
     return this.#series.version;
   }

@@ -18,7 +18,7 @@ export function positionOf({ times }: Points, time: number): number {
   return low;
 }
 
-/** Both together; where both have a time, the later write holds. */
+/** Merges two lists of points. For equal times, the later write wins. */
 export function merge(earlier: Points, later: Points): Points {
   if (earlier.times.length === 0) return later;
   if (later.times.length === 0) return earlier;
@@ -54,7 +54,7 @@ export function present(points: Points): Points {
   return kept;
 }
 
-/** All together, the earliest write first. */
+/** Merges lists of points that are given in write order. */
 export function mergeAll(list: readonly Points[]): Points {
   if (list.length <= 1) return list[0] ?? noPoints;
   if (list.every((points, i) => i === 0 || isBefore(list[i - 1]!, points))) return joined(list);

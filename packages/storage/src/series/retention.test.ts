@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import { rangeOf, space } from '../keys.ts';
+import { rangeOf, space } from '../format/keys.ts';
 import type { ShardStore } from '../store.ts';
 import { doc, idOf, withStore, write } from '../testing/test-store.ts';
 import { oldestKept } from './retention.ts';

@@ -9,13 +9,13 @@ import {
 } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
 
-/** Whether a collection can keep its points for so long: an ISO 8601 duration above zero. */
+/** Whether `text` is a valid retention period: a positive ISO 8601 duration. */
 export function isRetention(text: string): boolean {
   const duration = tryParseDuration(text);
   return duration !== undefined && duration.months + duration.days + duration.millis > 0;
 }
 
-/** The first time whose points a collection keeps; what is older is neither read nor written. */
+/** Returns the start of the retention period. Older points are neither read nor written. */
 export function oldestKept({ retention }: CollectionInfo, nowMs: number): number {
   if (retention === undefined) return -Infinity;
   const duration = tryParseDuration(retention);

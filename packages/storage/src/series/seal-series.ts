@@ -1,12 +1,12 @@
 import { equalBytes } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import type { Points } from '../contract/series.ts';
-import type { StoreContext } from '../context.ts';
-import { rangeOf } from '../keys.ts';
-import type { View } from '../transaction/views.ts';
+import { rangeOf } from '../format/keys.ts';
+import type { ReadView } from '../mvcc/read-views.ts';
+import type { ShardState } from '../mvcc/shard-state.ts';
 import { decodeBlock, encodeChunk, pointsIn } from './block.ts';
-import { merge, mergeAll, noPoints, positionAfter, present, slice } from './points.ts';
 import { chunkKey, chunksEnd, freshKey, lastTimeOf, seriesPrefix } from './keys.ts';
+import { merge, mergeAll, noPoints, positionAfter, present, slice } from './points.ts';
 
 const pointsPerChunk = 1024;
 /** Fresh points taken at once; the rest waits for the next command. */
@@ -20,12 +20,13 @@ export interface Sealed {
 }
 
 /**
- * What turns the fresh points of a series into chunks. A chunk takes what lies between the end of the one before
- * and its own end; the last one takes all that is later, until it is full.
+ * Computes the operations that compact a series' fresh points into chunks. Each chunk covers the time
+ * from the end of its predecessor to its own end. The last chunk also takes later points until it is
+ * full.
  */
 export async function sealSeries(
-  context: StoreContext,
-  view: View,
+  context: ShardState,
+  view: ReadView,
   recordKey: Uint8Array,
 ): Promise<Sealed> {
   const { engine } = context;
@@ -68,8 +69,8 @@ export async function sealSeries(
 }
 
 async function readFresh(
-  { engine }: StoreContext,
-  view: View,
+  { engine }: ShardState,
+  view: ReadView,
   recordKey: Uint8Array,
 ): Promise<{
   readonly points: Points;
@@ -93,8 +94,8 @@ async function readFresh(
 
 /** The keys of the chunks that end at `first` or later; else of the last chunk there is. */
 async function chunksFrom(
-  { engine }: StoreContext,
-  view: View,
+  { engine }: ShardState,
+  view: ReadView,
   recordKey: Uint8Array,
   first: number,
 ): Promise<Uint8Array[]> {

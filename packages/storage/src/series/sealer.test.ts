@@ -1,7 +1,7 @@
 import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
-import { rangeOf, space } from '../keys.ts';
+import { rangeOf, space } from '../format/keys.ts';
 import type { ShardStore } from '../store.ts';
 import { doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { isFresh, recordKeyOfSeries } from './keys.ts';
@@ -25,7 +25,7 @@ async function countPoints(store: ShardStore): Promise<number> {
   return count;
 }
 
-/** The keys of blocks that wait to be sealed, after what is under way. */
+/** Returns the keys of the fresh blocks, once sealing in progress has finished. */
 async function freshBlocks({ context }: ShardStore): Promise<Uint8Array[]> {
   await context.sealer.idle();
   const keys: Uint8Array[] = [];
@@ -34,7 +34,7 @@ async function freshBlocks({ context }: ShardStore): Promise<Uint8Array[]> {
   return keys;
 }
 
-test('what a restart left unsealed is sealed once somebody reads it', async () => {
+test('blocks left unsealed by a restart are sealed when they are read', async () => {
   const env = makeSimEnv(1);
   const engine = makeMemoryEngine({ crashable: true });
   await env.run(async () => {

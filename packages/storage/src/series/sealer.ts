@@ -1,14 +1,13 @@
 import { hasCode } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { StoreContext } from '../context.ts';
-import { keyBytes, keyText, metaName, ownerOf, type KeyText } from '../keys.ts';
-import { CommandWriter } from '../log/command.ts';
-import type { Formed } from '../log/pipeline.ts';
-import type { View } from '../transaction/views.ts';
+import { CommandWriter } from '../format/command.ts';
+import { keyBytes, keyText, metaName, ownerOf, type KeyText } from '../format/keys.ts';
+import type { ReadView } from '../mvcc/read-views.ts';
+import type { BuiltCommand, ShardState } from '../mvcc/shard-state.ts';
 import { sealSeries } from './seal-series.ts';
 
-/** A series is sealed once it has so many fresh points, or so many blocks of them. */
+/** A series is sealed once it has this many fresh points or fresh blocks. */
 const freshPointsMax = 1024;
 const freshBlocksMax = 64;
 /** Series sealed by one command. */
@@ -20,20 +19,21 @@ interface Fresh {
 }
 
 /**
- * Turns the fresh blocks of a series into chunks, by ordinary commands of the leader. Points do not change by
- * this, so it conflicts with no transaction; nor does a write that comes meanwhile, as its block is new.
+ * Compacts the fresh blocks of a series into chunks, through ordinary log commands on the leader.
+ * Sealing changes no point, so it conflicts with no transaction. A concurrent write is unaffected,
+ * because it adds a new block.
  *
- * How much is fresh is only known of what was written since this replica leads. What was fresh before is sealed
- * together with it, or when a transaction on this shard alone reads it.
+ * Only writes since this replica became leader are counted. Older fresh blocks are sealed along with
+ * newer ones, or when a single-shard transaction reads them.
  */
 export class Sealer {
-  readonly #context: StoreContext;
+  readonly #context: ShardState;
   readonly #fresh = new Map<KeyText, Fresh>();
   readonly #due = new Set<KeyText>();
-  #underWay: Promise<void> | undefined;
+  #inFlight: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(context: StoreContext) {
+  constructor(context: ShardState) {
     this.#context = context;
   }
 
@@ -47,7 +47,7 @@ export class Sealer {
     else this.#fresh.set(text, { points, blocks });
   }
 
-  /** Somebody had to read so much of a series that is fresh. */
+  /** Reports how much fresh data a read had to merge. */
   noteRead(recordKey: Uint8Array, fresh: Fresh): void {
     if (isMuch(fresh) && this.#context.pipeline.isLeading) this.seal(recordKey);
   }
@@ -57,19 +57,19 @@ export class Sealer {
     const text = keyText(recordKey);
     this.#fresh.delete(text);
     this.#due.add(text);
-    this.#underWay ??= this.#run().finally(() => {
-      this.#underWay = undefined;
+    this.#inFlight ??= this.#run().finally(() => {
+      this.#inFlight = undefined;
     });
   }
 
   /** Resolves when nothing is due. */
   async idle(): Promise<void> {
-    await this.#underWay;
+    await this.#inFlight;
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#underWay;
+    await this.#inFlight;
   }
 
   async #run(): Promise<void> {
@@ -81,8 +81,8 @@ export class Sealer {
         await this.#seal(series);
       }
     } catch (error) {
-      // They stay fresh, which is right as well, until more is written to them.
-      if (!hasCode(error, ...passing)) pipeline.fail(error);
+      // The blocks stay fresh, which is still correct, until a later write triggers sealing.
+      if (!hasCode(error, ...transientErrors)) pipeline.fail(error);
     } finally {
       this.#due.clear();
     }
@@ -100,21 +100,21 @@ export class Sealer {
         done.push({ record, operations: sealed.operations });
         bytes += sealed.bytes;
       }
-      const form = (timestamp: Timestamp): Formed => {
+      const build = (timestamp: Timestamp): BuiltCommand => {
         const command = new CommandWriter(timestamp, bytes);
         for (const { record, operations } of done)
           if (!this.#isGone(record, view)) write(command, operations);
         return { command: command.finish(), written: [] };
       };
       if (done.some(({ operations }) => operations.length > 0))
-        await pipeline.submit({ form, sizeHint: bytes });
+        await pipeline.submit({ build, sizeHint: bytes });
     } finally {
       views.release(view);
     }
   }
 
   /** The series may have been removed since it was read, alone or with its collection. */
-  #isGone(record: KeyText, { index }: View): boolean {
+  #isGone(record: KeyText, { index }: ReadView): boolean {
     const { recent, keys } = this.#context;
     const collection = keys.meta(metaName.collection, ownerOf(keyBytes(record)));
     return (
@@ -129,7 +129,7 @@ function isMuch({ points, blocks }: Fresh): boolean {
   return points >= freshPointsMax || blocks >= freshBlocksMax;
 }
 
-const passing = [
+const transientErrors = [
   'DISK_FULL',
   'NOT_LEADER',
   'UNKNOWN_OUTCOME',

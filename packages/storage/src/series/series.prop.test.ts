@@ -4,7 +4,7 @@ import { makeSimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Transaction } from '../contract/transaction.ts';
-import { rangeOf, space, type KeySpace } from '../keys.ts';
+import { rangeOf, space, type KeySpace } from '../format/keys.ts';
 import { doc, idOf, longTime, openTestStore } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 import type { PointTotals } from '../contract/series.ts';

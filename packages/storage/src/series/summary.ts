@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, crc32c, ShortBytes } from '@themisdb/base';
-import { getU32, setU32 } from '../codec/integers.ts';
+import { getU32, setU32 } from '../format/codec/integers.ts';
 import type { Points, PointTotals } from '../contract/series.ts';
 import { readIntegers, writeIntegers } from './integer-column.ts';
 import { positionOf } from './points.ts';
@@ -7,9 +7,10 @@ import { addPoints, emptyTotals, riseOver } from './totals.ts';
 import { readValues, writeValues } from './value-column.ts';
 
 /**
- * The points of a chunk, added up by a length of time that leaves a few hundred points together. It stands in the chunk
- * itself, so it cannot be older than the points are: `[crc32c u32][count varint]`, then a column each of counts,
- * of first and last times, of lowest, highest, first and last values, of sums, of what these lost, and of increases.
+ * A summary holds the aggregates of a chunk's points, in time buckets of a few hundred points. It is
+ * stored inside the chunk, so it is never stale. Format: `[crc32c u32][count varint]`, then columns of
+ * counts; first and last times; minimum, maximum, first and last values; sums; their rounding errors;
+ * and increases.
  */
 const minute = 60_000;
 const lengths = [1, 5, 15, 60, 6 * 60, 24 * 60].map((minutes) => minutes * minute);
@@ -45,7 +46,7 @@ export function encodeSummary(points: Points): Uint8Array | undefined {
   return bytes;
 }
 
-/** Used again and again: allocating the columns of a summary takes longer than decoding them. */
+/** Reused buffers: allocating a summary's columns takes longer than decoding them. */
 const columnsByCount: (readonly Float64Array[] | undefined)[] = [];
 
 /** Throws `ShortBytes` when it is damaged. */

@@ -16,8 +16,8 @@ export function emptyTotals(): PointTotals {
 }
 
 /**
- * Adds the points from one position to another, in order of time. Their `increase` is that of `riseOver`, for those who
- * ask for it.
+ * Adds the points at positions [from, to) to `totals`. Does not update `increase`; use `riseOver` for
+ * that.
  */
 export function addPoints(
   totals: PointTotals,
@@ -28,7 +28,7 @@ export function addPoints(
   let { sum, lost, min, max } = totals;
   for (let i = from; i < to; i++) {
     const value = values[i]!;
-    // After Neumaier: what a sum loses by rounding is added up beside it.
+    // Neumaier summation: the rounding error is accumulated separately.
     const next = sum + value;
     lost += Math.abs(sum) >= Math.abs(value) ? sum - next + value : value - next + sum;
     sum = next;
@@ -76,9 +76,8 @@ export function addTotals(totals: PointTotals, more: PointTotals): void {
 }
 
 /**
- * How much a counter has risen over the values from one position to another, added to what it had risen already.
- * `before` is the value before them, if there is one. Where a value is less than the one before, the counter began
- * again at 0.
+ * Returns `already` plus the increase of a counter over positions [from, to). `before` is the preceding
+ * value, if any. A decrease is treated as a counter reset to 0.
  */
 export function riseOver(
   values: Float64Array,

@@ -1,9 +1,9 @@
 import { assert, makeObject, type Value } from '@themisdb/base';
 import { expect } from 'vitest';
-import { valueAt } from '../codec/path-reader.ts';
+import { valueAt } from '../format/codec/path-reader.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
-import type { ResidentIndex } from '../contract/resident-index.ts';
+import type { InMemoryIndex } from '../contract/in-memory-index.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { allOf } from './test-store.ts';
 
@@ -18,7 +18,7 @@ export const nearIndex: IndexKind = {
     storedValues: [],
     params: makeObject(),
   }),
-  open: ({ paths }): ResidentIndex => {
+  open: ({ paths }): InMemoryIndex => {
     const numbers: Value[] = [];
     const score = (value: Value, query: Value): number | undefined =>
       typeof value === 'number' ? -Math.abs(value - Number(query)) : undefined;

@@ -3,15 +3,15 @@ import { makeMemoryEngine } from '@themisdb/kv';
 import type { SimEnv } from '@themisdb/testing';
 import type { CommandLog, LogEntry, Proposed, StateMachine } from '../contract/command-log.ts';
 import type { Shard } from '../contract/shard.ts';
-import { notLeading } from '../log/errors.ts';
+import { notLeading } from '../contract/errors.ts';
 import { openMachine } from '../open.ts';
 import type { ShardStore } from '../store.ts';
 
 /** What has to be true now, and not only when this replica last heard of the others. */
-const provenCalls: readonly (keyof Shard)[] = ['latest', 'openNow', 'outcome', 'finish'];
+const provenCalls: readonly (keyof Shard)[] = ['latest', 'openNow', 'outcome', 'commitPrepared'];
 
 /** Carries a call to a replica, or does not. */
-export type Carry = (name: keyof Shard, run: () => Promise<unknown>) => Promise<unknown>;
+export type ReplicaTransport = (name: keyof Shard, run: () => Promise<unknown>) => Promise<unknown>;
 
 /**
  * A shard with a replica on each of several nodes. Its log is a list in memory that keeps the promises of a replicated
@@ -37,7 +37,7 @@ export class ShardGroup {
   static async open(env: SimEnv, id: number, nodes: number): Promise<ShardGroup> {
     const group = new ShardGroup(env, id);
     for (let node = 0; node < nodes; node++) {
-      const options = { env, engine: makeMemoryEngine(), shard: id, spans: true };
+      const options = { env, engine: makeMemoryEngine(), shard: id, isSharded: true };
       const { store, machine } = await openMachine(options);
       group.replicas.push(new ShardReplica(group, store as ShardStore, machine));
     }
@@ -93,7 +93,7 @@ export class ShardGroup {
   }
 
   /** The shard as another node reaches it: at a replica that takes itself for the leader. */
-  reach(carry: Carry): Shard {
+  reach(carry: ReplicaTransport): Shard {
     const call = async (name: keyof Shard, given: readonly unknown[]): Promise<unknown> => {
       for (;;) {
         const leaders = this.replicas.filter(({ term }) => term !== undefined);

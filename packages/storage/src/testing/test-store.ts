@@ -1,16 +1,14 @@
-import type { Value, ValueObject } from '@themisdb/base';
-import { objectFrom } from '@themisdb/base';
+import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { uuidOfKey, type Uuid } from '@themisdb/protocol';
+import { loadTokenHash } from '@themisdb/sharding';
 import { makeSimEnv, type RunLimits, type SimEnv } from '@themisdb/testing';
-import { loadTokenHash, type ShardMap } from '@themisdb/sharding';
 import { openWal, type Wal } from '@themisdb/wal';
 import { defineIndex } from '../catalog/definition.ts';
+import { IndexKinds } from '../catalog/index-kinds.ts';
 import type { CollectionInfo, IndexInfo, IndexSpec } from '../contract/catalog.ts';
 import type { StoredRecord, Transaction } from '../contract/transaction.ts';
-import { IndexKinds } from '../index/kinds.ts';
 import { openStore, type OpenStoreOptions } from '../open.ts';
-import { openLocalShards, type LocalShards } from '../spanning/local-shards.ts';
 import type { ShardStore } from '../store.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
@@ -49,24 +47,6 @@ export async function withStore(
     await body(test);
     await test.store.close();
     await test.wal.close();
-  }, longTime);
-}
-
-/** Runs a test body in simulated time with a fresh store that spans several shards. */
-export async function withShards(
-  seed: number,
-  count: number,
-  body: (test: LocalShards & { readonly env: SimEnv }) => Promise<void>,
-  { map, ...options }: Partial<OpenStoreOptions> & { readonly map?: ShardMap } = {},
-): Promise<void> {
-  const env = makeSimEnv(seed);
-  await env.run(async () => {
-    const wal = await openWal(env, { directory: 'wal' });
-    const engine = makeMemoryEngine();
-    const shards = await openLocalShards({ env, engine, wal, ...options }, count, map);
-    await body({ ...shards, env });
-    await shards.close();
-    await wal.close();
   }, longTime);
 }
 

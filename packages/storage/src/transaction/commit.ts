@@ -1,33 +1,33 @@
 import { themisError } from '@themisdb/protocol';
-import type { RememberedAnswer, Timestamp } from '../contract/transaction.ts';
-import { answerPlace, decodeAnswer } from '../changes/answers.ts';
-import type { StoreContext } from '../context.ts';
-import { CommandWriter } from '../log/command.ts';
-import type { Formed, Proposal } from '../log/pipeline.ts';
+import { idempotencySuffix, decodeIdempotencyRecord } from '../changes/idempotency-records.ts';
+import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
+import { CommandWriter } from '../format/command.ts';
+import type { Written } from '../mvcc/recent-writes.ts';
+import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
+import type { ShardContext } from './context.ts';
 import { EffectsWriter } from './effects-writer.ts';
-import type { BulkWrites } from './overlay.ts';
-import type { Written } from './recent-writes.ts';
 import type { TransactionState } from './state.ts';
 import { Validation, type Effects } from './validation.ts';
+import type { BulkWrites } from './write-buffer.ts';
 
-/** Validates a transaction on one shard when its turn has come, and turns its writes into a command. */
+/** Validates a single-shard transaction in the commit pipeline, and encodes its writes as a command. */
 export class TransactionProposal implements Proposal {
-  readonly #context: StoreContext;
+  readonly #context: ShardContext;
   readonly #effects: Effects;
 
-  constructor(context: StoreContext, effects: Effects) {
+  constructor(context: ShardContext, effects: Effects) {
     this.#context = context;
     this.#effects = effects;
   }
 
   get sizeHint(): number {
-    return this.#effects.overlay.bytes + 1024;
+    return this.#effects.writeBuffer.bytes + 1024;
   }
 
-  form(timestamp: Timestamp): Formed {
+  build(timestamp: Timestamp): BuiltCommand {
     new Validation(this.#context, this.#effects).run();
-    const { bulk } = this.#effects.overlay;
-    if (bulk !== undefined) return this.#formBulk(bulk, timestamp);
+    const { bulk } = this.#effects.writeBuffer;
+    if (bulk !== undefined) return this.#buildBulk(bulk, timestamp);
     const writer = new EffectsWriter(this.#context, this.#effects);
     const command = new CommandWriter(timestamp, this.sizeHint);
     const { written, undo } = writer.write(command, { timestamp, version: timestamp });
@@ -35,50 +35,51 @@ export class TransactionProposal implements Proposal {
     return { command: command.finish(), written, undo, counts, applied: () => writer.applied() };
   }
 
-  #formBulk(bulk: BulkWrites, timestamp: Timestamp): Formed {
-    const formed = bulk.form(timestamp);
-    const command = new CommandWriter(timestamp, this.sizeHint, formed.writes);
-    command.changes(formed.changes);
-    const written: Written[] = [formed.written];
+  #buildBulk(bulk: BulkWrites, timestamp: Timestamp): BuiltCommand {
+    const built = bulk.build(timestamp);
+    const command = new CommandWriter(timestamp, this.sizeHint, built.writes);
+    command.changes(built.changes);
+    const written: Written[] = [built.written];
     const writer = new EffectsWriter(this.#context, this.#effects);
     const undo = writer.writeKept(command, { timestamp, version: timestamp }, written);
     const { counts } = this.#effects;
-    return { command: command.finish(), written, undo, counts, applied: formed.applied };
+    return { command: command.finish(), written, undo, counts, applied: built.applied };
   }
 }
 
 /**
- * An answer under this key may have been stored before the transaction began: then the request was
- * carried out already. Called before the commit is submitted; commits since the snapshot are found by
- * validation.
+ * Rejects a commit whose idempotency key already has a record in the snapshot, because the request was
+ * already executed. Validation catches records written after the snapshot.
  */
-export async function checkAnswers(state: TransactionState): Promise<void> {
-  for (const [key, { fingerprint }] of state.answers) {
-    if (state.unanswered.has(key)) continue;
-    const answer = await findAnswer(state, key);
-    if (answer === undefined) continue;
-    if (answer.fingerprint !== fingerprint)
+export async function checkIdempotencyKeys(state: TransactionState): Promise<void> {
+  for (const [key, { fingerprint }] of state.idempotencyRecords) {
+    if (state.unusedKeys.has(key)) continue;
+    const idempotencyRecord = await findIdempotencyRecord(state, key);
+    if (idempotencyRecord === undefined) continue;
+    if (idempotencyRecord.fingerprint !== fingerprint)
       throw themisError('IDEMPOTENCY_MISMATCH', {
         message: 'the idempotency key was used before with another request',
       });
     throw themisError('WRITE_CONFLICT', {
-      message: 'a request with this idempotency key was carried out meanwhile; read its answer',
+      message: 'a request with this idempotency key was already executed; read its stored response',
     });
   }
 }
 
-/** The answer under `key` in the transaction's snapshot. */
-export async function findAnswer(
+/** Returns the unexpired idempotency record for `key` in the transaction's snapshot. */
+export async function findIdempotencyRecord(
   state: TransactionState,
   key: string,
-): Promise<RememberedAnswer | undefined> {
+): Promise<IdempotencyRecord | undefined> {
   const { keys, engine, clock } = state.context;
-  const stored = await engine.get(keys.answer(answerPlace(key)), { snapshot: state.snapshot() });
-  const answer = stored && decodeAnswer(stored);
-  if (answer !== undefined && answer.expires > clock.now()) {
-    const { fingerprint, body, timestamp } = answer;
+  const stored = await engine.get(keys.idempotencyRecord(idempotencySuffix(key)), {
+    snapshot: state.snapshot(),
+  });
+  const idempotencyRecord = stored && decodeIdempotencyRecord(stored);
+  if (idempotencyRecord !== undefined && idempotencyRecord.expires > clock.now()) {
+    const { fingerprint, body, timestamp } = idempotencyRecord;
     return { fingerprint, body, timestamp };
   }
-  state.unanswered.add(key);
+  state.unusedKeys.add(key);
   return undefined;
 }

@@ -8,14 +8,19 @@ import {
 } from '@themisdb/base';
 import { isName, keyBytesMax, splitEntityId, themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import { encodeAttribute, encodeMapHeader, encodeString, refuseSize } from '../codec/encode.ts';
-import type { TransactionContext } from '../context.ts';
-import type { StoreLimits } from '../limits.ts';
+import {
+  encodeAttribute,
+  encodeMapHeader,
+  encodeString,
+  refuseSize,
+} from '../format/codec/encode.ts';
+import type { TransactionContext } from './context.ts';
+import type { StoreLimits } from '../format/limits.ts';
 
 /** System attributes that are derived, hence never stored and ignored on the way in. */
 const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
 
-/** Returns the key of a document to be inserted, made when absent. INVALID_KEY. */
+/** Returns the key of a document to insert, generating one if it is absent. @throws INVALID_KEY */
 export function keyOfNew(context: TransactionContext, document: ValueObject): KeyChoice {
   if (!Object.hasOwn(document, '_key')) return { key: context.keyMaker.next(), isMade: true };
   return { key: mustKey(document['_key']!), isMade: false };
@@ -30,7 +35,7 @@ export function keyExists({ name }: CollectionInfo, key: string): Error {
 
 export interface KeyChoice {
   readonly key: string;
-  /** Made of 122 random bits: nobody else has it. */
+  /** Whether the key was generated. Such a key has 122 random bits and needs no uniqueness check. */
   readonly isMade: boolean;
 }
 
@@ -51,9 +56,8 @@ function describe(value: Value): string {
 }
 
 /**
- * The document as it is stored: with `_key` (and `_from`, `_to`), nothing derived. The document
- * itself where nothing has to change, as mostly in imports; its key may be missing then, where no
- * index asks for it.
+ * Returns the stored form of a document: with `_key` (and `_from`, `_to`), without derived attributes.
+ * If nothing has to change, the input itself is returned, and may lack `_key` unless an index needs it.
  */
 export function toStored(
   collection: CollectionInfo,
@@ -93,8 +97,8 @@ function hasDerived(document: ValueObject): boolean {
 }
 
 /**
- * An `_id` of another database would be lost, since ours follows from collection and key. Documents copied
- * from one collection to another carry one of ours. INVALID_FIELD.
+ * Rejects an `_id` from another database, which would be silently lost because ours is derived. An `_id`
+ * in our own format is accepted, so that documents can be copied between collections.
  */
 function mustBeOwnId(id: Value): void {
   if (id === null || (typeof id === 'string' && splitEntityId(id) !== undefined)) return;
@@ -105,7 +109,7 @@ function mustBeOwnId(id: Value): void {
   });
 }
 
-/** As for `_id`: what another program keeps under this name would be lost. INVALID_FIELD. */
+/** Rejects a foreign `_urn`, for the same reason as `mustBeOwnId`. */
 function mustBeOwnUrn(urn: Value): void {
   if (urn === null || (typeof urn === 'string' && urn.startsWith('urn:themis:'))) return;
   const given = typeof urn === 'string' ? JSON.stringify(urn.slice(0, 100)) : describe(urn);
@@ -115,7 +119,7 @@ function mustBeOwnUrn(urn: Value): void {
   });
 }
 
-/** `collection/key` of an edge's end. INVALID_EDGE. */
+/** Returns the `collection/key` at one end of an edge. @throws INVALID_EDGE */
 function mustEnd(document: ValueObject, name: '_from' | '_to'): string {
   const value = Object.hasOwn(document, name) ? document[name]! : null;
   if (typeof value === 'string') {
@@ -140,7 +144,7 @@ export class BodyArena {
     this.#limits = limits;
   }
 
-  /** LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE. */
+  /** @throws LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE */
   encode(document: ValueObject, key: string): Uint8Array {
     const { length, bytes } = this.#writer;
     if (length > bytes.length / 2) this.#writer = new ByteWriter(arenaBytes);

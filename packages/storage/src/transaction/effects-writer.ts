@@ -1,38 +1,41 @@
 import { assert, emptyBytes } from '@themisdb/base';
+import { idempotencySuffix, encodeIdempotencyRecord } from '../changes/idempotency-records.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import { answerPlace, encodeAnswer } from '../changes/answers.ts';
-import { encodeChanges, type ChangeRecord } from '../changes/change-codec.ts';
-import type { StoreContext } from '../context.ts';
-import { makeTombstone } from '../envelope.ts';
-import { keyText, metaName, ownerBytes } from '../keys.ts';
-import type { CommandWriter } from '../log/command.ts';
-import { encodeCount } from '../log/counters.ts';
-import type { CommittedRecord } from '../record.ts';
-import { timestampOfMs } from '../timestamp.ts';
-import type { Written } from './recent-writes.ts';
+import { encodeChanges, type ChangeRecord } from '../format/change-codec.ts';
+import type { CommandWriter } from '../format/command.ts';
+import { encodeCount } from '../format/counters.ts';
+import { makeTombstone } from '../format/envelope.ts';
+import { keyText, metaName, ownerBytes } from '../format/keys.ts';
+import type { CommittedRecord } from '../format/record.ts';
+import { timestampOfMs } from '../format/timestamp.ts';
+import type { Written } from '../mvcc/recent-writes.ts';
+import type { ShardContext } from './context.ts';
 import type { Effects } from './validation.ts';
 
-export interface CommitStamps {
-  /** When the command is formed. */
+export interface CommitTimestamps {
+  /** The timestamp of the command. */
   readonly timestamp: Timestamp;
-  /** The version of what it writes: the same, except where another shard decided the transaction. */
+  /**
+   * The version of its writes. It differs from `timestamp` if another shard was the transaction's
+   * primary.
+   */
   readonly version: Timestamp;
 }
 
-/** Writes what a transaction changed into a command, and brings memory up to it. */
+/** Encodes a transaction's writes into a command, and updates the shard's in-memory state. */
 export class EffectsWriter {
-  readonly #context: StoreContext;
+  readonly #context: ShardContext;
   readonly #effects: Effects;
 
-  constructor(context: StoreContext, effects: Effects) {
+  constructor(context: ShardContext, effects: Effects) {
     this.#context = context;
     this.#effects = effects;
   }
 
-  /** `undo` takes back what changed in memory, if the command does not reach the log. */
+  /** The returned `undo` reverts the changes to memory if the command does not reach the log. */
   write(
     command: CommandWriter,
-    at: CommitStamps,
+    at: CommitTimestamps,
   ): { readonly written: readonly Written[]; readonly undo: () => void } {
     const written: Written[] = [];
     this.#records(command, at, written);
@@ -41,16 +44,16 @@ export class EffectsWriter {
     return { written, undo: this.writeKept(command, at, written) };
   }
 
-  /** Answers and counts, which bulk writes have as well. */
-  writeKept(command: CommandWriter, at: CommitStamps, written: Written[]): () => void {
-    this.#answers(command, at.version, written);
+  /** Writes the idempotency records and counts, which bulk inserts need too. */
+  writeKept(command: CommandWriter, at: CommitTimestamps, written: Written[]): () => void {
+    this.#idempotencyRecords(command, at.version, written);
     return this.#counts(command);
   }
 
   /** Call this once the effect is visible. */
   applied(): void {
     const { statistics } = this.#context;
-    this.#effects.overlay.entries.forEach(({ index, key, value, existed, isClaim }) => {
+    this.#effects.writeBuffer.entries.forEach(({ index, key, value, existed, isClaim }) => {
       if (isClaim) return;
       const change = (value === undefined ? 0 : 1) - (existed ? 1 : 0);
       statistics.note(index.id, key, index.unique, change);
@@ -58,17 +61,17 @@ export class EffectsWriter {
     this.#effects.points?.applied(this.#context.sealer);
   }
 
-  #records(command: CommandWriter, at: CommitStamps, written: Written[]): void {
+  #records(command: CommandWriter, at: CommitTimestamps, written: Written[]): void {
     const { version } = at;
     const changes: ChangeRecord[] = [];
-    const { presence, pages } = this.#context;
-    this.#effects.overlay.records.forEach((pending) => {
+    const { keyFilters, pages } = this.#context;
+    this.#effects.writeBuffer.records.forEach((pending) => {
       const { key, committed } = pending;
       const { body, collection, uuid } = pending.parts;
       if (committed === undefined && body === undefined) return;
       written.push(pending);
       pages.invalidate(collection.id, key);
-      if (committed === undefined) presence.add(key);
+      if (committed === undefined) keyFilters.add(key);
       if (body === undefined) command.delete(key);
       else command.putRecord(key, body, version);
       if (committed !== undefined) this.#history(command, committed, body, version);
@@ -95,12 +98,12 @@ export class EffectsWriter {
   }
 
   #entries(command: CommandWriter, written: Written[]): void {
-    const { presence } = this.#context;
-    this.#effects.overlay.entries.forEach((pending) => {
+    const { keyFilters } = this.#context;
+    this.#effects.writeBuffer.entries.forEach((pending) => {
       const { key, value, existed, isClaim } = pending;
       if (isClaim && value !== undefined) {
         assert(value.length === ownerBytes, 'a claim holds token and uuid');
-        presence.add(key);
+        keyFilters.add(key);
       }
       if (value !== undefined) command.put(key, value);
       else if (existed) command.delete(key);
@@ -109,14 +112,17 @@ export class EffectsWriter {
     });
   }
 
-  #answers(command: CommandWriter, version: Timestamp, written: Written[]): void {
+  #idempotencyRecords(command: CommandWriter, version: Timestamp, written: Written[]): void {
     const { keys, retention } = this.#context;
-    for (const [key, answer] of this.#effects.answers) {
-      const place = answerPlace(key);
-      const expires = version + timestampOfMs(retention.answersMs);
-      const at = keys.answer(place);
-      command.put(at, encodeAnswer({ ...answer, timestamp: version, expires }));
-      command.put(keys.answerExpiry(expires, place), emptyBytes);
+    for (const [key, idempotencyRecord] of this.#effects.idempotencyRecords) {
+      const suffix = idempotencySuffix(key);
+      const expires = version + timestampOfMs(retention.idempotencyMs);
+      const at = keys.idempotencyRecord(suffix);
+      command.put(
+        at,
+        encodeIdempotencyRecord({ ...idempotencyRecord, timestamp: version, expires }),
+      );
+      command.put(keys.idempotencyExpiry(expires, suffix), emptyBytes);
       written.push({ text: keyText(at) });
     }
   }

@@ -1,13 +1,18 @@
-import type { KeyText } from '../keys.ts';
-import { keyText, rangeOf, space, type KeySpace } from '../keys.ts';
-import type { TextRange } from './recent-writes.ts';
+import {
+  keyText,
+  rangeOf,
+  space,
+  type KeySpace,
+  type KeyText,
+  type TextRange,
+} from '../format/keys.ts';
 import { mergeOverlapping } from './read-set.ts';
 import type { Effects } from './validation.ts';
 
-/** The keys and ranges that others must leave alone for a transaction to commit. Immutable. */
+/** An immutable set of the keys and ranges that must stay unchanged for a transaction to commit. */
 export class Footprint {
   readonly #keys: ReadonlySet<KeyText>;
-  /** Sorted, apart from each other. */
+  /** Sorted and disjoint. */
   readonly #ranges: readonly TextRange[];
 
   constructor(keys: ReadonlySet<KeyText>, ranges: readonly TextRange[]) {
@@ -55,7 +60,7 @@ export class Footprint {
   }
 }
 
-/** Everything a transaction read, as far as that is validated, and wrote. */
+/** Returns a transaction's writes and validated reads. */
 export function footprintOf(effects: Effects, space: KeySpace): Footprint {
   const keys = new Set<KeyText>(effects.guards);
   const ranges: TextRange[] = [];
@@ -72,7 +77,7 @@ export function footprintOf(effects: Effects, space: KeySpace): Footprint {
   return new Footprint(keys, ranges);
 }
 
-/** Whether committing the transaction would disturb what the footprint covers. */
+/** Whether the transaction writes to any key in the footprint. */
 export function writesInto(effects: Effects, space: KeySpace, footprint: Footprint): boolean {
   let isTouched = false;
   forEachWritten(
@@ -85,7 +90,7 @@ export function writesInto(effects: Effects, space: KeySpace, footprint: Footpri
 }
 
 function forEachWritten(
-  { overlay, locks, points }: Effects,
+  { writeBuffer, locks, points }: Effects,
   keys: KeySpace,
   onKey: (key: KeyText) => void,
   onRange: (range: TextRange) => void,
@@ -93,12 +98,12 @@ function forEachWritten(
   locks?.keys.forEach(onKey);
   locks?.ranges.forEach(onRange);
   points?.forEachRange(onRange);
-  if (overlay.bulk !== undefined) {
-    // Rows by the thousand: their collection as a whole stands for them.
-    const { gte, lt } = rangeOf(keys.owned(space.record, overlay.bulk.collection.id));
+  if (writeBuffer.bulk !== undefined) {
+    // A bulk insert is approximated by its whole collection.
+    const { gte, lt } = rangeOf(keys.owned(space.record, writeBuffer.bulk.collection.id));
     onRange({ gte: keyText(gte), lt: keyText(lt) });
     return;
   }
-  overlay.records.forEach(({ text }) => onKey(text));
-  overlay.entries.forEach(({ text }) => onKey(text));
+  writeBuffer.records.forEach(({ text }) => onKey(text));
+  writeBuffer.entries.forEach(({ text }) => onKey(text));
 }

@@ -1,8 +1,8 @@
 import { equalBytes, type Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { EntryEncoder, RawEntry } from '../index/entries.ts';
-import { keyText, space, spaceOf, type KeyText } from '../keys.ts';
-import { PendingEntry } from './overlay.ts';
+import { keyText, space, spaceOf, type KeyText } from '../format/keys.ts';
+import { PendingEntry } from './write-buffer.ts';
 import type { TransactionState } from './state.ts';
 import { holderOf, valueTaken } from './value-taken.ts';
 
@@ -14,13 +14,13 @@ export interface EntryChange {
   readonly value: Uint8Array | undefined;
   /** Whether the same entity has an entry of this key already. */
   readonly replaces: boolean;
-  /** Whether this is a claim that another entity may hold: the snapshot must be asked. */
+  /** Whether this is a claim that another entity may hold, so that it must be looked up in the snapshot. */
   readonly needsOwner: boolean;
 }
 
 const none: readonly RawEntry[] = [];
 
-/** What a write does to the indexes of its collection: only entries that differ are touched. */
+/** Returns the index changes of one write. Unchanged entries are omitted. */
 export function entryChanges(
   state: TransactionState,
   collection: CollectionInfo,
@@ -77,8 +77,9 @@ function remove(encoder: EntryEncoder, key: Uint8Array, changes: EntryChange[]):
 }
 
 /**
- * Drops removals of claims that belong to others; throws UNIQUE_VIOLATION where a claim would be taken
- * from another entity. `stored` tells what the snapshot has for claims that need an owner.
+ * Drops removals of claims that other entities own. `stored` holds the snapshot's value of each claim
+ * with `needsOwner`.
+ * @throws UNIQUE_VIOLATION if a new claim belongs to another entity.
  */
 export function checkOwners(
   state: TransactionState,
@@ -95,12 +96,12 @@ export function checkOwners(
   return changes.filter((change) => {
     if (!change.needsOwner) return true;
     const text = keyText(change.key);
-    const pending = state.overlay.entries.get(text);
+    const pending = state.writeBuffer.entries.get(text);
     const holder = pending === undefined ? stored.get(text) : pending.value;
     const isFree = holder === undefined;
     const isOwn = !isFree && equalBytes(holder, owner);
     if (change.value === undefined) {
-      // If somebody puts a claim there before the commit, as the builder may, this transaction must conflict.
+      // The index build may write this claim before the commit, which must cause a conflict.
       if (!isOwn) state.guards.add(text);
       return isOwn;
     }
@@ -119,14 +120,14 @@ export function bufferChanges(
   changes: readonly EntryChange[],
   isFresh: boolean,
 ): void {
-  const { overlay } = state;
+  const { writeBuffer } = state;
   for (const { index, key, value, replaces } of changes) {
     if (isFresh && spaceOf(key) !== space.placed) {
-      overlay.entries.append(new PendingEntry(key, { index, existed: replaces, value }));
+      writeBuffer.entries.append(new PendingEntry(key, { index, existed: replaces, value }));
     } else {
-      const existed = overlay.entries.get(keyText(key))?.existed ?? replaces;
-      overlay.entries.set(new PendingEntry(key, { index, existed, value }));
+      const existed = writeBuffer.entries.get(keyText(key))?.existed ?? replaces;
+      writeBuffer.entries.set(new PendingEntry(key, { index, existed, value }));
     }
-    overlay.bytes += key.length + (value?.length ?? 0) + 8;
+    writeBuffer.bytes += key.length + (value?.length ?? 0) + 8;
   }
 }

@@ -1,5 +1,5 @@
 import type { KvEntry } from '@themisdb/kv';
-import { keyText, type KeyText } from '../keys.ts';
+import { keyText, type KeyText } from '../format/keys.ts';
 
 export interface MergedBatch<Out> {
   readonly rows: Out[];

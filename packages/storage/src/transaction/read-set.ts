@@ -1,12 +1,15 @@
-import type { KeyText } from '../keys.ts';
-import type { RecentWrites, TextRange } from './recent-writes.ts';
+import type { KeyText, TextRange } from '../format/keys.ts';
+import type { RecentWrites } from '../mvcc/recent-writes.ts';
 
-/** Past so many single keys a transaction's reads are remembered as one range from first to last. */
+/** Beyond this many keys, they are replaced by one range from the first to the last. */
 const keysMax = 200_000;
-/** Past so many ranges, adjoining ones are merged, and if that does not help, all of them. */
+/**
+ * Beyond this many ranges, overlapping ones are merged. If too many remain, they are replaced by one
+ * range.
+ */
 const rangesMax = 50_000;
 
-/** What a serializable transaction read: keys, and ranges as far as they were looked at. */
+/** The keys and scanned ranges that a serializable transaction has read. */
 export class ReadSet {
   #keys = new Set<KeyText>();
   #ranges: TextRange[] = [];
@@ -28,14 +31,14 @@ export class ReadSet {
     if (this.#ranges.length > rangesMax) this.#coarsen();
   }
 
-  /** A range that is being scanned and counts as read only as far as the scan came. */
+  /** Adds a range that is being scanned. Only the part scanned so far counts as read. */
   addOpenRange(gte: KeyText, lt: KeyText, reverse = false): OpenRange {
     const range = new OpenRange(gte, lt, reverse);
     this.#open.add(range);
     return range;
   }
 
-  /** The scan ended, or was given up. */
+  /** Fixes the extent of a range when its scan ends or is abandoned. */
   closeRange(range: OpenRange): void {
     if (this.#open.delete(range)) this.addRange(range);
   }

@@ -1,17 +1,17 @@
 import { assert, compareBytes, concatBytes, type Value } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import { rowsAtFirst } from '../cache/page-cache.ts';
-import { pagedScan } from '../cache/paged-scan.ts';
-import type { StoreContext } from '../context.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexEntry, IndexRange, ScanRequest, StoredRecord } from '../contract/transaction.ts';
+import { decodeCount } from '../format/counters.ts';
+import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';
+import { CommittedRecord, type AnyRecord } from '../format/record.ts';
+import { withToken } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { keyRangeOf, type KeyRange } from '../index/range.ts';
-import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../keys.ts';
-import { decodeCount } from '../log/counters.ts';
-import { CommittedRecord, type AnyRecord } from '../record.ts';
-import { withToken } from '../spanning/route.ts';
+import { rowsAtFirst } from '../mvcc/page-cache.ts';
+import { pagedScan } from '../mvcc/paged-scan.ts';
+import type { ShardContext } from './context.ts';
 import { mergeScan } from './merge-scan.ts';
 import type { TransactionState } from './state.ts';
 
@@ -25,9 +25,9 @@ export async function readRecord(
   uuid: Uuid,
 ): Promise<AnyRecord | undefined> {
   const key = state.recordKey(collection, uuid);
-  if (state.reads !== undefined || !state.overlay.isEmpty) {
+  if (state.reads !== undefined || !state.writeBuffer.isEmpty) {
     const text = keyText(key);
-    const pending = state.overlay.records.get(text);
+    const pending = state.writeBuffer.records.get(text);
     if (pending !== undefined) return pending.after;
     state.noteRead(text);
     if (state.lastRead?.has(text) === true) {
@@ -35,8 +35,8 @@ export async function readRecord(
       return known && new CommittedRecord(collection, key, known);
     }
   }
-  // Most reads find something, and the filter would only cost them time.
-  if (!state.readOnly && state.context.presence.isSurelyAbsent(key)) return undefined;
+  // Read-only transactions skip the Bloom filter, because most of their lookups find a record.
+  if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return undefined;
   const envelope = await state.context.engine.get(key, { snapshot: state.snapshot() });
   return envelope && new CommittedRecord(collection, key, envelope);
 }
@@ -51,19 +51,19 @@ export async function readRecords(
   );
   const missing: Uint8Array[] = [];
   const positions: number[] = [];
-  const needsText = state.reads !== undefined || !state.overlay.isEmpty;
+  const needsText = state.reads !== undefined || !state.writeBuffer.isEmpty;
   uuids.forEach((uuid, i) => {
     const key = state.recordKey(collection, uuid);
     if (needsText) {
       const text = keyText(key);
-      const pending = state.overlay.records.get(text);
+      const pending = state.writeBuffer.records.get(text);
       if (pending !== undefined) {
         out[i] = pending.after;
         return;
       }
       state.noteRead(text);
     }
-    if (!state.readOnly && state.context.presence.isSurelyAbsent(key)) return;
+    if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return;
     missing.push(key);
     positions.push(i);
   });
@@ -86,7 +86,7 @@ export async function* scanRecords(
   const { tokensEnd: end } = request;
   const prefix = state.context.keys.owned(space.record, collection.id);
   const range = end === undefined ? rangeOf(prefix) : { gte: prefix, lt: withToken(prefix, end) };
-  const own = state.overlay.records.slice(keyText(range.gte), keyText(range.lt));
+  const own = state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt));
   const isWhole = request.limit === undefined && request.reverse !== true && end === undefined;
   const { shard } = state.context;
   if (own.length === 0 && isWhole && shard !== undefined) {
@@ -112,7 +112,7 @@ export async function* scanRecords(
 
 async function* scanPages(
   state: TransactionState,
-  shard: StoreContext,
+  shard: ShardContext,
   collection: CollectionInfo,
   range: KeyRange,
 ): AsyncIterableIterator<StoredRecord[]> {
@@ -143,7 +143,7 @@ export async function* scanEntries(
     if (entry !== undefined && (request.limit ?? 1) > 0) yield [entry];
     return;
   }
-  const own = state.overlay.entries.slice(keyText(range.gte), keyText(range.lt));
+  const own = state.writeBuffer.entries.slice(keyText(range.gte), keyText(range.lt));
   yield* trackedScan(state, range, request, {
     own,
     rowsAtOnce: scanBatchEntries,
@@ -153,8 +153,8 @@ export async function* scanEntries(
 }
 
 /**
- * All fields of a unique index are given: the claim names the entity, and a get is cheaper than a scan.
- * `prefix`: what the entry starts with, up to its owner.
+ * Looks up all fields of a unique index through the claim, because a point read is cheaper than a scan.
+ * `prefix` is the entry's key without the owner.
  */
 async function readUnique(
   state: TransactionState,
@@ -179,7 +179,7 @@ async function readEntry(
 ): Promise<Uint8Array | undefined> {
   const text = keyText(key);
   state.noteRead(text);
-  const pending = state.overlay.entries.get(text);
+  const pending = state.writeBuffer.entries.get(text);
   if (pending !== undefined) return pending.value;
   return state.context.engine.get(key, { snapshot: state.snapshot() });
 }
@@ -195,14 +195,14 @@ export function mustBeUsable(state: TransactionState, index: IndexInfo): IndexIn
   if (seen?.state === 'ready' && state.asOf === undefined) return seen;
   if (state.asOf !== undefined)
     throw themisError('NOT_IMPLEMENTED', {
-      message: 'indexes cannot be read as of an earlier moment; scan the collection',
+      message: 'indexes cannot be read as of an earlier timestamp; scan the collection',
     });
   throw themisError('WRITE_CONFLICT', {
     message: `index "${index.name}" was not ready when this transaction began; begin another one`,
   });
 }
 
-interface ScanParts<Own extends { readonly text: KeyText }, Out> {
+interface ScanSources<Own extends { readonly text: KeyText }, Out> {
   /** Own writes within the range, in key order. */
   readonly own: readonly Own[];
   readonly rowsAtOnce: number;
@@ -211,14 +211,14 @@ interface ScanParts<Own extends { readonly text: KeyText }, Out> {
 }
 
 /**
- * Scans the snapshot merged with the transaction's writes as they were when the scan began, so that a
- * loop which writes what it scans ends. Remembers the interval looked at, as far as it was.
+ * Scans the snapshot merged with the transaction's writes as of the start of the scan, which avoids the
+ * Halloween problem. Adds the scanned interval to the read set.
  */
 async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   state: TransactionState,
   range: KeyRange,
   request: ScanRequest,
-  parts: ScanParts<Own, Out>,
+  parts: ScanSources<Own, Out>,
 ): AsyncIterableIterator<Out[]> {
   state.mustBeOpen();
   if (compareBytes(range.gte, range.lt) >= 0) return;
@@ -259,4 +259,18 @@ export async function countRecords(
   const key = keys.meta(metaName.count, collection.id);
   const stored = await engine.get(key, { snapshot: state.snapshot() });
   return decodeCount(stored) + (state.counts.get(collection.id) ?? 0);
+}
+
+/** See `Transaction.collectionVersion`. */
+export async function readCollectionVersion(
+  state: TransactionState,
+  { id, retention }: CollectionInfo,
+): Promise<string | undefined> {
+  // Points expire without a commit.
+  if (!state.readOnly || state.asOf !== undefined || retention !== undefined) return undefined;
+  const { shard, collectionVersionOnShards } = state.context;
+  if (shard === undefined) return collectionVersionOnShards?.(state.snapshot(), id);
+  return shard.collectionVersions
+    .of(id, { index: state.view.index, current: shard.views.current.index })
+    ?.toString();
 }

@@ -1,70 +1,80 @@
 import { hasCode } from '@themisdb/base';
 import type { Store } from '../contract/store.ts';
-import type { Timestamp, Transaction, TransactionOptions, Turn } from '../contract/transaction.ts';
+import type {
+  Timestamp,
+  Transaction,
+  TransactionOptions,
+  PriorityLock,
+} from '../contract/transaction.ts';
 
 export interface RetryOptions {
-  /** Attempts in all. Default 20; each but the first has right of way, so that few need more than three. */
+  /**
+   * The total number of attempts. Default 20. Retries have priority, so more than three are rarely
+   * needed.
+   */
   readonly attemptsMax?: number | undefined;
-  /** Throws when it is too late for another attempt; asked before each. */
+  /** Called before each attempt. Throws to stop, for example after a deadline. */
   readonly check?: (() => void) | undefined;
-  /** Ends waiting for others; asked for when there is something to wait for. */
+  /** Returns a signal that aborts waiting for other transactions. Called only if there is a wait. */
   readonly signal?: (() => AbortSignal | undefined) | undefined;
   /** For the first attempt; see `RefreshOptions`. */
   readonly sinceMs?: number | undefined;
 }
 
-export interface RunOptions extends Omit<TransactionOptions, 'turn'>, RetryOptions {}
+export interface RunOptions extends Omit<TransactionOptions, 'priorityLock'>, RetryOptions {}
 
-/** Where transactions begin, and get right of way after a conflict. */
-export type Beginner = Pick<Store, 'begin' | 'awaitTurn' | 'refresh'>;
+/** The part of a store that begins transactions and grants retry priority. */
+export type TransactionSource = Pick<Store, 'begin' | 'acquirePriority' | 'refresh'>;
 
 export const attemptsMaxDefault = 20;
 
 /**
- * Calls `attempt`, and again after each WRITE_CONFLICT. The attempt begins its one transaction by `begin`; from
- * the second on it has right of way over what the ones before read and wrote. Rejects with the last conflict
- * when the attempts are used up, and with anything else at once.
+ * Calls `attempt`, and retries after each WRITE_CONFLICT. Each attempt must start its one transaction
+ * with the given `begin`, which gives retries priority over what earlier attempts read and wrote.
+ * @throws The last WRITE_CONFLICT once the attempts are exhausted, or any other error immediately.
  */
 export async function retryOnConflict<Result>(
-  store: Beginner,
+  store: TransactionSource,
   { attemptsMax = attemptsMaxDefault, check, signal, sinceMs }: RetryOptions,
   attempt: (begin: Store['begin'], number: number) => Promise<Result>,
 ): Promise<Result> {
-  let turn: Turn | undefined;
+  let priorityLock: PriorityLock | undefined;
   let last: Transaction | undefined;
   const begin: Store['begin'] = (options) =>
-    (last = store.begin({ ...options, turn, signal: options?.signal ?? signal }));
+    (last = store.begin({ ...options, priorityLock, signal: options?.signal ?? signal }));
   try {
     for (let number = 1; ; number++) {
       check?.();
-      const moment = store.refresh(number === 1 ? { sinceMs } : {});
-      if (moment !== undefined) await moment;
+      const refreshing = store.refresh(number === 1 ? { sinceMs } : {});
+      if (refreshing !== undefined) await refreshing;
       try {
         return await attempt(begin, number);
       } catch (error) {
         last?.rollback();
         if (!hasCode(error, 'WRITE_CONFLICT') || number >= attemptsMax || last === undefined)
           throw error;
-        turn = await store.awaitTurn(last, turn, signal);
+        priorityLock = await store.acquirePriority(last, priorityLock, signal);
       }
     }
   } finally {
-    turn?.end();
+    priorityLock?.end();
   }
 }
 
-/** What came of a transaction, and the timestamp of its commit. */
+/** The result of a transaction, and its commit timestamp. */
 export interface CommittedRun<Result> {
   readonly result: Result;
   readonly timestamp: Timestamp;
 }
 
 /**
- * Runs `work` in a transaction and commits it; both run again on WRITE_CONFLICT, so `work` must have no
- * effect but through the transaction. `check` is asked before each commit, too. Any error rolls back.
+ * Runs `work` in a transaction and commits it, retrying on WRITE_CONFLICT. `work` must therefore have no
+ * side effects outside the transaction. `check` is also called before each commit. Any error rolls back.
+ * @example
+ * const { timestamp } = await runTransaction(store, {}, (t) => t.insert(books, document));
  */
 export function runTransaction<Result>(
-  store: Beginner,
+  store: TransactionSource,
   { attemptsMax, check, signal, sinceMs, ...options }: RunOptions,
   work: (transaction: Transaction) => Promise<Result>,
 ): Promise<CommittedRun<Result>> {

@@ -1,14 +1,14 @@
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
-import type { EntityChange } from '../resident/index-reader.ts';
-import type { SearchHit, SearchRequest } from '../contract/resident-index.ts';
-import { keyText, rangeOf, space } from '../keys.ts';
+import type { EntityChange } from '../index/memory/index-reader.ts';
+import type { SearchHit, SearchRequest } from '../contract/in-memory-index.ts';
+import { keyText, rangeOf, space } from '../format/keys.ts';
 import { mustBeUsable } from './reader.ts';
 import type { TransactionState } from './state.ts';
 
 /**
- * Searches a resident index: what the snapshot sees of it, and the transaction's own writes as of now. For the
- * validation of a serializable transaction the whole collection counts as read.
+ * Searches an in-memory index over the snapshot and the transaction's own writes. A serializable
+ * transaction adds the whole collection to its read set.
  */
 export async function* searchIndex(
   state: TransactionState,
@@ -43,12 +43,12 @@ export async function* measureIndex(
   return next.value;
 }
 
-/** What the transaction wrote to a collection that it is about to read as a whole. */
+/** Marks the whole collection as read, and returns the transaction's writes to it. */
 function ownWrites(state: TransactionState, collection: CollectionInfo): readonly EntityChange[] {
   state.mustBeOpen();
   const range = rangeOf(state.context.keys.owned(space.record, collection.id));
   const whole = { gte: keyText(range.gte), lt: keyText(range.lt) };
   state.reads?.addRange(whole);
-  const own = state.overlay.records.slice(whole.gte, whole.lt);
+  const own = state.writeBuffer.records.slice(whole.gte, whole.lt);
   return own.map(({ parts: { uuid }, committed, after }) => ({ uuid, committed, after }));
 }

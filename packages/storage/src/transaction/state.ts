@@ -2,39 +2,42 @@ import { assert } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { RememberedAnswer, Timestamp, TransactionOptions } from '../contract/transaction.ts';
-import type { TransactionContext } from '../context.ts';
-import type { KeyText } from '../keys.ts';
-import { provisionalFrom } from '../timestamp.ts';
-import type { VersionCell } from '../record.ts';
+import type { IdempotencyRecord, Timestamp, TransactionOptions } from '../contract/transaction.ts';
+import type { TransactionContext } from './context.ts';
+import type { KeyText } from '../format/keys.ts';
+import { provisionalFrom } from '../format/timestamp.ts';
+import type { VersionCell } from '../format/record.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
-import { Overlay } from './overlay.ts';
+import { WriteBuffer } from './write-buffer.ts';
 import { ReadSet } from './read-set.ts';
-import { waitUntil, type Holder, type WaitFor } from './right-of-way.ts';
-import type { View } from './views.ts';
+import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
+import type { ReadView } from '../mvcc/read-views.ts';
 
-/** What the reading, writing and committing parts of one transaction share. */
+/** The state shared by the read, write and commit paths of one transaction. */
 export class TransactionState {
   readonly context: TransactionContext;
-  view: View;
+  view: ReadView;
   readonly readOnly: boolean;
   readonly asOf: Timestamp | undefined;
-  readonly overlay: Overlay = new Overlay();
+  readonly writeBuffer: WriteBuffer = new WriteBuffer();
   /** Absent where reads are not validated. */
   readonly reads: ReadSet | undefined;
-  /** What was done to points of time series, if anything was. */
+  /** The writes to time series points, if any. */
   points: PendingPoints | undefined;
   /** Keys that must not have changed at commit, whatever the isolation. */
   readonly guards: Set<KeyText> = new Set<KeyText>();
   readonly cell: VersionCell;
-  readonly turn: Holder | undefined;
+  readonly priorityLock: PriorityHolder | undefined;
   readonly waitFor: WaitFor;
   /** Change of the number of entities, by collection. */
   readonly counts: Map<number, number> = new Map<number, number>();
-  readonly answers: Map<string, RememberedAnswer> = new Map<string, RememberedAnswer>();
-  /** Keys under which the snapshot has no answer. */
-  readonly unanswered: Set<string> = new Set<string>();
-  /** What the last read of a few records found in the snapshot, for the writes that follow it. */
+  readonly idempotencyRecords: Map<string, IdempotencyRecord> = new Map<
+    string,
+    IdempotencyRecord
+  >();
+  /** Idempotency keys that are known to have no record in the snapshot. */
+  readonly unusedKeys: Set<string> = new Set<string>();
+  /** The result of the last small multi-get, cached for the writes that usually follow. */
   lastRead: ReadonlyMap<KeyText, Uint8Array | undefined> | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
   #settling: Promise<void> | undefined;
@@ -47,30 +50,30 @@ export class TransactionState {
     this.readOnly = options.readOnly === true || options.asOf !== undefined;
     const isSerializable = (options.isolation ?? 'serializable') === 'serializable';
     this.reads = isSerializable && !this.readOnly ? new ReadSet() : undefined;
-    this.turn = options.turn as Holder | undefined;
+    this.priorityLock = options.priorityLock as PriorityHolder | undefined;
     this.waitFor = waitUntil(options.signal);
     this.cell = { version: provisionalVersion(context) };
     this.view = context.views.hold();
-    if (this.asOf !== undefined) this.#awaitMoment(this.asOf);
+    if (this.asOf !== undefined) this.#awaitTimestamp(this.asOf);
   }
 
   /**
-   * Await this before reading as of a moment, as commits stamped before it may still be on their way.
-   * NOT_LEADER, STORE_FAILED.
+   * Waits for in-flight commits at or below `asOf`. Await this before each historical read.
+   * @throws NOT_LEADER, STORE_FAILED
    */
   async settled(): Promise<void> {
     if (this.#settling !== undefined) await this.#settling;
   }
 
-  /** Changes to a newer view once all commits up to `moment` are visible. */
-  #awaitMoment(moment: Timestamp): void {
+  /** Switches to a newer view once all commits up to `readTimestamp` are visible. */
+  #awaitTimestamp(readTimestamp: Timestamp): void {
     const { views } = this.context;
-    this.#settling = this.context.visibleUpTo(moment)?.then(() => {
+    this.#settling = this.context.visibleUpTo(readTimestamp)?.then(() => {
       if (this.status !== 'open') return;
       views.release(this.view);
       this.view = views.hold();
     });
-    // The error is for those who read; without a reader nobody needs it.
+    // Readers get the error from `settled`. Avoid an unhandled rejection if there are none.
     this.#settling?.catch(() => undefined);
   }
 
@@ -78,14 +81,14 @@ export class TransactionState {
     return this.view.snapshot();
   }
 
-  /** The moment by which the whole transaction judges what has expired. */
+  /** The time against which the transaction evaluates retention, fixed at first use. */
   get nowMs(): number {
     return (this.#nowMs ??= this.context.env.clock.nowMs());
   }
 
   mustBeOpen(): void {
     if (this.status === 'open') {
-      if (this.turn !== undefined) this.context.rightOfWay.use(this.turn);
+      if (this.priorityLock !== undefined) this.context.retryPriority.use(this.priorityLock);
       this.context.mustBeAlive();
       return;
     }

@@ -1,7 +1,17 @@
 import { assert, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import { idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { SearchHit, SearchRequest } from '../contract/in-memory-index.ts';
+import type {
+  PointRange,
+  Points,
+  PointsOrTotals,
+  PointTotals,
+  SeriesWrite,
+  SeriesWritten,
+} from '../contract/series.ts';
 import type {
   EncodedRows,
   IndexEntry,
@@ -9,7 +19,7 @@ import type {
   InsertOptions,
   PutOptions,
   RefusedRow,
-  RememberedAnswer,
+  IdempotencyRecord,
   ScanRequest,
   ShardRows,
   StoredRecord,
@@ -19,28 +29,18 @@ import type {
   WriteOptions,
   WriteResult,
 } from '../contract/transaction.ts';
-import type { SearchHit, SearchRequest } from '../contract/resident-index.ts';
-import { answerPlace } from '../changes/answers.ts';
-import type { TransactionContext } from '../context.ts';
-import type {
-  PointRange,
-  Points,
-  PointsOrTotals,
-  PointTotals,
-  SeriesWrite,
-  SeriesWritten,
-} from '../contract/series.ts';
-import * as asOf from '../history/as-of.ts';
-import { checkAnswers, findAnswer } from './commit.ts';
-import { readEdition } from '../cache/editions.ts';
+import { checkIdempotencyKeys, findIdempotencyRecord } from './commit.ts';
+import type { TransactionContext } from './context.ts';
 import { footprintOf, writesInto, type Footprint } from './footprint.ts';
-import { readPoints, readTotals } from '../series/read-points.ts';
-import * as reader from './reader.ts';
+import { readPoints, readTotals } from './read-points.ts';
+import { readCollectionVersion } from './reader.ts';
 import { measureIndex, searchIndex } from './search.ts';
 import { TransactionState } from './state.ts';
 import { TransactionWriter } from './writer.ts';
+import * as asOf from './as-of.ts';
+import * as reader from './reader.ts';
 
-/** See the contract `Transaction`. This class only joins reading, writing and committing. */
+/** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
   readonly #state: TransactionState;
   #writerMade: TransactionWriter | undefined;
@@ -152,9 +152,9 @@ export class StoreTransaction implements Transaction {
       : asOf.countRecords(this.#state, collection);
   }
 
-  async edition(collection: CollectionInfo): Promise<string | undefined> {
+  async collectionVersion(collection: CollectionInfo): Promise<string | undefined> {
     this.#state.mustBeOpen();
-    return readEdition(this.#state, collection);
+    return readCollectionVersion(this.#state, collection);
   }
 
   insert(
@@ -234,31 +234,38 @@ export class StoreTransaction implements Transaction {
     return this.#writer().removePoints(collection, points);
   }
 
-  async findAnswer(key: string): Promise<RememberedAnswer | undefined> {
+  async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
     this.#state.mustBeOpen();
-    return await findAnswer(this.#state, key);
+    return await findIdempotencyRecord(this.#state, key);
   }
 
-  rememberAnswer(key: string, answer: RememberedAnswer): void {
+  putIdempotencyRecord(key: string, idempotencyRecord: IdempotencyRecord): void {
     this.#state.mustBeOpen();
-    answerPlace(key);
-    this.#state.answers.set(key, answer);
+    idempotencySuffix(key);
+    this.#state.idempotencyRecords.set(key, idempotencyRecord);
   }
 
   async commit(): Promise<Timestamp> {
     const state = this.#state;
     state.mustBeOpen();
-    if (state.overlay.isEmpty && state.points === undefined && state.answers.size === 0) {
+    if (
+      state.writeBuffer.isEmpty &&
+      state.points === undefined &&
+      state.idempotencyRecords.size === 0
+    ) {
       state.end('committed');
       return this.readTimestamp;
     }
     state.status = 'committing';
     try {
       if (state.points !== undefined) await state.points.encode(state.context.env.timers);
-      if (state.answers.size > 0) await checkAnswers(state);
-      const { rightOfWay, keys } = state.context;
-      if (rightOfWay.isTaken && state.turn === undefined) {
-        await rightOfWay.letPass((footprint) => writesInto(state, keys, footprint), state.waitFor);
+      if (state.idempotencyRecords.size > 0) await checkIdempotencyKeys(state);
+      const { retryPriority, keys } = state.context;
+      if (retryPriority.isTaken && state.priorityLock === undefined) {
+        await retryPriority.letPass(
+          (footprint) => writesInto(state, keys, footprint),
+          state.waitFor,
+        );
       }
       const { timestamp } = await state.context.commit(state);
       state.cell.version = timestamp;
@@ -270,7 +277,7 @@ export class StoreTransaction implements Transaction {
     }
   }
 
-  /** For another attempt, once this one has ended. */
+  /** The keys for which a retry needs priority. */
   get footprint(): Footprint {
     return footprintOf(this.#state, this.#state.context.keys);
   }

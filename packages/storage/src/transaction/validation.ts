@@ -1,56 +1,74 @@
 import { themisError } from '@themisdb/protocol';
+import { idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { RememberedAnswer } from '../contract/transaction.ts';
-import { answerPlace } from '../changes/answers.ts';
-import type { StoreContext } from '../context.ts';
-import { keyText, metaName, type KeyText } from '../keys.ts';
-import type { Locks } from '../participant/prepared-book.ts';
+import type { IdempotencyRecord } from '../contract/transaction.ts';
+import { keyText, metaName, type KeyText, type TextRange } from '../format/keys.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
-import type { BulkWrites, Overlay } from './overlay.ts';
+import type { ShardContext } from './context.ts';
 import type { ReadSet } from './read-set.ts';
+import type { BulkWrites, WriteBuffer } from './write-buffer.ts';
 
-/** What is committed: a whole transaction, or the part of one that concerns this shard. */
+/** The reads and writes to commit: a whole transaction, or this shard's part of a distributed one. */
 export interface Effects {
-  /** The state it has seen; what was written after that log index may conflict. */
+  /** The snapshot that was read. Writes after its log index may conflict. */
   readonly view: { readonly index: number };
-  readonly overlay: Overlay;
-  /** Absent where reads are not validated. */
+  readonly writeBuffer: WriteBuffer;
+  /** Undefined if reads are not validated. */
   readonly reads: ReadSet | undefined;
-  /** Keys that must not have changed, whatever the isolation. */
+  /** Keys that must be unchanged at commit, at any isolation level. */
   readonly guards: ReadonlySet<KeyText>;
-  /** Change of the number of entities, by collection. */
+  /** The change in the number of entities, by collection. */
   readonly counts: ReadonlyMap<number, number>;
-  readonly answers: ReadonlyMap<string, RememberedAnswer>;
-  /** What was done to points of time series, if anything was. */
+  readonly idempotencyRecords: ReadonlyMap<string, IdempotencyRecord>;
+  /** The writes to time series points, if any. */
   readonly points?: PendingPoints | undefined;
-  /** What a change of the catalogue writes. */
+  /** The keys that a schema change or range move writes. */
   readonly locks?: Locks | undefined;
 }
 
 /**
- * Throws WRITE_CONFLICT when something that a transaction read or wrote was changed since its view, or is
- * locked by a transaction over several shards.
+ * Optimistic concurrency control with backward validation (Kung and Robinson, 1981). The first committer
+ * wins.
+ *
+ * 1. Read phase: the transaction reads a snapshot, buffers its writes, and records its reads if it is
+ * serializable. It takes no locks.
+ * 2. Validation, in this class: the leader checks the transaction against the locks of prepared
+ * transactions, and against `RecentWrites`, the keys of all commands built since the snapshot. Any
+ * overlap throws WRITE_CONFLICT.
+ * 3. Write phase: the writes become one log command. Its commit in the log is the commit point.
+ *
+ * A crash before the commit point leaves no trace, because steps 1 and 2 change only memory.
+ *
+ * Invariants:
+ * 1. Validating a transaction and recording its writes happen in one synchronous step of
+ * `CommitPipeline`, so transactions are validated one at a time, in log order.
+ * 2. `RecentWrites` covers every command after the snapshot. If it no longer does, the transaction
+ * conflicts.
+ * 3. At any isolation level, the written records, claims, guards, idempotency keys and collection
+ * definitions are unchanged since the snapshot.
+ * 4. For a serializable transaction, so are all keys and ranges that it read, which rules out write skew
+ * and phantoms.
  */
 export class Validation {
-  readonly #context: StoreContext;
+  readonly #context: ShardContext;
   readonly #effects: Effects;
 
-  constructor(context: StoreContext, effects: Effects) {
+  constructor(context: ShardContext, effects: Effects) {
     this.#context = context;
     this.#effects = effects;
   }
 
   run(): void {
-    const { view, overlay, reads, guards, answers } = this.#effects;
+    const { view, writeBuffer, reads, guards, idempotencyRecords } = this.#effects;
     const { recent, prepared, keys, pipeline } = this.#context;
     if (!prepared.isEmpty && prepared.locksOut(this.#effects, keys, pipeline.catalog))
       this.#conflict('something it read or wrote is being changed by another transaction');
     const from = view.index;
     if (recent.isForgotten(from)) this.#conflict('it was open for too long, or the leader changed');
     if (recent.lastIndex <= from) return;
-    for (const id of overlay.bulk === undefined
-      ? this.#validateOverlay(from)
-      : this.#validateBulk(overlay.bulk, from)) {
+    for (const id of writeBuffer.bulk === undefined
+      ? this.#validateWriteBuffer(from)
+      : this.#validateBulk(writeBuffer.bulk, from)) {
       const text = keyText(keys.meta(metaName.collection, id));
       if (recent.changedSince(text, from))
         this.#conflict('the definition of a collection it wrote to was changed');
@@ -59,23 +77,23 @@ export class Validation {
       if (recent.changedSince(text, from))
         this.#conflict('a series it wrote to was removed, or an index was being built');
     }
-    for (const key of answers.keys()) {
-      const text = keyText(keys.answer(answerPlace(key)));
+    for (const key of idempotencyRecords.keys()) {
+      const text = keyText(keys.idempotencyRecord(idempotencySuffix(key)));
       if (recent.changedSince(text, from)) this.#conflict('its idempotency key was used');
     }
     if (reads?.conflicts(recent, from)) this.#conflict('something it read was changed');
   }
 
-  /** Returns the collections written to. */
-  #validateOverlay(from: number): Iterable<number> {
-    const { overlay } = this.#effects;
+  /** Returns the ids of the collections that the transaction writes to. */
+  #validateWriteBuffer(from: number): Iterable<number> {
+    const { writeBuffer } = this.#effects;
     const { recent } = this.#context;
     const collections = new Set<number>();
-    overlay.records.forEach(({ text, parts }) => {
+    writeBuffer.records.forEach(({ text, parts }) => {
       if (recent.changedSince(text, from)) this.#conflict(changedEntity(parts.collection));
       collections.add(parts.collection.id);
     });
-    overlay.entries.forEach((entry) => {
+    writeBuffer.entries.forEach((entry) => {
       const { index } = entry;
       if (entry.isClaim && recent.changedSince(entry.text, from))
         this.#conflict(`a value of unique index "${index.name}" was taken or freed`);
@@ -100,4 +118,10 @@ export class Validation {
 
 function changedEntity({ name }: CollectionInfo): string {
   return `an entity of collection "${name}" it wrote was changed`;
+}
+
+/** The keys and ranges that a schema change or range move writes. */
+export interface Locks {
+  readonly keys: readonly KeyText[];
+  readonly ranges: readonly TextRange[];
 }

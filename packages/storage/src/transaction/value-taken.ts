@@ -2,9 +2,9 @@ import { concatBytes, type Value } from '@themisdb/base';
 import { TupleReader } from '@themisdb/kv';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
-import { declaredFields, encryptionOf } from '../encryption.ts';
-import { claimPrefixBytes, keyText, space, type KeyText } from '../keys.ts';
-import { CommittedRecord } from '../record.ts';
+import { declaredFields, encryptionOf } from '../catalog/encryption.ts';
+import { claimPrefixBytes, keyText, space, type KeyText } from '../format/keys.ts';
+import { CommittedRecord } from '../format/record.ts';
 import type { TransactionState } from './state.ts';
 
 const shownCharacters = 100;
@@ -27,7 +27,7 @@ export function holderOf(
 ): string | undefined {
   const key = recordKeyOf(state, collection, owner);
   const text = keyText(key);
-  const pending = state.overlay.records.get(text);
+  const pending = state.writeBuffer.records.get(text);
   if (pending !== undefined) return pending.after?.key;
   const envelope = stored.get(text);
   return envelope && new CommittedRecord(collection, key, envelope).key;

@@ -1,7 +1,7 @@
 import { assert, equalBytes, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, uuidOfKey, type Uuid } from '@themisdb/protocol';
-import { RowBatch } from '../bulk/encoded-rows.ts';
-import { insertRows, mayInsertRows } from '../bulk/insert-rows.ts';
+import { RowBatch } from './bulk/encoded-rows.ts';
+import { insertRows, mayInsertRows } from './bulk/insert-rows.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { SeriesWrite, SeriesWritten } from '../contract/series.ts';
 import type { CollectionRules } from '../contract/store.ts';
@@ -14,10 +14,10 @@ import type {
   WriteOptions,
   WriteResult,
 } from '../contract/transaction.ts';
-import { decodeValue } from '../codec/decode.ts';
-import { keyText, ownerBytes, type KeyText } from '../keys.ts';
-import { CommittedRecord, type AnyRecord } from '../record.ts';
-import { formatTimestamp } from '../timestamp.ts';
+import { decodeValue } from '../format/codec/decode.ts';
+import { keyText, ownerBytes, type KeyText } from '../format/keys.ts';
+import { CommittedRecord, type AnyRecord } from '../format/record.ts';
+import { formatTimestamp } from '../format/timestamp.ts';
 import { keyExists, keyOfNew, mergePatch, mustKey, toStored } from './document.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '../series/check-points.ts';
 import {
@@ -26,9 +26,9 @@ import {
   removePoints,
   removeSeries,
   type CreateSeries,
-} from '../series/write-points.ts';
+} from './write-points.ts';
 import { bufferChanges, checkOwners, entryChanges, type EntryChange } from './index-changes.ts';
-import { PendingRecord } from './overlay.ts';
+import { PendingRecord } from './write-buffer.ts';
 import { readRecord } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { recordKeyOf } from './value-taken.ts';
@@ -48,13 +48,13 @@ interface Draft {
   /** Undefined: remove. */
   readonly body: Uint8Array | undefined;
   readonly changes: readonly EntryChange[];
-  /** Inserts with a key given by the user: is it free? */
+  /** Whether this is an insert with a user-supplied key, which must not exist yet. */
   readonly mustBeNew: boolean;
   /** This transaction read the key from its snapshot already, and it was free there. */
   readonly isKnown: boolean;
 }
 
-/** An entity that is there, about to be changed. */
+/** An existing entity that is about to be changed. */
 interface Found {
   readonly collection: CollectionInfo;
   readonly uuid: Uuid;
@@ -265,7 +265,7 @@ export class TransactionWriter {
     const known = options.current;
     if (known instanceof CommittedRecord && known.uuid === uuid) {
       const text = keyText(known.recordKey);
-      if (this.#state.overlay.records.get(text) === undefined) {
+      if (this.#state.writeBuffer.records.get(text) === undefined) {
         this.#state.noteRead(text);
         return known;
       }
@@ -298,7 +298,7 @@ export class TransactionWriter {
       readonly before: AnyRecord | undefined;
       readonly document: ValueObject | undefined;
       readonly old: ValueObject | undefined;
-      /** The key was made here, of random bits: it is in nobody's way. */
+      /** Whether the key was generated, and so cannot collide. */
       readonly isMade?: boolean;
       readonly isKnown?: boolean;
     },
@@ -323,29 +323,29 @@ export class TransactionWriter {
     };
   }
 
-  /** One round of reads for all that drafts must know of the snapshot. */
+  /** Reads all keys that the drafts must check against the snapshot, in one round trip. */
   async #readStored(
     drafts: readonly (Draft | { readonly error: unknown })[],
   ): Promise<ReadonlyMap<KeyText, Uint8Array | undefined>> {
     const texts: KeyText[] = [];
     const keys: Uint8Array[] = [];
-    const { overlay, context } = this.#state;
-    const { presence } = context;
+    const { writeBuffer, context } = this.#state;
+    const { keyFilters } = context;
     for (const draft of drafts) {
       if ('error' in draft) continue;
       if (
         draft.mustBeNew &&
         !draft.isKnown &&
-        overlay.records.get(draft.text!) === undefined &&
-        !presence.isSurelyAbsent(draft.recordKey)
+        writeBuffer.records.get(draft.text!) === undefined &&
+        !keyFilters.isSurelyAbsent(draft.recordKey)
       ) {
         texts.push(draft.text!);
         keys.push(draft.recordKey);
       }
       for (const { needsOwner, key } of draft.changes) {
-        if (!needsOwner || presence.isSurelyAbsent(key)) continue;
+        if (!needsOwner || keyFilters.isSurelyAbsent(key)) continue;
         const text = keyText(key);
-        if (overlay.entries.get(text) !== undefined) continue;
+        if (writeBuffer.entries.get(text) !== undefined) continue;
         texts.push(text);
         keys.push(key);
       }
@@ -361,7 +361,7 @@ export class TransactionWriter {
     return found;
   }
 
-  /** Adds the records of others that hold a value a draft wants: the error names their keys. */
+  /** Also reads the records that own conflicting unique values, so that the error can name their keys. */
   async #readHolders(
     drafts: readonly (Draft | { readonly error: unknown })[],
     found: Map<KeyText, Uint8Array | undefined>,
@@ -390,17 +390,17 @@ export class TransactionWriter {
     rules: CollectionRules,
   ): Promise<WriteResult> {
     const state = this.#state;
-    const mark = state.overlay.mark();
+    const mark = state.writeBuffer.mark();
     const counts = new Map(state.counts);
     const writes = state.writes;
     try {
       const result = this.#buffer(draft, stored);
       const { before, after } = result;
       await rules.afterWrite!(this.#transaction, { operation: draft.operation, before, after });
-      state.overlay.forgetMark();
+      state.writeBuffer.forgetMark();
       return result;
     } catch (error) {
-      state.overlay.rollbackTo(mark);
+      state.writeBuffer.rollbackTo(mark);
       state.counts.clear();
       for (const [id, count] of counts) state.counts.set(id, count);
       state.writes = writes;
@@ -408,11 +408,11 @@ export class TransactionWriter {
     }
   }
 
-  /** Synchronous: all that can fail comes before anything is buffered. */
+  /** Buffers a draft. All checks come first, so a failure leaves the buffer unchanged. */
   #buffer(draft: Draft, stored: ReadonlyMap<KeyText, Uint8Array | undefined>): WriteResult {
     const state = this.#state;
     const { collection, uuid, key, recordKey, text, before, body } = draft;
-    const pending = text === undefined ? undefined : state.overlay.records.get(text);
+    const pending = text === undefined ? undefined : state.writeBuffer.records.get(text);
     if (draft.mustBeNew) this.#mustBeFree(draft, pending, stored);
     const owner = recordKey.subarray(recordKey.length - ownerBytes);
     const changes = checkOwners(state, draft, owner, stored);
@@ -421,11 +421,11 @@ export class TransactionWriter {
       pending === undefined ? (before as CommittedRecord | undefined) : pending.committed;
     const parts = { collection, uuid, name: key, committed, before, body, cell: state.cell };
     const item = new PendingRecord(recordKey, parts, text);
-    if (pending === undefined) state.overlay.records.append(item);
-    else state.overlay.records.set(item);
+    if (pending === undefined) state.writeBuffer.records.append(item);
+    else state.writeBuffer.records.set(item);
     bufferChanges(state, changes, pending === undefined);
     const superseded = pending === undefined ? (committed?.envelope.length ?? 0) : 0;
-    state.overlay.bytes += recordKey.length + (body?.length ?? 0) + superseded + 110;
+    state.writeBuffer.bytes += recordKey.length + (body?.length ?? 0) + superseded + 110;
     state.writes++;
     const delta = (body === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
     if (delta !== 0) state.addCount(collection.id, delta);
@@ -447,18 +447,18 @@ export class TransactionWriter {
     const { limits } = this.#state.context;
     if (this.#state.writes >= limits.transactionWritesMax)
       tooLarge(`more than ${limits.transactionWritesMax} writes`);
-    if (this.#state.overlay.bytes + (body?.length ?? 0) > limits.transactionBytesMax)
+    if (this.#state.writeBuffer.bytes + (body?.length ?? 0) > limits.transactionBytesMax)
       tooLarge(`more than ${limits.transactionBytesMax} bytes`);
   }
 }
 
-/** The uuid that follows from the document's `_key`; undefined when it has none. INVALID_KEY. */
+/** Derives the uuid from the document's `_key`, if it has one. @throws INVALID_KEY */
 function uuidIn(collection: CollectionInfo, document: ValueObject): Uuid | undefined {
   if (!Object.hasOwn(document, '_key')) return undefined;
   return uuidOfKey(collection.uuidNamespace, mustKey(document['_key']!));
 }
 
-/** ENTITY_NOT_FOUND, PRECONDITION_FAILED. */
+/** @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */
 function mustMatch(
   collection: CollectionInfo,
   uuid: Uuid,

@@ -7,7 +7,7 @@ import type { Transaction } from '../contract/transaction.ts';
 import type { OpenStoreOptions } from '../open.ts';
 import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, plain, withStore, write } from '../testing/test-store.ts';
-import { formatTimestamp } from '../timestamp.ts';
+import { formatTimestamp } from '../format/timestamp.ts';
 import { verify } from '../verify.ts';
 import { runTransaction } from './run.ts';
 

@@ -16,7 +16,7 @@ import { scriptArg, type ScriptCommand } from '../datadriven.ts';
 import type { Interaction, Recipient } from './interaction.ts';
 import type { NodeOptions } from './node.ts';
 
-/** What a command could not do; it ends up in the output. */
+/** A command failure, which is printed as part of the script's output. */
 class CommandError extends Error {}
 
 type Handler = (group: Interaction, command: ScriptCommand) => void;

@@ -24,8 +24,8 @@ const OUTCOME_TEXT: Readonly<Record<StepOutcome, string>> = {
 };
 
 /**
- * A group of nodes under a script's control: nothing happens, no message moves, unless a command says
- * so. Node n has id n, counted from 1.
+ * A Raft group controlled by a script. Nothing happens and no message is delivered except on command.
+ * Node ids start at 1.
  */
 export class Interaction {
   readonly output: ScriptOutput = new ScriptOutput();
@@ -97,17 +97,17 @@ export class Interaction {
     }
   }
 
-  /** A copy of the message at this place of those in flight joins them at the end. */
+  /** Appends a copy of the in-flight message at index `at` to the queue. */
   duplicate(at: number): void {
     this.#messages.push(this.#messages[at]!);
   }
 
-  /** The message at this place of those in flight is overtaken by all others. */
+  /** Moves the in-flight message at index `at` to the end of the queue. */
   delay(at: number): void {
     this.#messages.push(...this.#messages.splice(at, 1));
   }
 
-  /** The node loses what is in its memory, including messages to itself; its log stays. */
+  /** Restarts a node. It keeps its log but loses its memory, including messages to itself. */
   restart(id: number): void {
     this.#messages = this.#messages.filter((message) => !isToSelf(message, id));
     this.node(id).restart();
@@ -117,7 +117,7 @@ export class Interaction {
     return OUTCOME_TEXT[outcome];
   }
 
-  /** `start` returns the work a node has at this moment, or undefined. */
+  /** `start` returns a node's pending work, or undefined if it has none. */
   #round(
     ids: readonly number[],
     title: string,

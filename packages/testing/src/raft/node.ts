@@ -34,14 +34,14 @@ class HistoryStorage extends MemoryStorage {
 export type NodeOptions = Omit<RaftConfig, 'storage'>;
 
 /**
- * One node of a script: core, log in memory, and a state machine that appends the bytes it applies.
- * Every step of the host's duties is a method of its own, so that a script decides on their order.
+ * A scripted node: the Raft core, an in-memory log, and a state machine that concatenates the applied
+ * bytes. Each of the host's duties is a separate method, so that a script controls their order.
  */
 export class ScriptNode {
   raw: RawNode;
   readonly storage: HistoryStorage;
   readonly options: NodeOptions;
-  /** Storage messages of asynchronous writes, to be worked off. */
+  /** Queued storage messages for asynchronous writes. */
   readonly appendWork: Message[] = [];
   readonly applyWork: Message[] = [];
   readonly #output: ScriptOutput;
@@ -57,7 +57,7 @@ export class ScriptNode {
     this.raw = new RawNode({ ...options, storage: this.storage });
   }
 
-  /** Starts again from the log alone; everything after its first snapshot is applied anew. */
+  /** Restarts from the log alone and reapplies every entry after its first snapshot. */
   restart(): void {
     const applied = this.storage.firstIndex() - 1;
     const term = this.storage.term(applied);

@@ -4,8 +4,8 @@ const LEVELS = ['debug', 'info', 'warn', 'error', 'fatal', 'none'] as const;
 type Level = (typeof LEVELS)[number];
 
 /**
- * What a script's commands print: their own text and the core's log lines, in order. Level `none`
- * silences both.
+ * Collects the output of a script's commands and the core's log lines, in order. Level `none` silences
+ * both.
  */
 export class ScriptOutput implements RaftLogger {
   #text = '';
@@ -47,7 +47,7 @@ export class ScriptOutput implements RaftLogger {
     this.write(`${text}\n`);
   }
 
-  /** Whatever `run` prints stands two columns further in. */
+  /** Indents the output of `run` by two columns. */
   indented(run: () => void): void {
     const before = this.#text;
     this.#text = '';

@@ -1,6 +1,6 @@
 import { assert, InvariantError } from '@themisdb/base';
 
-// Taken once, so that a test that fakes timers does not fake this one.
+// Captured at load time, so that fake timers in a test do not affect it.
 declare function setImmediate(run: () => void): unknown;
 const nextTurn = setImmediate;
 
@@ -15,21 +15,22 @@ interface QueuedEvent extends SimEvent {
 }
 
 export interface RunLimits {
-  /** Virtual time the task may take. Default one day. */
+  /** The limit on the task's virtual time. Default one day. */
   readonly virtualMsMax?: number;
-  /** Events the task may use: a guard against loops that never finish. Default ten million. */
+  /** The limit on the number of events, which guards against infinite loops. Default ten million. */
   readonly eventsMax?: number;
 }
 
 /**
- * Virtual time and the queue of what happens in it. An event runs at its time, ties in the order of
- * their making; virtual time stands still while code runs, and jumps to the next event when all is
- * quiet.
+ * A discrete-event scheduler on virtual time. Events run in time order, and ties in creation order.
+ * Virtual time stands
+ * still while code runs, and jumps to the next event when nothing is runnable.
  *
- * Between two events every pending microtask runs, as in Node.js between two callbacks of the event
- * loop. JavaScript cannot ask whether the microtask queue is empty, so the loop steps through one
- * `setImmediate`, which the engine runs only when it is. It has no delay, measures no time and
- * carries no data: nothing of the real world reaches the simulation through it.
+ * All pending microtasks run between two events, as they do between event loop callbacks in Node.js.
+ * JavaScript cannot
+ * observe the microtask queue, so the scheduler waits for one `setImmediate`, which runs only once that
+ * queue is empty.
+ * This carries no time or data, so the simulation stays deterministic.
  */
 export class SimScheduler {
   #nowMs = 0;
@@ -63,9 +64,10 @@ export class SimScheduler {
   }
 
   /**
-   * Starts `task` and lets virtual time pass until it settles; answers with its outcome. Rejects with
-   * an InvariantError when nothing is left that could make it settle, or a limit is reached. What
-   * else is queued stays so, for the next run.
+   * Runs `task`, advancing virtual time until it settles, and returns its result. Other events stay
+   * queued for the next run.
+   *
+   * @throws InvariantError if the task deadlocks or exceeds a limit.
    */
   async run<T>(task: () => Promise<T>, limits: RunLimits = {}): Promise<T> {
     assert(!this.#running, 'the scheduler runs already');

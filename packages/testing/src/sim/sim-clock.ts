@@ -1,7 +1,7 @@
 import type { Clock } from '@themisdb/base';
 import type { SimScheduler } from './scheduler.ts';
 
-/** Virtual clock of one node. Its wall clock can be jumped, both can be made to drift. */
+/** A node's virtual clock. The wall clock can jump, and both the wall and the monotonic clock can drift. */
 export class SimClock implements Clock {
   readonly #scheduler: SimScheduler;
   #wallMs: number;
@@ -24,12 +24,12 @@ export class SimClock implements Clock {
     return this.#monotonicMs + this.#elapsedMs();
   }
 
-  /** Moves the wall clock, in either direction; the monotonic one does not notice. */
+  /** Moves the wall clock forwards or backwards without affecting the monotonic clock. */
   jump(byMs: number): void {
     this.#wallMs += byMs;
   }
 
-  /** How fast this node's clocks go against virtual time; 1 is true. */
+  /** Sets the speed of this node's clocks relative to virtual time. 1 means no drift. */
   drift(rate: number): void {
     const elapsedMs = this.#elapsedMs();
     this.#wallMs += elapsedMs;

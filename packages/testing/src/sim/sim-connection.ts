@@ -8,14 +8,14 @@ import {
 import { themisError } from '@themisdb/protocol';
 import type { SimScheduler } from './scheduler.ts';
 
-// What the operating systems of both ends hold before the writer's own buffer fills.
+// The combined kernel buffers of both ends, which fill before the writer's own buffer does.
 const kernelBytes = 65_536;
 const highWaterMark = 65_536;
 const cutChance = 0.1;
 
 type Segment = Uint8Array | 'end' | 'reset';
 
-/** What one end needs from the network around it. */
+/** The network services that a connection end needs. */
 export interface SimWire {
   readonly scheduler: SimScheduler;
   readonly prng: Prng;
@@ -26,19 +26,19 @@ export interface SimWire {
   note(line: string): void;
 }
 
-/** One end of a simulated connection, and the way to the other. */
+/** One end of a simulated connection, including its outgoing direction. */
 export class SimConnection implements NetworkConnection {
   readonly host: string;
   readonly remoteAddress: string;
   readonly #wire: SimWire;
   #other: SimConnection | undefined;
   #handlers: ConnectionHandlers | undefined;
-  /** On the way to the other end, oldest first, and how many of them have reached a blocked path. */
-  #way: Segment[] = [];
+  /** The segments in transit to the other end, oldest first. */
+  #inTransit: Segment[] = [];
   #held = 0;
   #holdEpoch = 0;
   #lastArrivalMs = 0;
-  /** Arrived here and not yet delivered. */
+  /** Segments that have arrived but are not yet delivered. */
   #inbox: Segment[] = [];
   #isDelivering = false;
   #isPaused = false;
@@ -68,7 +68,7 @@ export class SimConnection implements NetworkConnection {
 
   /** True when this end is closed and everything it sent has arrived. */
   get isForgotten(): boolean {
-    return this.isGone && this.#way.length === 0;
+    return this.isGone && this.#inTransit.length === 0;
   }
 
   get isGone(): boolean {
@@ -86,7 +86,7 @@ export class SimConnection implements NetworkConnection {
   start(handlers: ConnectionHandlers): void {
     assert(this.#handlers === undefined, 'a connection is started once');
     this.#handlers = handlers;
-    if (this.#state === 'closed') this.#tellClosed();
+    if (this.#state === 'closed') this.#notifyClosed();
     else this.#scheduleDelivery();
   }
 
@@ -123,7 +123,7 @@ export class SimConnection implements NetworkConnection {
     this.#close(undefined);
   }
 
-  /** The connection breaks: `why` is what this end is told. */
+  /** Breaks the connection and reports `why` to this end. */
   fail(why: string): void {
     const error = themisError('CONNECTION_FAILED', {
       message: `${this.remoteAddress}: ${why}`,
@@ -133,25 +133,26 @@ export class SimConnection implements NetworkConnection {
   }
 
   /**
-   * The process on this side died, so no handler is called here. The operating system, if it lives,
-   * sends what was written and resets the other end; with it dies what it had not sent yet.
+   * Simulates the death of this side's process, so no local handler is called. With `reset` the
+   * operating system survives, sends the written data and resets the peer. With `silent` the unsent data
+   * is lost.
    */
   die(how: 'silent' | 'reset'): void {
     this.#state = 'dead';
     this.#inbox = [];
     if (how === 'reset') return this.#dispatch('reset');
     if (this.#held === 0) return;
-    this.#way = [];
+    this.#inTransit = [];
     this.#held = 0;
     this.#holdEpoch++;
   }
 
-  /** Sends on what a blocked path held up, once the path is free. */
+  /** Resends the segments that a blocked path held back, once it is clear. */
   release(): void {
     if (this.#held === 0 || this.#wire.isBlocked(this.host, this.remoteHost)) return;
     this.#held = 0;
     this.#holdEpoch++;
-    for (let i = this.#way.length; i > 0; i--) this.#travel();
+    for (let i = this.#inTransit.length; i > 0; i--) this.#travel();
   }
 
   #cut(bytes: Uint8Array): Uint8Array[] {
@@ -162,7 +163,7 @@ export class SimConnection implements NetworkConnection {
   }
 
   #dispatch(segment: Segment): void {
-    this.#way.push(segment);
+    this.#inTransit.push(segment);
     this.#travel();
   }
 
@@ -178,7 +179,7 @@ export class SimConnection implements NetworkConnection {
     // It was held up and has been sent again since; the later copy delivers it.
     if (epoch !== this.#holdEpoch) return;
     if (this.#held > 0 || this.#wire.isBlocked(this.host, this.remoteHost)) return this.#hold();
-    const segment = this.#way.shift()!;
+    const segment = this.#inTransit.shift()!;
     const size = typeof segment === 'string' ? segment : segment.length;
     this.#wire.note(`${this.host}>${this.remoteHost} ${size}`);
     const other = this.#other!;
@@ -197,7 +198,7 @@ export class SimConnection implements NetworkConnection {
     });
   }
 
-  /** Answers with a reset when something arrives at an end that no longer exists. */
+  /** Responds with a reset when a segment arrives at an end that no longer exists. */
   #refused(segment: Segment): void {
     if (segment === 'reset' || this.isGone) return;
     const { scheduler } = this.#wire;
@@ -245,11 +246,11 @@ export class SimConnection implements NetworkConnection {
     this.#inbox = [];
     this.#wire.note(`${this.host} closes ${this.remoteAddress} ${error?.message ?? ''}`);
     this.#closeError = error;
-    this.#tellClosed();
+    this.#notifyClosed();
   }
 
   /** Calls the handler on a later turn, or when `start` installs one. */
-  #tellClosed(): void {
+  #notifyClosed(): void {
     this.#wire.scheduler.at(0, () => {
       if (this.#state === 'dead') return;
       this.#state = 'closed';

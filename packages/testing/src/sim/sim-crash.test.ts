@@ -66,7 +66,7 @@ describe('SimDisk at a crash', () => {
     expect(forms).toEqual(new Set(['[0,0]', '[7,0]', '[0,7]', '[7,7]']));
   });
 
-  test('a write or sync under way never settles, and may have happened or not', async () => {
+  test('an in-flight write or sync never settles, and may or may not take effect', async () => {
     let settled = 0;
     const seen = await outcomes(async (env) => {
       const file = await env.disk.open('d/f', {});

@@ -12,7 +12,7 @@ import type { Trace } from './trace.ts';
 export type LatencyMs = readonly [minMs: number, maxMs: number];
 
 export interface SimDiskOptions {
-  /** Space for the sizes of all files together. Default: without end. */
+  /** The limit on the total size of all files. Default unlimited. */
   readonly capacityBytes?: number;
   /** Duration of reads, writes and other calls. Default 0.01 to 0.1. */
   readonly latencyMs?: LatencyMs;
@@ -21,11 +21,13 @@ export interface SimDiskOptions {
 }
 
 /**
- * A disk in memory, on virtual time, with the crash semantics of the `Disk` contract taken to the
- * letter: whatever no sync covered is lost, kept or half kept (`SimInode`, `SimTree`).
+ * An in-memory disk on virtual time, with the weakest crash semantics that the `Disk` contract allows:
+ * unsynced data may
+ * be lost, kept or partly kept (`SimInode`, `SimTree`).
  *
- * A change takes effect when it is called, so that a crash before its promise settles may find any
- * part of it; a read looks, and a sync covers, at the end of its duration what was there at its start.
+ * A change takes effect when it is called, so a crash before its promise settles may preserve any part
+ * of it. Reads and
+ * syncs complete after their latency, but cover only the data that existed when they started.
  */
 export class SimDisk implements Disk, Performer {
   readonly #scheduler: SimScheduler;
@@ -103,12 +105,15 @@ export class SimDisk implements Disk, Performer {
     return path === '' ? '/sim' : `/sim/${path}`;
   }
 
-  /** Orders an operation to fail. A failed write has written a part; a failed sync is final. */
+  /**
+   * Injects a fault. A failed write is partly applied, and the data of a failed sync never becomes
+   * durable.
+   */
   fail(fault: DiskFault): void {
     this.#faults.order(fault);
   }
 
-  /** Changes the space of the disk; what is on it stays. */
+  /** Changes the disk's capacity without affecting its contents. */
   setCapacity(bytes: number): void {
     this.#capacityBytes = bytes;
   }
@@ -122,23 +127,23 @@ export class SimDisk implements Disk, Performer {
     this.#slowness = factor;
   }
 
-  /** Flips one bit (0 to 7) of a file, as decay of the medium does. */
+  /** Flips one bit (0 to 7) of a file, to simulate bit rot. */
   flipBit(path: string, position: number, bit: number): void {
     this.#mustGet(path).flipBit(position, bit);
   }
 
-  /** All files there are, with their sizes. */
+  /** Lists all files with their sizes. */
   files(): { readonly path: string; readonly size: number }[] {
     return this.#tree.files().map(([path, { size }]) => ({ path, size }));
   }
 
-  /** A file's bytes as the process sees them, at once. */
+  /** Synchronously returns a file's bytes as the process sees them. */
   peek(path: string): Uint8Array {
     const inode = this.#mustGet(path);
     return inode.read(0, inode.size);
   }
 
-  /** Puts a durable file there at once, with its folders: how a test lays out old data. */
+  /** Synchronously creates a durable file and its folders, for setting up test data. */
   plant(path: string, bytes: Uint8Array): void {
     const inode = new SimInode();
     inode.write(0, bytes);
@@ -151,8 +156,8 @@ export class SimDisk implements Disk, Performer {
   }
 
   /**
-   * Power is cut: calls under way never settle, handles are dead, and of all that no sync covered some
-   * is lost, as `prng` says.
+   * Simulates a power failure. In-flight calls never settle, handles become invalid, and `prng` decides
+   * which unsynced data is lost.
    */
   crash(prng: Prng): void {
     this.#life++;
@@ -161,7 +166,7 @@ export class SimDisk implements Disk, Performer {
     for (const [, inode] of this.#tree.files()) inode.crash(prng);
   }
 
-  /** Ends the process but not the machine: like `crash`, but everything written is still there. */
+  /** Simulates a process kill: like `crash`, but all written data survives. */
   kill(): void {
     this.#life++;
     this.#trace.add(`${this.#scheduler.nowMs} disk kill`);

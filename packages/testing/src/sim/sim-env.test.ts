@@ -59,7 +59,7 @@ describe('virtual time', () => {
     await expect(env.run(() => env.timers.sleep(5))).rejects.toThrow('timer');
   });
 
-  test('an aborted sleep rejects with the reason, at the moment of the abort', async () => {
+  test('an aborted sleep rejects with the reason, as soon as it is aborted', async () => {
     const env = makeSimEnv(1);
     await env.run(async () => {
       const controller = new AbortController();

@@ -8,16 +8,16 @@ import { SimTimers } from './sim-timers.ts';
 import { Trace } from './trace.ts';
 
 export interface SimEnvOptions {
-  /** Share one to put several nodes into one virtual time. */
+  /** Share a scheduler to run several nodes in the same virtual time. */
   readonly scheduler?: SimScheduler;
-  /** Share one for a history over several nodes. */
+  /** Share a trace to record the history of several nodes. */
   readonly trace?: Trace;
   readonly disk?: SimDiskOptions;
   /** Wall clock at the start. Default 2026-01-01 UTC. */
   readonly epochMs?: number;
 }
 
-/** A node's outside world made from a seed: equal seeds and equal calls give equal histories. */
+/** A deterministic `Env`: the same seed and the same calls produce the same history. */
 export interface SimEnv extends Env {
   readonly seed: number | bigint;
   readonly scheduler: SimScheduler;
@@ -26,18 +26,31 @@ export interface SimEnv extends Env {
   readonly timers: SimTimers;
   readonly disk: SimDisk;
   readonly log: SimLog;
-  /** For the test's own draws; apart from those of `random` and the disk. */
+  /** Random numbers for the test itself, independent of those of `random` and the disk. */
   readonly prng: Prng;
   /** Lets virtual time pass until the task settles: `SimScheduler.run`. */
   run<T>(task: () => Promise<T>, limits?: RunLimits): Promise<T>;
-  /** Power is cut: timers, handles and calls under way are gone, unsynced data is lost in part. */
+  /**
+   * Simulates a power failure: timers, handles and in-flight calls are dropped, and some unsynced data
+   * is lost.
+   */
   crash(): void;
-  /** The process dies alone: timers, handles and calls under way are gone, what was written stays. */
+  /**
+   * Simulates a process kill: timers, handles and in-flight calls are dropped, but written data
+   * survives.
+   */
   kill(): void;
-  /** Equal for equal histories: each operation of disk, timers and log with its time and bytes. */
+  /** Returns a hash of every disk, timer and log operation, including its time and data. */
   traceHash(): string;
 }
 
+/**
+ * Creates a simulated environment from a seed.
+ *
+ * @example
+ * const env = makeSimEnv(1);
+ * await env.run(() => env.timers.sleep(60_000)); // Takes no real time.
+ */
 export function makeSimEnv(seed: number | bigint, options: SimEnvOptions = {}): SimEnv {
   const root = new Prng(seed);
   const scheduler = options.scheduler ?? new SimScheduler();

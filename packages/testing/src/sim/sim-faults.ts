@@ -18,7 +18,7 @@ export type DiskOperation =
 
 export interface DiskFault {
   readonly operation: DiskOperation;
-  /** Strikes the nth matching operation from now, counted from 1. Default 1. */
+  /** Fails the nth matching operation from now, counting from 1. Default 1. */
   readonly nth?: number;
   /** Only operations on paths that start with this. */
   readonly path?: string;
@@ -26,7 +26,7 @@ export interface DiskFault {
   readonly code?: 'DISK_IO' | 'DISK_FULL';
 }
 
-/** The faults ordered and not yet struck. */
+/** The injected faults that have not fired yet. */
 export class SimFaults {
   #waiting: { readonly fault: DiskFault; left: number }[] = [];
 
@@ -34,7 +34,7 @@ export class SimFaults {
     this.#waiting.push({ fault, left: fault.nth ?? 1 });
   }
 
-  /** Counts the operation; the code to fail with, if it is struck. */
+  /** Counts an operation, and returns an error code if it must fail. */
   strike(operation: DiskOperation, path: string): 'DISK_IO' | 'DISK_FULL' | undefined {
     let struck: DiskFault | undefined;
     for (const entry of this.#waiting) {
@@ -47,7 +47,7 @@ export class SimFaults {
   }
 }
 
-/** The error the real disk gives too. */
+/** Builds the error that the real disk would throw. */
 export function simError(code: ErrorCode, operation: string, path: string): Error {
   return themisError(code, {
     message: `${operation} of ${path === '' ? 'the root folder' : path} failed: simulated`,

@@ -2,16 +2,16 @@ import { assert, crc32c, type DiskFile } from '@themisdb/base';
 import { simError, type DiskOperation } from './sim-faults.ts';
 import type { SimInode } from './sim-inode.ts';
 
-/** What a file needs of its disk. */
+/** The disk services that a file needs. */
 export interface Performer {
-  /** Counts up at each crash. */
+  /** Incremented at each crash. */
   readonly life: number;
   /** Space left for files to grow into. */
   freeBytes(): number;
   /**
-   * One operation: `start` makes the change at once and gives what is to be done at the end of the
-   * operation's duration, whose value is the result. `spoil` is called instead when the operation is
-   * ordered to fail, and may leave half a change behind.
+   * Runs one operation. `start` applies the change immediately and returns a function that produces the
+   * result after the operation's latency. If a fault is injected, `spoil` is called instead and may
+   * leave a partial change.
    */
   perform<T>(
     operation: DiskOperation,
@@ -22,7 +22,7 @@ export interface Performer {
   ): Promise<T>;
 }
 
-/** An open file of the simulated disk. Dead after `close` and after a crash of its disk. */
+/** An open file of the simulated disk. It becomes invalid on `close` and when the disk crashes. */
 export class SimFile implements DiskFile {
   readonly path: string;
   readonly #disk: Performer;
@@ -99,7 +99,7 @@ export class SimFile implements DiskFile {
     const growth = Math.max(position + bytes.length - this.#inode.size, 0);
     const lacking = growth - Math.min(growth, Math.max(this.#disk.freeBytes(), 0));
     if (lacking === 0) return this.#inode.write(position, bytes);
-    // As the kernel does: what fits is written before the error is told.
+    // Like the kernel, write the bytes that fit before reporting the error.
     const fitting = bytes.length - Math.min(lacking, bytes.length);
     if (fitting > 0) this.#inode.write(position, bytes.subarray(0, fitting));
     throw simError('DISK_FULL', 'write', this.path);
@@ -131,7 +131,7 @@ export class SimFile implements DiskFile {
   }
 }
 
-/** What goes into the trace for a run of bytes. */
+/** Describes a byte range for the trace. */
 function bytesNote(position: number, bytes: Uint8Array): string {
   return `${position}+${bytes.length} ${crc32c(bytes)}`;
 }

@@ -5,7 +5,7 @@ export const sectorBytes = 512;
 
 interface PendingChange {
   readonly order: number;
-  /** Bytes written at `position`; a change of size alone when absent. */
+  /** The bytes written at `position`. Absent if only the size changed. */
   readonly bytes?: Uint8Array;
   /** Where the bytes go, or the new size. */
   readonly position: number;
@@ -45,7 +45,7 @@ export class SimInode {
     this.#push({ position: length });
   }
 
-  /** Stands for all changes made so far, for `synced` and `syncFailed`. */
+  /** Returns a marker for all changes so far, to pass to `synced` or `syncFailed`. */
   mark(): number {
     return this.#order;
   }
@@ -54,7 +54,7 @@ export class SimInode {
     const covered = (change: PendingChange): boolean => change.order < mark && !change.doomed;
     const done = this.#pending.filter(covered);
     for (const change of done) apply(this.#durable, change);
-    // What a failed sync covered and a later write replaced is on the medium no more, if it ever was.
+    // Data from a failed sync can no longer reappear once a later write has replaced it.
     this.#pending = this.#pending.filter(
       (change) => !covered(change) && !(change.doomed && done.some((by) => replaces(by, change))),
     );

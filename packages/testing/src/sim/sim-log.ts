@@ -9,7 +9,7 @@ export interface SimLogLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Keeps what was logged; tests ask it. */
+/** A logger that keeps its lines for tests to inspect. */
 export class SimLog implements Log {
   readonly lines: SimLogLine[] = [];
   readonly #scheduler: SimScheduler;

@@ -109,7 +109,7 @@ describe('SimNetwork faults', () => {
       expect([near.bytes, far.bytes]).toEqual([[2], []]);
     }));
 
-  test('who writes into a partition for too long loses the connection', () =>
+  test('a writer that is partitioned for too long loses the connection', () =>
     simulate(async (env, network) => {
       const [near, far] = await connected(env, network);
       network.partition(['a'], ['b']);
@@ -189,7 +189,7 @@ describe('SimNetwork faults', () => {
       expect(env.clock.monotonicMs()).toBeLessThan(100);
     }));
 
-  test('a host that dies in silence is noticed by who writes, or when it is back', () =>
+  test('a silent host crash is noticed by a writer, or when the host returns', () =>
     simulate(async (env, network) => {
       const [near] = await connected(env, network);
       network.crash('b', 'silent');

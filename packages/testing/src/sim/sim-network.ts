@@ -15,27 +15,27 @@ import { SimPaths, type NetworkFault } from './sim-paths.ts';
 import type { Trace } from './trace.ts';
 
 export interface SimNetworkOptions {
-  /** Shortest and longest way from host to host, in virtual milliseconds. Default 0.1 to 1. */
+  /** The minimum and maximum latency between hosts, in virtual milliseconds. Default 0.1 to 1. */
   readonly latencyMs?: LatencyMs;
-  /** How long a writer bears a path that lets nothing through. Default 15,000. */
+  /** How long a writer waits on a blocked path before the connection fails. Default 15,000. */
   readonly timeoutMs?: number;
 }
 
 type OnConnection = (connection: NetworkConnection) => void;
 
 interface Host {
-  /** Counts processes: what belongs to an earlier one is dead. */
+  /** The number of the current process. Listeners and connections of earlier ones are dead. */
   life: number;
-  /** False from a silent crash to the restart: nothing answers, not even with a refusal. */
+  /** False between a silent crash and the restart, while the host does not even refuse connections. */
   isUp: boolean;
   readonly listeners: Map<number, OnConnection>;
   nextPort: number;
 }
 
 /**
- * A network in memory, on virtual time: hosts by name, connections that keep order, and faults. A path
- * that is blocked holds bytes up as TCP does, which sends them again once it heals; the writer gives up after
- * `timeoutMs`. There is no limit of bandwidth.
+ * An in-memory network on virtual time, with named hosts, ordered connections and fault injection. As
+ * with TCP, a blocked path holds bytes back and delivers them when it heals, unless the writer times out
+ * first. Bandwidth is unlimited.
  */
 export class SimNetwork {
   readonly #scheduler: SimScheduler;
@@ -65,7 +65,7 @@ export class SimNetwork {
     };
   }
 
-  /** The network as the process that now runs on `name` sees it. Addresses are `name:port`. */
+  /** Returns the `Network` of the process currently running on host `name`. Addresses are `name:port`. */
   host(name: string): Network {
     const host = this.#hostOf(name);
     const { life } = host;
@@ -83,7 +83,7 @@ export class SimNetwork {
     };
   }
 
-  /** Nothing gets from one set to the other, nor back unless `oneWay`, until it is healed. */
+  /** Blocks traffic between two sets of hosts until healed, in one direction only if `oneWay`. */
   partition(
     from: readonly string[],
     to: readonly string[],
@@ -100,7 +100,7 @@ export class SimNetwork {
     };
   }
 
-  /** All that goes from one set to the other takes so much longer. */
+  /** Adds `delayMs` to all traffic from one set of hosts to the other. */
   clog(from: readonly string[], to: readonly string[], delayMs: number): NetworkFault {
     this.#note(`clog ${from.join()} ${to.join()} ${delayMs}`);
     return this.#paths.add(from, to, delayMs);
@@ -112,7 +112,7 @@ export class SimNetwork {
     this.#paths.clear();
   }
 
-  /** Resets connections between the two hosts; of all hosts when left out. */
+  /** Resets the connections between two hosts, or between all hosts if they are omitted. */
   reset(a?: string, b?: string): void {
     const isMeant = (connection: SimConnection): boolean =>
       (a === undefined || connection.host === a || connection.remoteHost === a) &&
@@ -121,9 +121,9 @@ export class SimNetwork {
   }
 
   /**
-   * The process on the host is gone, with its listeners and connections. `reset`: the host lives on and
-   * tells those at the other ends; `silent`: the host is gone as well, they notice by time-outs or when it
-   * is back. What comes next must take a new `host(name)`.
+   * Kills the host's process with its listeners and connections. With `reset` the host survives and
+   * resets its peers. With `silent` the host dies too, and peers notice only by timeout or when it
+   * returns. The next process must call `host(name)` again.
    */
   crash(name: string, how: 'silent' | 'reset'): void {
     this.#note(`crash ${name} ${how}`);
@@ -137,7 +137,7 @@ export class SimNetwork {
     }
   }
 
-  /** After a silent crash: the host answers again. */
+  /** Brings a host back after a silent crash. */
   restart(name: string): void {
     this.#note(`restart ${name}`);
     this.#hostOf(name).isUp = true;
@@ -212,7 +212,7 @@ export class SimNetwork {
     });
   }
 
-  /** Brings word from host to host, once the path is free. */
+  /** Delivers a signal from one host to another once the path is clear. */
   #carry(from: string, to: string, arrive: () => void): void {
     this.#scheduler.at(this.#paths.delayMs(from, to), () => {
       if (!this.#isBlocked(from, to)) return arrive();

@@ -9,11 +9,11 @@ export interface NetworkFault {
 interface Rule {
   readonly from: ReadonlySet<string>;
   readonly to: ReadonlySet<string>;
-  /** Infinite: nothing gets through. */
+  /** Infinity blocks the path. */
   readonly delayMs: number;
 }
 
-/** How long it takes from host to host, and whether it gets there at all. */
+/** Tracks the latency and reachability of the paths between hosts. */
 export class SimPaths {
   readonly #prng: Prng;
   readonly #latencyMs: LatencyMs;
@@ -41,7 +41,7 @@ export class SimPaths {
     return this.#extraMs(from, to) === Infinity;
   }
 
-  /** Drawn anew each time. What lies in a blocked path is asked for again when it heals. */
+  /** Draws a new latency on each call. For a blocked path, callers must ask again after it heals. */
   delayMs(from: string, to: string): number {
     const [min, max] = this.#latencyMs;
     const latencyMs = min + (max - min) * this.#prng.float();

@@ -1,6 +1,6 @@
 import type { Prng, Random } from '@themisdb/base';
 
-/** The seeded generator in the shape of `Env.random`. */
+/** Adapts the seeded generator to `Env.random`. */
 export class SimRandom implements Random {
   readonly #prng: Prng;
 

@@ -19,7 +19,7 @@ export class SimTimers implements Timers {
 
   after(delayMs: number, run: () => void): TimerHandle {
     const life = this.#life;
-    // Added to the time, a very short one might not change it, and a loop until then would never end.
+    // A tiny delay could be lost to rounding, so that a loop waiting for a deadline would never end.
     return this.#scheduler.at(delayMs > 0 ? Math.max(delayMs, turnMs) : 0, () => {
       if (life !== this.#life) return;
       this.#trace.add(`${this.#scheduler.nowMs} timer ${delayMs}`);

@@ -13,8 +13,9 @@ interface PendingName {
 }
 
 /**
- * The folders: names as the process sees them, as the medium holds them, and the changes in between.
- * At a crash each pending change is lost or kept by itself; what then lies in no folder is gone.
+ * The directory tree: the entries that the process sees, the durable entries, and the pending changes
+ * between them. A crash keeps or drops each pending change independently, and files left without a
+ * folder are lost.
  */
 export class SimTree {
   #current: Names = new Map([['', 'folder']]);

@@ -1,6 +1,6 @@
 const pageBytes = 4096;
 
-/** The bytes of a file; what was never written reads as zero and costs no memory. */
+/** A sparse file's contents. Unwritten ranges read as zeros and use no memory. */
 export class SparseBytes {
   readonly #pages: Map<number, Uint8Array> = new Map();
   #size = 0;

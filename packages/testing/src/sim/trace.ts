@@ -1,6 +1,6 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
 
-/** A running hash over everything that happened, and the last of it in words. */
+/** A running hash of all events, plus the text of the most recent ones. */
 export class Trace {
   #a = 0;
   #b = 0x9e3779b9;

@@ -1,4 +1,4 @@
-// The program that somebody writes who has just installed the package. Argument: the address of a server.
+// A new user's first program after installing the package. Its argument is a server address.
 import { aql, open, ThemisClient } from 'themisdb';
 
 interface Film {

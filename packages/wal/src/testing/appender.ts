@@ -14,7 +14,7 @@ const wal = await openWal(env, {
   firstSegmentBytes: 65_536,
 });
 
-/** Written at once: what was told must not die in a buffer. */
+/** Writes an acknowledgement synchronously, so that a kill cannot lose it in a buffer. */
 function say(what: string, group: number, index: number): void {
   for (const line = `${what} ${group} ${index}\n`; ;) {
     try {
@@ -26,7 +26,7 @@ function say(what: string, group: number, index: number): void {
   }
 }
 
-/** Every byte follows from group and index, so that the reader can tell. */
+/** Derives the payload from the group and index, so that the reader can verify it. */
 function payload(group: number, index: number): Uint8Array {
   return new Uint8Array((index * 37) % 700).fill((group * 31 + index) & 0xff);
 }

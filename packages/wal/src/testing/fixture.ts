@@ -44,7 +44,7 @@ export function onNode(
   };
 }
 
-/** Waits until what goes on in the background is done. */
+/** Waits for background work to finish. */
 export function settle(env: SimEnv): Promise<void> {
   return env.timers.sleep(100);
 }

@@ -1,12 +1,12 @@
 import { crc32c } from '@themisdb/base';
 import type { Wal, WalRecord } from '../contract.ts';
 
-/** One thing that can survive a crash without the next: a record, or a truncation. */
+/** The unit of crash atomicity: one record or one truncation. */
 export type Step =
   | { readonly type: 'record'; readonly record: WalRecord }
   | { readonly type: 'truncate'; readonly group: number; readonly index: number };
 
-/** What a log must hold after some steps: the plain form of its contract. */
+/** A reference model of the log's contents after a sequence of steps. */
 export class Model {
   readonly groups: Map<number, Map<number, string>> = new Map();
 
@@ -50,7 +50,10 @@ export function recordText({ term, kind, payload }: WalRecord): string {
   return `${term} ${kind} ${payload.length} ${crc32c(payload)}`;
 }
 
-/** What a log does hold, in the same form. Throws when a group's records do not follow each other. */
+/**
+ * Returns the log's actual contents in the model's format. Throws if a group's indexes are not
+ * consecutive.
+ */
 export async function readAll(wal: Wal): Promise<string> {
   const model = new Model();
   for (const group of wal.groups()) {

@@ -3,14 +3,14 @@ import { Icon } from '../../look/icon.tsx';
 import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
 import { useStore } from '../../parts/store.ts';
-import { useAnswer } from '../../server/api.ts';
+import { useResponse } from '../../server/api.ts';
 import { caller } from '../../server/session.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../words/language.ts';
 import { ApiKeys, NewKey } from './api-keys.tsx';
-import { MayThey } from './may-they.tsx';
-import { NewPerson, People } from './people.tsx';
+import { PermissionCheck } from './permission-check.tsx';
+import { NewUser, Users } from './users.tsx';
 import type { WithUsers } from './records.ts';
 import { Roles } from './roles.tsx';
 import { words } from './words.ts';
@@ -18,9 +18,9 @@ import './access.css';
 
 export function AccessPage(): ReactElement {
   const text = useWords(words);
-  const answer = useAnswer<WithUsers>('/api/admin/users');
-  const users = answer.data?.users ?? [];
-  const isOpen = useStore(caller)?.type === 'anyone';
+  const response = useResponse<WithUsers>('/api/admin/users');
+  const users = response.data?.users ?? [];
+  const isOpen = useStore(caller)?.type === 'unrestricted';
   const [adding, setAdding] = useState<'person' | 'key'>();
   const close = (): void => setAdding(undefined);
   useKeys({ n: () => setAdding('person') });
@@ -36,22 +36,22 @@ export function AccessPage(): ReactElement {
         onClick={() => setAdding('person')}
       >
         <Icon name="plus" isSmall />
-        <span className="sr-s">{text.addPerson}</span>
+        <span className="sr-s">{text.addUser}</span>
       </GuardedButton>
     </>
   );
   return (
-    <Page title={text.title} actions={actions} keys={[['N', text.addPerson]]}>
+    <Page title={text.title} actions={actions} keys={[['N', text.addUser]]}>
       {isOpen && <Headline sentence={text.open} detail={text.openWhy} />}
-      <Loaded query={answer}>
+      <Loaded query={response}>
         {() => (
           <div className="panes with-details">
-            <People users={users} />
+            <Users users={users} />
             <Pane title={text.may}>
               {users.length === 0 ? (
                 <p className="dim">{text.mayWhy}</p>
               ) : (
-                <MayThey users={users} />
+                <PermissionCheck users={users} />
               )}
             </Pane>
             <Roles />
@@ -59,7 +59,7 @@ export function AccessPage(): ReactElement {
           </div>
         )}
       </Loaded>
-      {adding === 'person' && <NewPerson onClose={close} />}
+      {adding === 'person' && <NewUser onClose={close} />}
       {adding === 'key' && <NewKey users={users} onClose={close} />}
     </Page>
   );

@@ -3,8 +3,8 @@ import { FormDialog } from '../../parts/form-dialog.tsx';
 import { Select, TextInput } from '../../parts/inputs.tsx';
 import { Loaded, Pane } from '../../parts/pane.tsx';
 import { Status } from '../../parts/status.tsx';
-import { say } from '../../parts/toast.tsx';
-import { change, useAnswer } from '../../server/api.ts';
+import { showToast } from '../../parts/toast.tsx';
+import { change, useResponse } from '../../server/api.ts';
 import { dayMs, useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
 import { GrantInputs, grantOf, Grants, type TypedGrant } from './grants.tsx';
@@ -17,12 +17,12 @@ const nameOf = ({ label, id }: ApiKey): string => label ?? id;
 
 export function ApiKeys(): ReactElement {
   const text = useWords(words);
-  const answer = useAnswer<{ readonly keys: readonly ApiKey[] }>(path, { isQuiet: true });
+  const response = useResponse<{ readonly keys: readonly ApiKey[] }>(path, { isQuiet: true });
   const [revoking, setRevoking] = useState<ApiKey>();
   const revoke = async (key: ApiKey): Promise<void> => {
     await change('DELETE', `${path}/${encodeURIComponent(key.id)}`);
     setRevoking(undefined);
-    say(text.revoked(nameOf(key)));
+    showToast(text.revoked(nameOf(key)));
   };
   const entry = (key: ApiKey): ReactElement => (
     <li key={key.id} className="sect row">
@@ -46,8 +46,8 @@ export function ApiKeys(): ReactElement {
     </li>
   );
   return (
-    <Pane isFlush title={text.keys} count={answer.data?.keys.length}>
-      <Loaded query={answer}>
+    <Pane isFlush title={text.keys} count={response.data?.keys.length}>
+      <Loaded query={response}>
         {({ keys }) =>
           keys.length === 0 ? <p className="pane dim">{text.noKeys}</p> : <ul>{keys.map(entry)}</ul>
         }

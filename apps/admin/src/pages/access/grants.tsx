@@ -6,7 +6,7 @@ import { useWords } from '../../words/language.ts';
 import { useRoles } from './records.ts';
 import { words } from './words.ts';
 
-/** A grant while it is typed, with commas in its lists. */
+/** A grant as edited in the form, with comma-separated lists. */
 export type TypedGrant = Readonly<Record<keyof Grant, string>>;
 
 export const blankGrant: TypedGrant = { role: 'viewer', namespaces: '*', collections: '' };

@@ -1,5 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import { useAnswer } from '../../server/api.ts';
+import { useResponse } from '../../server/api.ts';
 import type { Grant } from '../../server/session.ts';
 
 export interface User {
@@ -28,10 +28,10 @@ export interface WithUsers {
 }
 
 export function useRoles(): UseQueryResult<{ readonly roles: readonly Role[] }> {
-  return useAnswer('/api/admin/roles', { isQuiet: true });
+  return useResponse('/api/admin/roles', { isQuiet: true });
 }
 
-/** All permissions that this server knows, as `admin` has each of them. */
+/** Returns all permissions that the server defines, taken from the `admin` role. */
 export function usePermissionNames(): readonly string[] {
   return [...new Set(useRoles().data?.roles.flatMap(({ permissions }) => permissions))];
 }

@@ -5,7 +5,7 @@ import { Checkbox, TextInput, toggled } from '../../parts/inputs.tsx';
 import { Loaded, Pane } from '../../parts/pane.tsx';
 import { FailureBar } from '../../parts/states.tsx';
 import { Table, type Column } from '../../parts/table.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { change } from '../../server/api.ts';
 import { useWords } from '../../words/language.ts';
 import { usePermissionNames, useRoles, type Role } from './records.ts';
@@ -13,10 +13,10 @@ import { words } from './words.ts';
 
 const blankRole: Role = { name: '', permissions: [], is_built_in: false };
 
-/** Rights × roles. The heading of an own role opens it. */
+/** A matrix of permissions by role. Clicking the heading of a custom role opens its editor. */
 export function Roles(): ReactElement {
   const text = useWords(words);
-  const answer = useRoles();
+  const response = useRoles();
   const rights = usePermissionNames();
   const [edited, setEdited] = useState<Role>();
   const columnOf = (role: Role): Column<string> => ({
@@ -52,7 +52,7 @@ export function Roles(): ReactElement {
         </button>
       }
     >
-      <Loaded query={answer}>
+      <Loaded query={response}>
         {({ roles }) => (
           <Table
             label={text.matrix}
@@ -95,7 +95,7 @@ function RoleDialog({
   const save = async (): Promise<void> => {
     await change('PUT', path, { permissions, summary: role.summary });
     onClose();
-    say(text.saved(name));
+    showToast(text.saved(name));
   };
   return (
     <FormDialog

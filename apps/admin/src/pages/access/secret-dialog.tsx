@@ -11,7 +11,7 @@ interface SecretDialogProps {
   readonly onClose: () => void;
 }
 
-/** Shows a secret for the only time, so a stray click beside it does not close it. */
+/** Shows a secret that cannot be shown again, so clicking outside does not close the dialog. */
 export function SecretDialog({ title, secret, note, onClose }: SecretDialogProps): ReactElement {
   const text = useWords(words);
   return (

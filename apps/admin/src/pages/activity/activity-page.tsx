@@ -3,7 +3,7 @@ import { useState, type ReactElement } from 'react';
 import { AqlText } from '../../parts/aql-text.tsx';
 import { factsOf } from '../../parts/error-words.ts';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { stopQuery, useRunningQueries } from '../../server/running-queries.ts';
 import { pathTo } from '../../shell/address.ts';
 import { useKeys } from '../../shell/keys.ts';
@@ -17,11 +17,11 @@ const words = {
     title: 'Activity',
     actions: 'Actions',
     running: 'Running queries',
-    none: 'No query runs now',
-    noneWhy: 'Those that take longer than a moment show up here, and can be stopped.',
+    none: 'No queries are running',
+    noneWhy: 'Long-running queries appear here, where you can stop them.',
     query: 'Query',
     namespace: 'Namespace',
-    since: 'For',
+    since: 'Duration',
     rows: 'Rows',
     memory: 'Memory',
     writes: 'writes',
@@ -60,9 +60,9 @@ export function ActivityPage(): ReactElement {
     if (query === undefined) return;
     try {
       await stopQuery(query);
-      say(text.stopped);
+      showToast(text.stopped);
     } catch (reason) {
-      say(factsOf(reason).message);
+      showToast(factsOf(reason).message);
     }
   };
   useKeys({

@@ -9,7 +9,7 @@ import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
 import { Status } from '../../parts/status.tsx';
 import { useStore } from '../../parts/store.ts';
 import { Table } from '../../parts/table.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { useAudit, type AuditSearch } from '../../server/audit.ts';
 import { shellWord } from '../../server/requests.ts';
 import { caller } from '../../server/session.ts';
@@ -22,27 +22,27 @@ const words = {
     title: 'Backups',
     download: 'Download a backup',
     downloading: 'The browser is saving the backup',
-    never: 'No backup was taken from this node yet.',
+    never: 'No backup has been taken from this node yet.',
     last: (ago: string) => `Last backup from this node: ${ago}`,
-    why: 'A backup is the whole database at one moment. Reads and writes go on meanwhile.',
+    why: 'A backup is a consistent snapshot of the whole database. Reads and writes continue while it runs.',
     taken: 'Completed backups',
-    renew: 'Look again',
-    none: 'A backup is listed here once its last line was sent.',
+    renew: 'Refresh',
+    none: 'Backups appear here when they are complete.',
     ended: 'Ended',
-    holds: 'Holds',
-    full: 'everything',
-    changes: 'what changed',
+    holds: 'Type',
+    full: 'full',
+    changes: 'incremental',
     who: 'Taken by',
     size: 'Size',
-    took: 'Took',
+    took: 'Duration',
     schedule: 'Back up every hour',
     scheduleWhy:
-      'Put this line into the crontab of a machine that reaches this address. The first run copies everything, later ones what has changed.',
-    folder: 'Folder of the backup',
+      'Add this line to the crontab of a machine that can reach this server. The first backup is full; later ones are incremental.',
+    folder: 'Backup folder',
     restore: 'Restore',
     restoreWhy:
-      'A restore fills a new data folder and never touches the running database. A downloaded file can stand in place of the folder.',
-    moment: 'As it was at; the latest state when empty',
+      'A restore writes a new data folder and never touches the running database. You can pass a downloaded file instead of the backup folder.',
+    pointInTime: 'Point in time (leave empty for the latest state)',
   },
   de: {
     title: 'Sicherungen',
@@ -68,11 +68,11 @@ const words = {
     restore: 'Wiederherstellen',
     restoreWhy:
       'Dabei entsteht ein neuer Datenordner; die laufende Datenbank bleibt unberührt. Statt des Ordners geht auch eine heruntergeladene Datei.',
-    moment: 'Stand vom; leer für den neuesten',
+    pointInTime: 'Stand vom; leer für den neuesten',
   },
 };
 
-/** The browser does not tell when a download ends, so the list is read again after these times. */
+/** The browser does not report when a download ends, so the list is refreshed after these delays. */
 const lookAgainMs = [1_000, 3_000, 10_000, 30_000, 120_000];
 
 export function BackupsPage(): ReactElement {
@@ -89,7 +89,7 @@ export function BackupsPage(): ReactElement {
     const time = new Date().toISOString().slice(0, 16).replace(':', '');
     downloadFrom('/api/admin/backup', `themisdb-${time}.jsonl`);
     setDownloads(downloads + 1);
-    say(text.downloading);
+    showToast(text.downloading);
   };
   return (
     <Page
@@ -163,9 +163,11 @@ function Taken({
 function Commands(): ReactElement {
   const text = useWords(words);
   const [folder, setFolder] = useState('/backups/themisdb');
-  const [moment, setMoment] = useState('');
-  const token = useStore(caller)?.type === 'anyone' ? '' : 'THEMIS_TOKEN=your-api-key ';
-  const to = Number.isNaN(Date.parse(moment)) ? '' : ` --to ${new Date(moment).toISOString()}`;
+  const [pointInTime, setPointInTime] = useState('');
+  const token = useStore(caller)?.type === 'unrestricted' ? '' : 'THEMIS_TOKEN=your-api-key ';
+  const to = Number.isNaN(Date.parse(pointInTime))
+    ? ''
+    : ` --to ${new Date(pointInTime).toISOString()}`;
   return (
     <div className="panes halves">
       <Pane title={text.schedule}>
@@ -181,10 +183,10 @@ function Commands(): ReactElement {
         <div className="stack">
           <p className="dim">{text.restoreWhy}</p>
           <TextInput
-            label={text.moment}
+            label={text.pointInTime}
             type="datetime-local"
-            value={moment}
-            onChange={setMoment}
+            value={pointInTime}
+            onChange={setPointInTime}
           />
           <Copyable
             text={`npx themisdb restore ${shellWord(folder)} --data ./restored${to}\nnpx themisdb start --data ./restored`}

@@ -3,7 +3,7 @@ import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { CollectionPlace } from '../../parts/collection-menu.tsx';
 import { useStore } from '../../parts/store.ts';
 import { useCollections } from '../../server/collections.ts';
-import { currentNamespace, meetNamespace } from '../../server/namespaces.ts';
+import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
 import { go, pathTo, useAddress } from '../../shell/address.ts';
 import { Link } from '../../shell/link.tsx';
 import { Page } from '../../shell/page.tsx';
@@ -26,7 +26,7 @@ export function BrowsePage(): ReactElement {
   const { data, error, refetch } = useCollections(namespace);
   const collection = data?.find((entry) => entry.name === name);
   const [file, setFile] = useState<File | 'none'>();
-  useEffect(() => meetNamespace(namespace), [namespace]);
+  useEffect(() => rememberNamespace(namespace), [namespace]);
 
   const shown =
     query.get('urn') ?? (query.get('key') === null ? undefined : `${name}/${query.get('key')}`);

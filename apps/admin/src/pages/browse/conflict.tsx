@@ -14,7 +14,7 @@ interface ConflictProps {
   readonly onTake: () => void;
 }
 
-/** Two people changed the same document: what differs, and a choice. */
+/** Shows the differences between two concurrent edits of a document and lets the user choose one. */
 export function Conflict({ mine, theirs, onKeep, onTake }: ConflictProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();

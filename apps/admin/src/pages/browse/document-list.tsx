@@ -22,7 +22,7 @@ import {
 import { words } from './words.ts';
 
 const pageRows = 500;
-/** They say again what the key and the collection say; the panel shows them. */
+/** Attributes that the grid hides. The document panel shows them. */
 const derived = ['_id', '_rev', '_urn'];
 
 interface DocumentListProps {
@@ -44,8 +44,8 @@ export function DocumentList({
   const { query } = useAddress();
   const filters = readFilters(query.get('filter'));
   const page = Math.max(0, Number(query.get('page')) || 0);
-  const answer = useDocuments(collection, filters, page);
-  const rows = answer.data ?? [];
+  const response = useDocuments(collection, filters, page);
+  const rows = response.data ?? [];
   const shown = rows.slice(0, pageRows);
   const keyOf = (at: number): string => String((shown[at] as { _key?: unknown })._key);
   const selected = shown.findIndex((row) => isRecord(row) && row['_key'] === query.get('key'));
@@ -92,15 +92,15 @@ export function DocumentList({
         </button>
       </div>
       <div className="lst-body">
-        {answer.error !== null && <Failure error={answer.error} onRetry={answer.refetch} />}
-        {answer.error === null && answer.isPending && <Loading rows={12} />}
-        {answer.isSuccess && shown.length === 0 && (
+        {response.error !== null && <Failure error={response.error} onRetry={response.refetch} />}
+        {response.error === null && response.isPending && <Loading rows={12} />}
+        {response.isSuccess && shown.length === 0 && (
           <Empty
             title={filters.length === 0 ? text.nothing : text.nothingFits}
             why={filters.length === 0 ? text.nothingWhy : text.nothingFitsWhy}
           />
         )}
-        {answer.error === null && shown.length > 0 && (
+        {response.error === null && shown.length > 0 && (
           <ResultGrid
             rows={shown}
             label={name}
@@ -139,7 +139,7 @@ export function DocumentList({
   );
 }
 
-/** One row more than a page holds tells that there is another. */
+/** Fetches one row more than the page size, to detect whether there is a next page. */
 function useDocuments(
   { namespace, name }: CollectionBody,
   filters: readonly Filter[],

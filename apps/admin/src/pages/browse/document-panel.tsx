@@ -5,7 +5,7 @@ import { useRef, useState, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { copy } from '../../parts/copy.ts';
 import { Empty, Failure, FailureBar, Loading } from '../../parts/states.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { clientOf, queryClient } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { useKeys } from '../../shell/keys.ts';
@@ -29,7 +29,7 @@ interface DocumentPanelProps {
   readonly onClose: () => void;
 }
 
-/** More characters of JSON than fields and text areas bear. */
+/** The largest document, in characters of JSON, that the editors can handle. */
 const editMax = 200_000;
 
 export function DocumentPanel({
@@ -44,14 +44,14 @@ export function DocumentPanel({
   const { data, error, isPending, refetch } = useQuery({
     queryKey,
     queryFn: async () => (await client.get(reference)) ?? null,
-    // What one is changing must not change under one's hands.
+    // Do not replace the document while the user is editing it.
     refetchOnWindowFocus: false,
   });
   const [tab, setTab] = useState<'fields' | 'json'>('fields');
   const [conflict, setConflict] = useState<{ readonly mine: Content; readonly theirs: Entity }>();
   const [refused, setRefused] = useState<unknown>();
-  /** A new one makes the editors begin again from what is saved. */
-  const [edition, setEdition] = useState(0);
+  /** Changing this key resets the editors to the saved document. */
+  const [editorKey, setEditorKey] = useState(0);
   const panel = useRef<HTMLElement>(null);
   useKeys({
     Escape: onClose,
@@ -59,7 +59,7 @@ export function DocumentPanel({
   });
 
   const changed = async (): Promise<void> => {
-    setEdition((before) => before + 1);
+    setEditorKey((before) => before + 1);
     await queryClient.invalidateQueries({ queryKey: ['documents', namespace] });
   };
   const save = async (content: Content, rev: string): Promise<void> => {
@@ -68,7 +68,7 @@ export function DocumentPanel({
       const written = await client.put(reference, content, { ifMatch: rev });
       queryClient.setQueryData(queryKey, { ...content, ...metaOf(written) });
       setConflict(undefined);
-      say(text.saved);
+      showToast(text.saved);
       await changed();
     } catch (reason) {
       const theirs = hasCode(reason, 'PRECONDITION_FAILED')
@@ -91,7 +91,7 @@ export function DocumentPanel({
     try {
       await client.delete(reference, { ifMatch: document._rev });
       onClose();
-      say(text.deleted(document._key), { label: text.undo, run: () => void restore() });
+      showToast(text.deleted(document._key), { label: text.undo, run: () => void restore() });
       await Promise.all([changed(), collectionsChanged(namespace)]);
     } catch (reason) {
       setRefused(reason);
@@ -149,7 +149,7 @@ export function DocumentPanel({
               />
             )}
             <Editor
-              key={edition}
+              key={editorKey}
               tab={tab}
               document={data}
               collections={collections}
@@ -221,7 +221,7 @@ function metaOf({
   return { _key, _id, _rev, _urn };
 }
 
-/** What people call it, where an attribute says so. */
+/** Returns a display title, if the document has a suitable attribute. */
 function titleOf(document: Entity | null | undefined): string | undefined {
   if (!document) return undefined;
   const name = document['name'] ?? document['title'];

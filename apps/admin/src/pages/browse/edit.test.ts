@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { contentOf, differences, parseDocument, parsedAs, writtenAt } from './edit.ts';
 
-test('a text stays a text, all else is JSON', () => {
+test('strings stay strings, and other values are parsed as JSON', () => {
   expect(parsedAs('1815', 'Ada')).toEqual({ value: '1815' });
   expect(parsedAs('1815', 1814)).toEqual({ value: 1815 });
   expect(parsedAs('["en"]', ['en', 'fr'])).toEqual({ value: ['en'] });
@@ -16,7 +16,7 @@ test('a document is an object', () => {
   expect(parseDocument('{a: 1}')).toHaveProperty('fault');
 });
 
-test('two versions are told apart by what people wrote', () => {
+test('differences between versions ignore system attributes', () => {
   const mine = { _key: 'a', _rev: '1', city: 'London', born: 1815 };
   const theirs = { _key: 'a', _rev: '2', city: 'Paris', born: 1815, email: 'ada@example.org' };
   expect(differences(mine, theirs)).toEqual([
@@ -26,6 +26,6 @@ test('two versions are told apart by what people wrote', () => {
   expect(contentOf(mine)).toEqual({ city: 'London', born: 1815 });
 });
 
-test('a version says when it was written', () => {
+test('a revision encodes its write time', () => {
   expect(writtenAt('01a2853b174a0000').toISOString().slice(0, 10)).toBe('2026-12-17');
 });

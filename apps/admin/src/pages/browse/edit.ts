@@ -2,14 +2,14 @@ import { parseJson as parseExactly, stringifyJson } from '@themisdb/client';
 import { isRecord } from '../../parts/grid/columns.ts';
 import { valueOf } from '../../parts/typed-value.ts';
 
-/** System attributes: the server sets them. `_from` and `_to` of edges are people's. */
+/** The attributes that the server sets. `_from` and `_to` of edges are editable. */
 const system = new Set(['_key', '_id', '_rev', '_urn']);
 
 export function contentOf(document: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return Object.fromEntries(Object.entries(document).filter(([name]) => !system.has(name)));
 }
 
-/** A value as its field shows it: texts as they are, all else as JSON. */
+/** Formats a value for its input field: strings as they are, everything else as JSON. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : stringifyJson(value);
 }
@@ -17,8 +17,9 @@ export function textOf(value: unknown): string {
 export type Parsed = { readonly value: unknown } | { readonly fault: string };
 
 /**
- * A text stays a text. Where nothing was, anything may come, and a text needs no quotes; elsewhere JSON is
- * expected, so that a number does not become a text by a slip.
+ * Parses a field's input according to its previous value. A string stays a string. An empty field
+ * accepts JSON or unquoted text. Other fields require JSON, so that a typo cannot turn a number into a
+ * string.
  */
 export function parsedAs(typed: string, before: unknown): Parsed {
   if (typeof before === 'string') return { value: typed };
@@ -47,7 +48,7 @@ export interface Difference {
   readonly theirs: unknown;
 }
 
-/** Attributes that differ, for somebody who has to choose. Undefined where there is none. */
+/** Lists the attributes that differ between two versions. A missing attribute has the value undefined. */
 export function differences(
   mine: Readonly<Record<string, unknown>>,
   theirs: Readonly<Record<string, unknown>>,
@@ -58,7 +59,7 @@ export function differences(
     .filter((entry) => stringifyJson(entry.mine) !== stringifyJson(entry.theirs));
 }
 
-/** When a version was written: the first 48 bits of `_rev` are milliseconds since 1970. */
+/** Returns the time of a revision: the first 48 bits of `_rev` are milliseconds since the Unix epoch. */
 export function writtenAt(rev: string): Date {
   return new Date(Number.parseInt(rev.slice(0, 12), 16));
 }

@@ -19,7 +19,7 @@ interface FieldsEditorProps {
   readonly onSave: (content: Content) => Promise<void>;
 }
 
-/** One line for each attribute. Only what was typed in is changed. */
+/** Shows one input per attribute. Only edited attributes are changed on save. */
 export function FieldsEditor({ document, collections, onSave }: FieldsEditorProps): ReactElement {
   const text = useWords(words);
   const content = contentOf(document);
@@ -67,7 +67,7 @@ function faultOf(parsed: ReturnType<typeof parsedAs> | undefined): string | unde
   return parsed !== undefined && 'fault' in parsed ? parsed.fault : undefined;
 }
 
-/** `airports/ATL` leads to that airport, where there is such a collection. */
+/** Returns a link for a value such as `airports/ATL`, if that collection exists. */
 function linkOf(value: unknown, collections: readonly CollectionBody[]): string | undefined {
   if (typeof value !== 'string' || value.length > 400) return undefined;
   const slash = value.indexOf('/');

@@ -1,5 +1,5 @@
 import Dialog from '@mui/material/Dialog';
-import type { CollectionBody, ImportAnswer } from '@themisdb/protocol';
+import type { CollectionBody, ImportResponse } from '@themisdb/protocol';
 import { useEffect, useState, type ReactElement } from 'react';
 import { preview } from '../../parts/grid/preview.ts';
 import { Segments } from '../../parts/segments.tsx';
@@ -26,7 +26,7 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
   const [file, setFile] = useState(given);
   const [content, setContent] = useState<FileContent>();
   const [onDuplicate, setOnDuplicate] = useState<OnDuplicate>('error');
-  const [answer, setAnswer] = useState<ImportAnswer>();
+  const [response, setResponse] = useState<ImportResponse>();
   const [error, setError] = useState<unknown>();
   const [isRunning, setRunning] = useState(false);
 
@@ -47,7 +47,7 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
       const done = await clientOf(namespace)
         .collection(name)
         .import(content!.lines, { onDuplicate, errorsMax: 5 });
-      setAnswer(done);
+      setResponse(done);
       await queryClient.invalidateQueries({ queryKey: ['documents', namespace] });
       await collectionsChanged(namespace);
     } catch (reason) {
@@ -62,7 +62,7 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
       <div className="ask import">
         <h2 id="import-title">{text.importTitle(name)}</h2>
         {error !== undefined && <FailureBar error={error} />}
-        {answer === undefined ? (
+        {response === undefined ? (
           <>
             <p className="dim">{text.drop}</p>
             <input
@@ -85,10 +85,10 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
             />
           </>
         ) : (
-          <Outcome answer={answer} />
+          <Outcome response={response} />
         )}
         <div className="row ask-acts">
-          {answer === undefined ? (
+          {response === undefined ? (
             <>
               <button className="btn quiet" disabled={isRunning} onClick={onClose}>
                 {text.cancel}
@@ -123,10 +123,10 @@ function Preview({ content: { rows, first } }: { readonly content: FileContent }
   );
 }
 
-function Outcome({ answer }: { readonly answer: ImportAnswer }): ReactElement {
+function Outcome({ response }: { readonly response: ImportResponse }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const { created, updated, ignored, failed, errors } = answer;
+  const { created, updated, ignored, failed, errors } = response;
   const counts = [
     [created, text.created],
     [updated, text.updated],

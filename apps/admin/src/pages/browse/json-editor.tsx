@@ -13,7 +13,7 @@ interface JsonEditorProps {
   readonly onSave: (content: Content) => Promise<void>;
 }
 
-/** The whole document: here attributes are added, renamed and removed. */
+/** Edits the whole document as JSON, which allows adding, renaming and removing attributes. */
 export function JsonEditor({ content, onSave }: JsonEditorProps): ReactElement {
   const text = useWords(words);
   const before = stringifyJson(content, '  ');

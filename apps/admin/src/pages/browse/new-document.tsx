@@ -76,7 +76,7 @@ export function NewDocument({ collection, onClose, onCreated }: NewDocumentProps
   );
 }
 
-/** What the collection asks for, to be filled in. */
+/** Returns a template with the attributes that the collection requires. */
 function skeletonOf({ columns = [], type }: CollectionBody): string {
   const names = type === 'edge' ? ['_from', '_to'] : columns.map((column) => column.name);
   const skeleton = Object.fromEntries(names.map((name) => [name, type === 'edge' ? '' : null]));

@@ -11,11 +11,11 @@ import { words } from './words.ts';
 
 interface ShardOfKey {
   readonly shard_id: string;
-  /** Place on the ring: 16 hexadecimal digits. */
+  /** The ring token, as 16 hexadecimal digits. */
   readonly token: string;
 }
 
-/** Where on the ring a document lies, and who keeps it. */
+/** Shows a document's ring token, shard and leader. */
 export function Place({
   urn,
   namespace,

@@ -6,7 +6,7 @@ const rowsOf = (name: string, text: string): unknown[] =>
     .lines.split('\n')
     .map((line): unknown => JSON.parse(line));
 
-test('a CSV file keeps what would lose its form as text', () => {
+test('CSV cells stay text if conversion would lose their formatting', () => {
   const text = '\uFEFFid;name;zip;on\r\n1;"Köln; ""Mitte""";007;true\r\n2;;50667;false\r\n';
   expect(rowsOf('a.csv', text)).toEqual([
     { id: 1, name: 'Köln; "Mitte"', zip: '007', on: true },

@@ -2,7 +2,7 @@ import { parse } from 'csv-parse/browser/esm/sync';
 import { parseJson, stringifyJson } from '@themisdb/client';
 import { isRecord } from '../../parts/grid/columns.ts';
 
-/** Lines for the import route, made of a file as people have them. */
+/** A user's file, converted for the import endpoint. */
 export interface FileContent {
   /** Newline-delimited JSON. */
   readonly lines: string;
@@ -12,7 +12,7 @@ export interface FileContent {
 
 const firstMax = 3;
 
-/** Throws an Error that says what is wrong with the file. */
+/** Parses a JSONL, JSON or CSV file. @throws Error that describes what is wrong with the file. */
 export function readRows(name: string, text: string): FileContent {
   const content = text.replace(/^\uFEFF/, '');
   if (/\.(csv|tsv|txt)$/i.test(name)) return ofRows(readCsv(content));
@@ -23,7 +23,7 @@ export function readRows(name: string, text: string): FileContent {
     }
     return ofRows(rows);
   }
-  // The server reads each line by itself, and names those that are wrong.
+  // The server parses each line separately and reports the invalid ones.
   const lines = content.split('\n').filter((line) => line.trim() !== '');
   const first = lines.slice(0, firstMax).map((line): unknown => parseJson(line));
   return { lines: lines.join('\n'), rows: lines.length, first };
@@ -52,8 +52,8 @@ function readCsv(text: string): readonly unknown[] {
 }
 
 /**
- * As `themisdb import` reads cells: numbers that are written back as they stand, true and false, and nothing for
- * an empty one. `007` and `3.10` are texts.
+ * Converts a cell as `themisdb import` does: numbers that round-trip exactly, true and false are
+ * converted, and an empty cell has no value. `007` and `3.10` stay text.
  */
 function cellValue(cell: string): unknown {
   if (cell === '') return null;

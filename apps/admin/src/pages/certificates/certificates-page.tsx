@@ -38,10 +38,10 @@ const looks = {
 
 export function CertificatesPage(): ReactElement {
   const text = useWords(words);
-  const answer = useCertificates();
+  const response = useCertificates();
   return (
     <Page title={text.title} keys={[['J K', text.row]]}>
-      <Loaded query={answer}>
+      <Loaded query={response}>
         {({ certificates }) =>
           certificates.length === 0 ? (
             <Empty title={text.none} why={text.noneWhy}>

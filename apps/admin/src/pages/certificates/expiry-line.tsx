@@ -12,7 +12,7 @@ import { useWords } from '../../words/language.ts';
 import { words } from './words.ts';
 import './expiry-line.css';
 
-/** When certificates expire, in a sentence and on a line of time. The table below has the same dates. */
+/** Shows certificate expiry as a sentence and on a timeline. The table below has the same dates. */
 export function ExpiryLine({ certificates }: WithCertificates): ReactElement {
   const text = useWords(words);
   const format = useFormat();

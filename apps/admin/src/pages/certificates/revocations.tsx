@@ -3,9 +3,9 @@ import { FormDialog } from '../../parts/form-dialog.tsx';
 import { TextInput } from '../../parts/inputs.tsx';
 import { Loaded, Pane } from '../../parts/pane.tsx';
 import { Table } from '../../parts/table.tsx';
-import { useAnswer } from '../../server/api.ts';
+import { useResponse } from '../../server/api.ts';
 import { holderOf, type Certificate } from '../../server/certificates.ts';
-import { sendOrder } from '../../server/orders.ts';
+import { sendAdminRequest } from '../../server/signed-requests.ts';
 import { shellWord } from '../../server/requests.ts';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
@@ -22,17 +22,17 @@ const path = '/api/admin/revocations';
 export function Revocations(): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const answer = useAnswer<{ readonly revocations: readonly Revocation[] }>(path, {
+  const response = useResponse<{ readonly revocations: readonly Revocation[] }>(path, {
     isQuiet: true,
   });
   return (
     <Pane
       isFlush
       title={text.revocations}
-      count={answer.data?.revocations.length}
+      count={response.data?.revocations.length}
       actions={<RevokeButton />}
     >
-      <Loaded query={answer}>
+      <Loaded query={response}>
         {({ revocations }) => (
           <Table
             label={text.revocations}
@@ -51,7 +51,10 @@ export function Revocations(): ReactElement {
   );
 }
 
-/** Revokes a certificate of the list once its name is typed, or any other by its serial number. */
+/**
+ * Revokes a listed certificate after the user confirms its name, or any other certificate by serial
+ * number.
+ */
 export function RevokeButton({
   certificate,
 }: {
@@ -63,7 +66,7 @@ export function RevokeButton({
   const title = name === undefined ? text.revokeOne : text.revokeNamed(name);
   const revoke = async (serial_number: string, reason: string): Promise<void> => {
     const command = `revoke ${shellWord(serial_number)} --reason ${shellWord(reason)}`;
-    if (await sendOrder({ title, path, json: { serial_number, reason }, command }))
+    if (await sendAdminRequest({ title, path, json: { serial_number, reason }, command }))
       setForm(undefined);
   };
   return (

@@ -10,7 +10,7 @@ import { Segments } from '../../parts/segments.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { useStore } from '../../parts/store.ts';
 import { useCollections } from '../../server/collections.ts';
-import { currentNamespace, meetNamespace } from '../../server/namespaces.ts';
+import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
 import { go, pathTo, useAddress } from '../../shell/address.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Link } from '../../shell/link.tsx';
@@ -35,7 +35,7 @@ export function GraphPage(): ReactElement {
   const collections = data?.filter(isEdges) ?? [];
   const collection =
     parts[2] === undefined ? collections[0] : collections.find(({ name }) => name === parts[2]);
-  useEffect(() => meetNamespace(namespace), [namespace]);
+  useEffect(() => rememberNamespace(namespace), [namespace]);
   return (
     <Page
       title={text.title}

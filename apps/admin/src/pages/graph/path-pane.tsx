@@ -1,5 +1,5 @@
 import { useState, type FormEvent, type ReactElement, type RefObject } from 'react';
-import { AskedAs } from '../../parts/asked-as.tsx';
+import { EquivalentRequest } from '../../parts/equivalent-request.tsx';
 import { FailureBar } from '../../parts/states.tsx';
 import { useWords } from '../../words/language.ts';
 import { pathText, type PathStep } from './queries.ts';
@@ -17,7 +17,7 @@ interface PathPaneProps {
   readonly onEnds: (ends: PathEnds) => void;
   readonly path: readonly PathStep[] | undefined;
   readonly error: unknown;
-  /** Any document, as an example of what to type. */
+  /** A document id to show as a placeholder. */
   readonly example: string;
   readonly labelOf: (id: string) => string;
   readonly fromField: RefObject<HTMLInputElement>;
@@ -69,7 +69,7 @@ export function PathPane(props: PathPaneProps): ReactElement {
         <section className="sect" aria-live="polite">
           <h2>{path.length === 0 ? text.noPath : text.steps(path.length - 1)}</h2>
           <Steps path={path} labelOf={labelOf} />
-          <AskedAs text={pathText(edges)} namespace={namespace} typed={ends} />
+          <EquivalentRequest text={pathText(edges)} namespace={namespace} typed={ends} />
         </section>
       )}
     </>

@@ -5,12 +5,12 @@ import { labelNames } from '../../parts/graph/graph-of.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Field } from '../../server/fields-of.ts';
 
-/** Sorting more than these without an index takes noticeable time. */
+/** Sorting more edges than this without an index is noticeably slow. */
 const sortedMax = 200_000;
 const neighboursMax = 100;
 const dotsMax = 5_000;
 
-/** The attribute that says how strong an edge is, if the strongest can be found in reasonable time. */
+/** Returns the edge weight attribute, provided that the heaviest edges can be found quickly. */
 export function weightOf(
   { count, indexes }: CollectionBody,
   fields: readonly Field[],
@@ -45,14 +45,14 @@ export function edgesOf(
   return all(namespace, text, { '@edges': name, id, max: neighboursMax });
 }
 
-/** What the graph shows of its vertices: names and places, however large the documents are. */
+/** Fetches only the label and location attributes of vertices, because documents can be large. */
 export function vertices(namespace: string, ids: readonly string[]): Promise<unknown[]> {
   const text = 'FOR id IN @ids LET d = DOCUMENT(id) FILTER d != null RETURN KEEP(d, @attributes)';
   const attributes = ['_id', '_key', ...labelNames, ...placeAttributes];
   return all(namespace, text, { ids, attributes });
 }
 
-/** The places of other documents of a collection, for an impression of the map. */
+/** Fetches the locations of other documents in the collection, to draw as a background map. */
 export function places(namespace: string, collection: string): Promise<unknown[]> {
   const text = 'FOR d IN @@collection LIMIT @max RETURN KEEP(d, @attributes)';
   return all(namespace, text, {
@@ -62,14 +62,14 @@ export function places(namespace: string, collection: string): Promise<unknown[]
   });
 }
 
-/** The query of a shortest path, as people would write it. Its parameters are `from` and `to`. */
+/** Returns a readable shortest path query with the bind parameters `from` and `to`. */
 export function pathText(edges: string): string {
   return `FOR v, e IN OUTBOUND\n  SHORTEST_PATH @from TO @to\n  ${aqlName(edges)}\n  RETURN { v, e }`;
 }
 
 export interface PathStep {
   readonly v: Readonly<Record<string, unknown>> | null;
-  /** Leads to `v`; null at the start. */
+  /** The edge that leads to `v`, or null for the start vertex. */
   readonly e: Readonly<Record<string, unknown>> | null;
 }
 

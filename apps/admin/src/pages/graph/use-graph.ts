@@ -19,7 +19,7 @@ export interface ShownGraph {
   readonly retry: () => unknown;
   readonly graph: ResultGraph;
   readonly edges: readonly unknown[];
-  /** Undefined when most vertices have none. */
+  /** Vertex locations. Undefined if most vertices have no location. */
   readonly places: ReadonlyMap<string, Point> | undefined;
   readonly dots: readonly Point[] | undefined;
   /** The attribute by which the edges were chosen. */
@@ -28,7 +28,7 @@ export interface ShownGraph {
   readonly expand: (id: string) => Promise<void>;
 }
 
-/** The strongest edges of a collection, with what was added since: edges of a vertex, steps of a path. */
+/** Loads the heaviest edges of a collection, plus the edges of expanded vertices and of a found path. */
 export function useGraph(
   collection: CollectionBody,
   { max, path }: { readonly max: number; readonly path: readonly PathStep[] | undefined },

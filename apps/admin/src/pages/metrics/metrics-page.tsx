@@ -14,23 +14,24 @@ const words = {
   en: {
     title: 'Metrics',
     range: 'Range',
-    none: 'The first figures come in some seconds',
-    noneWhy: 'The node notes its figures every 5 seconds from its start on, and keeps a day.',
-    reads: 'Latency of reads',
-    writes: 'Latency of writes',
-    queries: 'Latency of queries',
+    none: 'The first metrics will appear in a few seconds',
+    noneWhy:
+      'The node samples its metrics every 5 seconds while it runs, and keeps one day of history.',
+    reads: 'Read latency',
+    writes: 'Write latency',
+    queries: 'Query latency',
     requests: 'Requests',
     readsShort: 'reads',
     writesShort: 'writes',
     queriesShort: 'queries',
-    disk: 'Commits and syncs of the log',
+    disk: 'Commits and log syncs',
     commits: 'commits',
     syncs: 'syncs',
-    process: 'Processor',
+    process: 'CPU',
     cpu: 'of one core',
     memory: 'Memory',
     resident: 'resident',
-    errors: 'Errors answered',
+    errors: 'Error responses',
     errorsShort: 'errors',
   },
   de: {
@@ -152,7 +153,7 @@ export function MetricsPage(): ReactElement {
   );
 }
 
-/** More is stronger: the slowest requests stand out. */
+/** Higher percentiles get stronger colours, so that the slowest requests stand out. */
 function latencies(kind: RequestKind): readonly Series<MetricsPoint>[] {
   const series = (name: 'p50' | 'p95' | 'p99', color: string): Series<MetricsPoint> => ({
     name,

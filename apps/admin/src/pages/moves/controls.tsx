@@ -3,30 +3,34 @@ import { Icon } from '../../look/icon.tsx';
 import { FormDialog } from '../../parts/form-dialog.tsx';
 import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { TextInput } from '../../parts/inputs.tsx';
-import { sayFailure } from '../../parts/toast.tsx';
+import { showErrorToast } from '../../parts/toast.tsx';
 import type { Job } from '../../server/moves.ts';
-import { sendOrder } from '../../server/orders.ts';
+import { sendAdminRequest } from '../../server/signed-requests.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { useWords } from '../../words/language.ts';
 import { words } from './words.ts';
 
 const mebibyte = 2 ** 20;
 
-/** The attributes of an input for a rate in MiB a second. */
+/** The attributes of an input for a rate in MiB/s. */
 export const rateInput = { type: 'number', required: true, min: 0.001, step: 'any' };
 
 export function bytesPerSecond(typed: string): number {
   return Math.round(Number(typed) * mebibyte);
 }
 
-function order(verb: string, title: string): Promise<boolean> {
-  return sendOrder({ title, path: `/api/admin/rebalance/${verb}`, command: `rebalance ${verb}` });
+function request(verb: string, title: string): Promise<boolean> {
+  return sendAdminRequest({
+    title,
+    path: `/api/admin/rebalance/${verb}`,
+    command: `rebalance ${verb}`,
+  });
 }
 
 export function PauseButton({ isPaused }: { readonly isPaused: boolean }): ReactElement {
   const verb = isPaused ? 'resume' : 'pause';
   const label = useWords(words).verbs[verb];
-  const send = (): void => void order(verb, label).catch(sayFailure);
+  const send = (): void => void request(verb, label).catch(showErrorToast);
   useKeys({ ' ': send });
   return (
     <GuardedButton needs="server:manage" className="btn" onClick={send}>
@@ -36,8 +40,8 @@ export function PauseButton({ isPaused }: { readonly isPaused: boolean }): React
   );
 }
 
-/** A button for an order that says what follows from it first. */
-export function ConfirmedOrder({
+/** A button that explains a request's consequences and asks for confirmation before sending it. */
+export function ConfirmedRequest({
   verb,
   className,
 }: {
@@ -56,7 +60,7 @@ export function ConfirmedOrder({
         <FormDialog
           title={title}
           onClose={() => setAsking(false)}
-          onSubmit={async () => setAsking(!(await order(verb, title)))}
+          onSubmit={async () => setAsking(!(await request(verb, title)))}
         >
           <p>{text.consequence[verb]}</p>
         </FormDialog>
@@ -72,7 +76,7 @@ export function ThrottleButton({ job }: { readonly job: Job }): ReactElement {
     setTyped(String(Number((job.bytes_per_second / mebibyte).toPrecision(3))));
   const send = async (bytes_per_second: number): Promise<void> => {
     if (
-      await sendOrder({
+      await sendAdminRequest({
         title: text.throttle,
         path: '/api/admin/rebalance/throttle',
         json: { bytes_per_second },

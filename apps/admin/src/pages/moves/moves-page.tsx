@@ -7,7 +7,7 @@ import { go, pathTo, useAddress } from '../../shell/address.ts';
 import { Link } from '../../shell/link.tsx';
 import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../words/language.ts';
-import { ConfirmedOrder, PauseButton, ThrottleButton } from './controls.tsx';
+import { ConfirmedRequest, PauseButton, ThrottleButton } from './controls.tsx';
 import { PlanDialog } from './plan-dialog.tsx';
 import { Progress } from './progress.tsx';
 import { Jobs } from './tables.tsx';
@@ -15,7 +15,7 @@ import { words } from './words.ts';
 
 export function MovesPage(): ReactElement {
   const text = useWords(words);
-  const answer = useBalance();
+  const response = useBalance();
   const { query } = useAddress();
   return (
     <Page
@@ -34,7 +34,7 @@ export function MovesPage(): ReactElement {
         </GuardedButton>
       }
     >
-      <Loaded query={answer}>
+      <Loaded query={response}>
         {(balance) => (
           <>
             <Current {...balance} />
@@ -61,7 +61,7 @@ function Current({ state, job: last, ranges, problem }: Balance): ReactElement {
       {job !== undefined && (
         <>
           <ThrottleButton job={job} />
-          <ConfirmedOrder verb="cancel" className="btn danger" />
+          <ConfirmedRequest verb="cancel" className="btn danger" />
         </>
       )}
     </>

@@ -4,7 +4,7 @@ import { Select, TextInput } from '../../parts/inputs.tsx';
 import { Segments } from '../../parts/segments.tsx';
 import { change } from '../../server/api.ts';
 import type { Balance, RangeMove } from '../../server/moves.ts';
-import { sendOrder, type Order } from '../../server/orders.ts';
+import { sendAdminRequest, type AdminRequest } from '../../server/signed-requests.ts';
 import { useTopology } from '../../server/topology.ts';
 import { go, pathTo, useAddress } from '../../shell/address.ts';
 import { useWords } from '../../words/language.ts';
@@ -24,7 +24,10 @@ interface Plan {
   readonly rate: string;
 }
 
-/** A move starts only after a dry run of the same plan. The address may hold `plan`, `from` and `to`. */
+/**
+ * Plans a move, which starts only after a dry run of the same plan. The URL can preset `plan`, `from`
+ * and `to`.
+ */
 export function PlanDialog(): ReactElement {
   const text = useWords(words);
   const { query } = useAddress();
@@ -45,11 +48,14 @@ export function PlanDialog(): ReactElement {
   const set = (part: Partial<Plan>): void => setPlan({ ...plan, ...part });
   const close = (): void => go(pathTo(['moves']), { replace: true });
   const submit = async (): Promise<void> => {
-    const order = { ...orderOf(plan), title: text.start };
+    const request = { ...requestOf(plan), title: text.start };
     if (ranges === undefined) {
-      const answer = await change<Balance>('POST', order.path, { ...order.json, dry_run: true });
-      setDryRun({ plan, ranges: answer.ranges });
-    } else if (await sendOrder(order)) close();
+      const response = await change<Balance>('POST', request.path, {
+        ...request.json,
+        dry_run: true,
+      });
+      setDryRun({ plan, ranges: response.ranges });
+    } else if (await sendAdminRequest(request)) close();
   };
   const lacksTarget = plan.to === '' && (plan.kind === 'merge' || plan.kind === 'move');
   return (
@@ -117,7 +123,7 @@ export function PlanDialog(): ReactElement {
   );
 }
 
-function orderOf({ kind, from, to, first, last, rate }: Plan): Omit<Order, 'title'> {
+function requestOf({ kind, from, to, first, last, rate }: Plan): Omit<AdminRequest, 'title'> {
   const bytes_per_second = bytesPerSecond(rate);
   const shards = kind === 'rebalance' ? {} : { from, ...(to !== '' && { to }) };
   const flags = {

@@ -19,18 +19,18 @@ export function Progress({ job, remaining }: ProgressProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   const { from, to } = remaining[0] ?? job.ranges[0]!;
-  const { done, bytes, entities, left_ms, bytes_per_second, is_held_back } = job.progress;
+  const { done, bytes, entities, remaining_ms, bytes_per_second, is_throttled } = job.progress;
   const figures = [
     [
       text.rate,
       bytes_per_second === undefined ? '–' : `${format.bytes(bytes_per_second)}/s`,
-      is_held_back === true ? text.heldBack : text.limit(format.bytes(job.bytes_per_second)),
+      is_throttled === true ? text.heldBack : text.limit(format.bytes(job.bytes_per_second)),
     ],
     [text.documents, format.number(entities), text.soFar],
     [text.size, format.bytes(bytes), text.soFar],
     [
       text.doneAt,
-      left_ms === undefined ? '–' : format.time(new Date(Date.now() + left_ms)),
+      remaining_ms === undefined ? '–' : format.time(new Date(Date.now() + remaining_ms)),
       text.began(format.time(new Date(job.created))),
     ],
   ];
@@ -49,7 +49,7 @@ export function Progress({ job, remaining }: ProgressProps): ReactElement {
           </div>
           <div className="row cap">
             <span className="grow">{format.percent(done)}</span>
-            {left_ms !== undefined && text.left(format.duration(left_ms))}
+            {remaining_ms !== undefined && text.left(format.duration(remaining_ms))}
           </div>
         </div>
         <ShardChip id={to} />

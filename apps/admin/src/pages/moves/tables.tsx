@@ -7,7 +7,7 @@ import { Table } from '../../parts/table.tsx';
 import { useJobs, type Job, type RangeMove } from '../../server/moves.ts';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
-import { ConfirmedOrder } from './controls.tsx';
+import { ConfirmedRequest } from './controls.tsx';
 import { words } from './words.ts';
 
 const looks: Readonly<Record<Job['state'], State>> = {
@@ -57,16 +57,16 @@ export function Ranges({
 export function Jobs(): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const answer = useJobs();
+  const response = useJobs();
   return (
     <Pane
       isFlush
       title={text.jobs}
       actions={
-        Boolean(answer.data?.jobs.length) && <ConfirmedOrder verb="undo" className="btn sm" />
+        Boolean(response.data?.jobs.length) && <ConfirmedRequest verb="undo" className="btn sm" />
       }
     >
-      <Loaded query={answer}>
+      <Loaded query={response}>
         {({ jobs }) => (
           <Table
             label={text.jobs}

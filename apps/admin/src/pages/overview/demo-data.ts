@@ -14,20 +14,20 @@ export interface DemoCollection {
 
 export const demoNamespace = 'demo';
 
-/** A load that has not succeeded yet: the collections that are done, or why it failed. */
+/** The state of an unfinished load: the collections loaded so far, or the error. */
 export const demoLoad = makeStore<
   { readonly loaded?: readonly string[]; readonly error?: unknown } | undefined
 >(undefined);
 
-/** Undefined when this node has none: an installation may leave it out. */
+/** Returns undefined if this installation does not include the demo data. */
 export async function readDemoList(): Promise<readonly DemoCollection[] | undefined> {
-  const answer = await fetch('/ui/demo/list.json');
-  return answer.ok ? ((await answer.json()) as readonly DemoCollection[]) : undefined;
+  const response = await fetch('/ui/demo/list.json');
+  return response.ok ? ((await response.json()) as readonly DemoCollection[]) : undefined;
 }
 
 /**
- * Loads the collections one after the other; `onLoaded` hears of each. What is there already stays as it is, so
- * that a load that was cut off can be begun again.
+ * Loads the collections sequentially and calls `onLoaded` after each. Existing documents are kept, so an
+ * interrupted load can be repeated.
  */
 export async function loadDemoData(
   list: readonly DemoCollection[],
@@ -35,8 +35,8 @@ export async function loadDemoData(
 ): Promise<void> {
   const client = clientOf(demoNamespace);
   for (const { spec, indexes } of list) {
-    const answer = await fetch(`/ui/demo/${spec.name}.jsonl`);
-    const lines = await answer.text();
+    const response = await fetch(`/ui/demo/${spec.name}.jsonl`);
+    const lines = await response.text();
     try {
       await client.createCollection(spec);
     } catch (error) {

@@ -2,7 +2,7 @@ import type { CollectionBody } from '@themisdb/protocol';
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactElement } from 'react';
 import { DangerDialog } from '../../parts/danger-dialog.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { pathTo } from '../../shell/address.ts';
 import { Link } from '../../shell/link.tsx';
 import { useLanguage, useWords } from '../../words/language.ts';
@@ -10,7 +10,10 @@ import { examplesFor } from '../query/example-queries.ts';
 import { demoNamespace, readDemoList, removeDemoData } from './demo-data.ts';
 import { words } from './words.ts';
 
-/** Questions worth asking of what is there; where that is the demo data, also the way to be rid of it. */
+/**
+ * Suggests example queries for the existing collections, and offers to remove the demo data if it is
+ * loaded.
+ */
 export function Demo({
   collections,
 }: {
@@ -30,7 +33,7 @@ export function Demo({
   const remove = async (): Promise<void> => {
     await removeDemoData(list);
     setAsking(false);
-    say(text.removed);
+    showToast(text.removed);
   };
   return (
     <section className="pane">

@@ -22,32 +22,32 @@ const cluster = (nodes: NodeBody[], leader: number | null = 1): TopologyBody => 
 const titles = (topology: TopologyBody): string[] =>
   findingsOf(topology).map(({ title }) => title.en);
 
-test('a cluster that is well has no findings', () => {
+test('a healthy cluster has no findings', () => {
   expect(findingsOf(cluster([node(1), node(2), node(3)]))).toEqual([]);
   expect(findingsOf(cluster([{ id: 1, is_reachable: true }]))).toEqual([]);
 });
 
-test('a node that is gone tells how many more may go', () => {
+test('an unreachable node is reported with the remaining fault tolerance', () => {
   const gone = node(3, { is_reachable: false });
   const [finding] = findingsOf(cluster([node(1), node(2), gone]));
-  expect(finding!.title.en).toBe('Node 3 does not answer');
-  expect(finding!.meaning.en).toContain('If one more fails, nothing can be written');
+  expect(finding!.title.en).toBe('Node 3 is not responding');
+  expect(finding!.meaning.en).toContain('If one more fails, writes will stop');
 });
 
-test('what keeps people from writing comes first', () => {
+test('issues that block writes come first', () => {
   const nodes = [node(1, { lag_ms: 12_000 }), node(2, { version: '1.1.0' })];
   expect(titles(cluster(nodes, null))).toEqual([
-    'No node leads',
+    'There is no leader',
     'Node 1 is 12 s behind',
     'The nodes run different versions',
   ]);
 });
 
-test('a shard without leader is named, as the others go on', () => {
+test('a shard without a leader is named', () => {
   const shards = [1, null].map((leader, n) => ({
     shard_id: `shard-00${n + 1}`,
     leader,
     ranges: [],
   }));
-  expect(titles({ ...cluster([node(1), node(2)]), shards })).toEqual(['No node leads shard-002']);
+  expect(titles({ ...cluster([node(1), node(2)]), shards })).toEqual(['No leader for shard-002']);
 });

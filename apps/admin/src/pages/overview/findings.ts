@@ -2,7 +2,7 @@ import { leaderlessOf } from '../../server/leaders.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
 import type { Words } from '../../words/language.ts';
 
-/** Something a person should know of, with what follows from it. */
+/** A health issue and its consequences. */
 export interface Finding {
   readonly state: 'attention' | 'broken';
   readonly title: Words<string>;
@@ -11,7 +11,7 @@ export interface Finding {
 
 const lagMaxMs = 5_000;
 
-/** What is the matter with the nodes, the worst first. */
+/** Returns the cluster's health issues, most severe first. */
 export function findingsOf(topology: TopologyBody): readonly Finding[] {
   const { nodes } = topology;
   const out: Finding[] = [];
@@ -21,13 +21,13 @@ export function findingsOf(topology: TopologyBody): readonly Finding[] {
     out.push({
       state: 'broken',
       title: isWhole
-        ? { en: 'No node leads', de: 'Kein Knoten ist Leader' }
+        ? { en: 'There is no leader', de: 'Kein Knoten ist Leader' }
         : {
-            en: `No node leads ${leaderless.join(', ')}`,
+            en: `No leader for ${leaderless.join(', ')}`,
             de: `Kein Leader für ${leaderless.join(', ')}`,
           },
       meaning: {
-        en: 'Nothing can be written until more than half of the nodes see each other.',
+        en: 'Writes are unavailable until a majority of the nodes can reach each other.',
         de: 'Schreiben ist erst wieder möglich, wenn mehr als die Hälfte der Knoten einander sieht.',
       },
     });
@@ -51,20 +51,23 @@ const isUp = ({ is_reachable, failure }: NodeBody): boolean =>
 function failed({ id }: NodeBody, failure: string): Finding {
   return {
     state: 'broken',
-    title: { en: `Node ${id} has stopped its copy`, de: `Knoten ${id} hat seine Kopie angehalten` },
+    title: {
+      en: `Node ${id} has stopped its replica`,
+      de: `Knoten ${id} hat seine Kopie angehalten`,
+    },
     meaning: { en: failure, de: failure },
   };
 }
 
-/** `spare`: how many more may fail before nothing can be written. */
+/** `spare` is the number of further node failures that writes can tolerate. */
 function unreachable({ id }: NodeBody, spare: number): Finding {
-  const title = { en: `Node ${id} does not answer`, de: `Knoten ${id} antwortet nicht` };
+  const title = { en: `Node ${id} is not responding`, de: `Knoten ${id} antwortet nicht` };
   if (spare > 0) {
     return {
       state: 'attention',
       title,
       meaning: {
-        en: `Reads and writes go on. ${spare} more may fail.`,
+        en: `Reads and writes continue. The cluster can tolerate the loss of ${spare} more.`,
         de: `Lesen und Schreiben gehen weiter. ${spare} weitere dürfen ausfallen.`,
       },
     };
@@ -73,7 +76,7 @@ function unreachable({ id }: NodeBody, spare: number): Finding {
     state: 'attention',
     title,
     meaning: {
-      en: 'If one more fails, nothing can be written. Start it again or replace it.',
+      en: 'If one more fails, writes will stop. Restart or replace the node.',
       de: 'Fällt noch einer aus, ist Schreiben nicht mehr möglich. Neu starten oder ersetzen.',
     },
   };
@@ -88,7 +91,7 @@ function behind({ id, lag_ms = 0 }: NodeBody): Finding {
       de: `Knoten ${id} hängt ${seconds} s zurück`,
     },
     meaning: {
-      en: 'It catches up by itself. Reads that ask for the newest state wait for it, or go elsewhere.',
+      en: 'It will catch up automatically. Reads that need the latest data wait for it or go to another node.',
       de: 'Er holt von selbst auf. Wer dort den neuesten Stand lesen will, wartet so lange.',
     },
   };
@@ -103,7 +106,7 @@ function mixed(versions: readonly string[]): Finding {
       de: 'Die Knoten laufen in verschiedenen Versionen',
     },
     meaning: {
-      en: `${list}. Fine during an update; then bring all to the newest.`,
+      en: `${list}. This is normal during a rolling upgrade. Finish by upgrading all nodes.`,
       de: `${list}. Während einer Aktualisierung in Ordnung; danach alle auf die neueste bringen.`,
     },
   };
@@ -120,11 +123,11 @@ export function expiryFinding(holder: string, daysLeft: number): Finding {
             de: `Das Zertifikat von ${holder} ist abgelaufen`,
           }
         : {
-            en: `The certificate of ${holder} has ${days} d left`,
+            en: `The certificate of ${holder} expires in ${days} d`,
             de: `Das Zertifikat von ${holder} gilt noch ${days} d`,
           },
     meaning: {
-      en: 'The command that renews it is under Certificates.',
+      en: 'The Certificates page shows how to renew it.',
       de: 'Der Befehl zum Erneuern steht unter Zertifikate.',
     },
   };

@@ -6,15 +6,16 @@ import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../words/language.ts';
 import { demoLoad } from './demo-data.ts';
 import { Start } from './start.tsx';
-import { StateOfThings } from './state-of-things.tsx';
+import { HealthSummary } from './health-summary.tsx';
 import { words } from './words.ts';
 import './overview.css';
 
-/** How to begin, while there is nothing; then how things stand. */
+/** Shows the getting-started page for an empty database, and the health summary otherwise. */
 export function Overview(): ReactElement {
   const text = useWords(words);
   const { isKnown, hasFailed, collections } = useAllCollections();
-  // The first collection of the demo data must not take the progress of the others out of sight.
+  // Keep showing the load's progress, even though the database is no longer empty after the first
+  // collection.
   if (useStore(demoLoad) !== undefined) return <Start />;
   if (!isKnown) {
     return (
@@ -23,10 +24,10 @@ export function Overview(): ReactElement {
       </Page>
     );
   }
-  // Without an answer nobody knows whether it is empty: then the state is told, not how to begin.
+  // If the request failed, the database may not be empty, so show the health summary.
   return collections.length === 0 && !hasFailed ? (
     <Start />
   ) : (
-    <StateOfThings collections={collections} />
+    <HealthSummary collections={collections} />
   );
 }

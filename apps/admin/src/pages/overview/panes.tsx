@@ -89,7 +89,7 @@ export function Nodes({ topology }: { readonly topology: TopologyBody | undefine
 
 function NodeState({ node }: { readonly node: NodeBody }): ReactElement {
   const { up, down, leads } = useWords({
-    en: { up: 'up', down: 'no answer', leads: 'leads' },
+    en: { up: 'up', down: 'unreachable', leads: 'leader' },
     de: { up: 'erreichbar', down: 'antwortet nicht', leads: 'Leader' },
   });
   if (!node.is_reachable) return <Status state="broken">{down}</Status>;

@@ -1,9 +1,14 @@
 export type SnippetLanguage = 'TypeScript' | 'Python' | 'Java' | 'Rust' | 'curl' | 'Shell';
 
-/** In quotes here, so that nobody takes the lines below for an import of this file. */
+/**
+ * Quoted separately, so that import scanners do not mistake the snippets below for imports of this file.
+ */
 const published = `'themisdb'`;
 
-/** How a program reaches this node. Each runs as it stands, once what its first line names is installed. */
+/**
+ * Returns a connection example per language. Each runs unchanged after the installation step in its
+ * first line.
+ */
 export function snippets(origin: string): Readonly<Record<SnippetLanguage, string>> {
   return {
     TypeScript: `// npm install /path/to/themisdb-0.1.0.tgz, which npm run pack makes

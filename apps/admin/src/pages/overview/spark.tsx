@@ -2,7 +2,7 @@ import type { ReactElement } from 'react';
 
 const seen = 180;
 
-/** The shape of the last values, from zero up; the figure beside it says how much. */
+/** A sparkline of recent values, with its baseline at zero. */
 export function Spark({ values }: { readonly values: readonly number[] }): ReactElement {
   const last = values.slice(-seen);
   const max = Math.max(...last, Number.MIN_VALUE);

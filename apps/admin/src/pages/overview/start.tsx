@@ -7,9 +7,9 @@ import { Segments } from '../../parts/segments.tsx';
 import { FailureBar } from '../../parts/states.tsx';
 import { Status } from '../../parts/status.tsx';
 import { useStore } from '../../parts/store.ts';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { collectionIcon } from '../../server/collections.ts';
-import { meetNamespace } from '../../server/namespaces.ts';
+import { rememberNamespace } from '../../server/namespaces.ts';
 import { go, pathTo } from '../../shell/address.ts';
 import { openDialog } from '../../shell/keys.ts';
 import { Link } from '../../shell/link.tsx';
@@ -85,11 +85,11 @@ function DemoData(): ReactElement {
     const startedAt = location.pathname;
     demoLoad.set({ loaded: [] });
     try {
-      meetNamespace(demoNamespace);
+      rememberNamespace(demoNamespace);
       await loadDemoData(collections, (name) =>
         demoLoad.set((before) => ({ loaded: [...(before?.loaded ?? []), name] })),
       );
-      say(text.loaded);
+      showToast(text.loaded);
       if (location.pathname === startedAt) go(pathTo(['query']));
       demoLoad.set(undefined);
     } catch (reason) {

@@ -1,15 +1,15 @@
 import { columnsOf, type ResultColumn } from '../../parts/grid/columns.ts';
 
-/** What a result can be drawn as. */
+/** The charting options for a query result. */
 export interface Drawable {
-  /** Columns that can stand along the chart: any but nested values. */
+  /** The columns that can be the axis: all except those with nested values. */
   readonly axes: readonly string[];
   /** Columns of numbers. */
   readonly numbers: readonly string[];
-  /** What is drawn at first. */
+  /** The default axis. */
   readonly axis: string;
   readonly series: readonly string[];
-  /** Times and running numbers are lines, names are bars. */
+  /** Whether to draw lines (for times and sequences) rather than bars (for categories). */
   readonly isLine: boolean;
 }
 

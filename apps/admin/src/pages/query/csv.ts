@@ -1,10 +1,10 @@
 import { stringifyJson } from '@themisdb/client';
 import { isRecord } from '../../parts/grid/columns.ts';
 
-/** Undefined stands for the row itself, where rows are no objects. */
+/** Column names. Undefined denotes the row itself, for rows that are not objects. */
 export type CsvColumns = readonly (string | undefined)[];
 
-/** Every name that any row has. */
+/** Returns the union of the rows' attribute names. */
 export function namesOf(rows: readonly unknown[]): CsvColumns {
   const names = new Set<string | undefined>();
   for (const row of rows) {
@@ -15,8 +15,8 @@ export function namesOf(rows: readonly unknown[]): CsvColumns {
 }
 
 /**
- * RFC 4180. A text that a spreadsheet would take for a formula gets an apostrophe before it (OWASP, "CSV
- * Injection"): what is in a database was written by strangers.
+ * Formats an RFC 4180 record. Text that a spreadsheet would evaluate as a formula is prefixed with an
+ * apostrophe (OWASP, "CSV Injection"), because database content is untrusted.
  */
 export function csvLine(values: readonly unknown[]): string {
   return `${values.map(csvValue).join(',')}\r\n`;

@@ -4,7 +4,7 @@ export interface ExampleQuery {
   readonly title: Words<string>;
   readonly text: string;
   readonly typed?: Readonly<Record<string, string>>;
-  /** Collections of the demo data it reads. */
+  /** The demo collections that the query reads. */
   readonly needs: readonly string[];
 }
 
@@ -26,7 +26,7 @@ FOR r IN routes
   },
   {
     title: {
-      en: 'Where one gets from Aspen with one stop',
+      en: 'Destinations from Aspen with one stop',
       de: 'Wohin man von Aspen mit einem Halt kommt',
     },
     needs: ['routes', 'airports'],
@@ -38,7 +38,7 @@ FOR v, e IN 1..2 OUTBOUND @start routes
   RETURN e`,
   },
   {
-    title: { en: 'At what hour flights are late', de: 'Zu welcher Stunde Flüge sich verspäten' },
+    title: { en: 'Flight delays by hour', de: 'Zu welcher Stunde Flüge sich verspäten' },
     needs: ['flights'],
     text: `// Late flights, by hour
 FOR f IN flights
@@ -49,7 +49,7 @@ FOR f IN flights
   },
   {
     title: {
-      en: 'Directors with five films and more',
+      en: 'Directors with five or more films',
       de: 'Regisseure mit mindestens fünf Filmen',
     },
     needs: ['movies'],
@@ -65,7 +65,7 @@ FOR m IN movies
   },
   {
     title: {
-      en: 'Words that mean something like coffee',
+      en: 'Words similar to coffee',
       de: 'Wörter mit ähnlicher Bedeutung wie coffee',
     },
     needs: ['words'],
@@ -80,7 +80,7 @@ FOR w IN words
   },
 ];
 
-/** Those that can be answered; without the demo data one that reads what is there, or nothing. */
+/** Returns the examples whose collections exist. Without demo data, falls back to a generic query. */
 export function examplesFor(collections: readonly string[]): readonly ExampleQuery[] {
   const fitting = demo.filter(({ needs }) => needs.every((name) => collections.includes(name)));
   if (fitting.length > 0) return fitting;
@@ -93,7 +93,7 @@ export function examplesFor(collections: readonly string[]): readonly ExampleQue
           text: 'FOR i IN 1..10\n  RETURN { i, square: i * i }',
         }
       : {
-          title: { en: `The first of ${name}`, de: `Der Anfang von ${name}` },
+          title: { en: `First documents in ${name}`, de: `Der Anfang von ${name}` },
           needs: [name],
           text: `FOR d IN \`${name}\`\n  LIMIT 100\n  RETURN d`,
         },

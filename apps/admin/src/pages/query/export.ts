@@ -10,7 +10,9 @@ const types: Readonly<Record<ExportFormat, string>> = {
   jsonl: 'application/x-ndjson',
 };
 
-/** All rows of a result as a file. One that was cut for the page is asked for again, as a whole. */
+/**
+ * Downloads all rows of a result. If the displayed result was truncated, the query is run again in full.
+ */
 export async function exportRows(
   result: Result,
   query: QueryToRun,

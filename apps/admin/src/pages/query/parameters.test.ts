@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { valueOf } from '../../parts/typed-value.ts';
 import { parametersOf, valuesOf } from './parameters.ts';
 
-test('parameters are found where the language has them, and nowhere else', () => {
+test('finds bind parameters, but not in comments or strings', () => {
   const text =
     'FOR r IN @@from FILTER r.a >= @min AND r.b < @min + @max // @not\n RETURN "@neither"';
   expect(parametersOf(text).map(({ name }) => name)).toEqual(['@from', 'min', 'max']);
 });
 
-test('what is typed needs no quotes, and may have them', () => {
+test('quotes around a typed value are optional', () => {
   const values = ['100', 'ATL', '"100"', '2001-02-01', '[1, 2]', 'null', '{"a": 1}', 'don"t'];
   expect(values.map((typed) => valueOf(typed)!.value)).toEqual([
     100,

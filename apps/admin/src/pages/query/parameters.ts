@@ -3,12 +3,12 @@ import { valueOf } from '../../parts/typed-value.ts';
 
 /** A bind parameter, found in the text of a query. */
 export interface Parameter {
-  /** As requests name it: `min` for `@min`, `@from` for the collection `@@from`. */
+  /** The name used in requests: `min` for `@min`, and `@from` for the collection parameter `@@from`. */
   readonly name: string;
   readonly isCollection: boolean;
 }
 
-/** Each once, in the order of the text. */
+/** Returns the distinct bind parameters in order of appearance. */
 export function parametersOf(text: string): readonly Parameter[] {
   const names = highlight(text)
     .filter((token) => token.class === 'parameter')
@@ -16,7 +16,10 @@ export function parametersOf(text: string): readonly Parameter[] {
   return [...new Set(names)].map((name) => ({ name, isCollection: name.startsWith('@') }));
 }
 
-/** The parameters of a request. A field left empty is left out: the server names what is missing. */
+/**
+ * Returns the bind values for a request. Empty fields are omitted, so the server reports them as
+ * missing.
+ */
 export function valuesOf(
   parameters: readonly Parameter[],
   typed: Readonly<Record<string, string>>,

@@ -16,7 +16,7 @@ const node = (
   ...rest,
 });
 
-test('the time of a step leaves out what it waited for', () => {
+test("a step's time excludes the time of its inputs", () => {
   const nodes = [
     node(1, 'FOR f IN flights full scan', { runtimeMs: 30 }),
     node(2, 'LET s = (subquery)', { runtimeMs: 50 }),
@@ -27,7 +27,7 @@ test('the time of a step leaves out what it waited for', () => {
   expect(stepsOf({ nodes, planText: '' }).map(({ ms }) => ms)).toEqual([30, 5, 12, 3, 1]);
 });
 
-test('a step says what it does first, and in what it was misjudged', () => {
+test('a step has its keyword and its estimation error', () => {
   const nodes = [
     node(1, 'FOR f IN flights full scan, filter f.delay > 15', { rows: 4_000, estimatedRows: 900 }),
     node(2, 'SORT f.delay', { rows: 3, estimatedRows: 20 }),

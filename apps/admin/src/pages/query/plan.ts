@@ -1,4 +1,4 @@
-/** Answer of POST /query/aql/explain. */
+/** The response of POST /query/aql/explain. */
 export interface Explanation {
   readonly nodes: readonly PlanNode[];
   readonly planText: string;
@@ -7,13 +7,13 @@ export interface Explanation {
 
 interface PlanNode {
   readonly id: number;
-  /** Depth of the subquery it is in. */
+  /** The subquery nesting depth. */
   readonly depth: number;
   readonly text: string;
   readonly estimatedRows: number;
 }
 
-/** `profile` of an answer. Times hold those of all steps before, which deliver their rows. */
+/** The `profile` of a query response. Each step's time includes the time of the steps that feed it. */
 export interface Profile {
   readonly nodes: readonly (PlanNode & {
     readonly calls: number;
@@ -26,16 +26,16 @@ export interface Profile {
 export interface PlanStep {
   readonly id: number;
   readonly depth: number;
-  /** The word it begins with, and the rest. */
+  /** The step's leading keyword, separated from the rest of its text. */
   readonly head: string;
   readonly rest: string;
   readonly expected: number;
-  /** Only of a query that was run. */
+  /** The actual row count. Set only for a profiled query. */
   readonly rows?: number;
   readonly calls?: number;
-  /** Time of this step alone. */
+  /** The step's exclusive time. */
   readonly ms?: number;
-  /** Times as many rows as expected, or as few, when that is at least 4 and matters. */
+  /** The factor by which the row estimate was wrong. Set only if it is at least 4 and significant. */
   readonly missedBy?: number | undefined;
 }
 
@@ -51,7 +51,7 @@ export function stepsOf(plan: Explanation | Profile): readonly PlanStep[] {
   });
 }
 
-/** What the step waited for: the one before it in its pipeline, and subqueries that run inside it. */
+/** Returns the time that a step waited for its input step and for its subqueries. */
 function timeBefore({ nodes }: Profile, at: number): number {
   const { depth } = nodes[at]!;
   for (let i = at - 1; i >= 0 && nodes[i]!.depth >= depth; i--) {
@@ -60,7 +60,10 @@ function timeBefore({ nodes }: Profile, at: number): number {
   return timeInside(nodes, at);
 }
 
-/** A subquery stands after the step that runs it, deeper by one; its last step holds all its time. */
+/**
+ * A subquery follows the step that runs it, one level deeper. Its last step's time covers the whole
+ * subquery.
+ */
 function timeInside(nodes: Profile['nodes'], at: number): number {
   const { depth } = nodes[at]!;
   let last = 0;

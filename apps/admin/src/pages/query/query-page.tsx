@@ -5,7 +5,7 @@ import { factsOf } from '../../parts/error-words.ts';
 import { NamespaceMenu } from '../../parts/namespace-menu.tsx';
 import { useStore } from '../../parts/store.ts';
 import { collectionsChanged } from '../../server/collections.ts';
-import { currentNamespace, meetNamespace } from '../../server/namespaces.ts';
+import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
 import { useAddress } from '../../shell/address.ts';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
@@ -13,7 +13,7 @@ import { builderShown } from '../../shell/preferences.ts';
 import { useWords } from '../../words/language.ts';
 import { Builder } from './builder/builder.tsx';
 import { editorHandle } from './editor/handle.ts';
-import { history, remember } from './kept.ts';
+import { history, remember } from './stored-queries.ts';
 import { ParameterFields } from './parameter-fields.tsx';
 import { parametersOf, valuesOf } from './parameters.ts';
 import { QueryTabs } from './query-tabs.tsx';
@@ -76,7 +76,7 @@ export function QueryPage(): ReactElement {
     <Page
       title={text.title}
       isFixed
-      place={<NamespaceMenu namespace={namespace} onChange={meetNamespace} />}
+      place={<NamespaceMenu namespace={namespace} onChange={rememberNamespace} />}
       keys={[
         [keyLabel('Ctrl Shift ⏎'), text.explainKey],
         ['Ctrl M', text.leaveKey],
@@ -160,21 +160,23 @@ export function QueryPage(): ReactElement {
   );
 }
 
-/** In pixels: as much as the query and its parameters need, within bounds. One can drag it. */
+/**
+ * Returns the editor's initial height in pixels: enough for the query and its parameters, within limits.
+ */
 function heightFor(text: string, parameters: number): number {
   const lines = Math.min(14, Math.max(6, text.split('\n').length + 1));
   const fields = parameters === 0 ? 0 : 48 + 60 * Math.min(4, parameters);
   return Math.max(20 + 21 * lines, fields);
 }
 
-/** `?text=` opens a query: other pages lead here that way, and people share it. */
+/** Opens the query in the `?text=` URL parameter, which other pages and shared links use. */
 function useQueryOfAddress(): void {
   const { query } = useAddress();
   const given = query.get('text');
   const namespace = query.get('namespace');
   const typed = query.get('typed');
   useEffect(() => {
-    if (namespace !== null) meetNamespace(namespace);
+    if (namespace !== null) rememberNamespace(namespace);
     if (given === null) return;
     const { open } = tabs.get();
     const same = open.find(({ text }) => text === given);
@@ -186,7 +188,7 @@ function useQueryOfAddress(): void {
   }, [given, namespace, typed]);
 }
 
-/** Values for the parameters, as JSON. Anybody may write an address: what does not fit is left out. */
+/** Parses bind values from JSON in the URL. The URL is untrusted, so invalid entries are dropped. */
 function readTyped(text: string | null): Readonly<Record<string, string>> {
   try {
     const found: unknown = JSON.parse(text ?? '{}');

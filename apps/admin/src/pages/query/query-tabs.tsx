@@ -2,7 +2,7 @@ import type { ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { useStore } from '../../parts/store.ts';
 import { useWords } from '../../words/language.ts';
-import { saved } from './kept.ts';
+import { saved } from './stored-queries.ts';
 import { forget } from './running.ts';
 import { newTab, tabs, titleOf, withoutTab, withTab } from './tabs.ts';
 import { words } from './words.ts';

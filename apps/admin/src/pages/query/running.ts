@@ -3,11 +3,11 @@ import { makeStore, type Store } from '../../parts/store.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Explanation, Profile } from './plan.ts';
 
-/** What is known of the last run of one tab. */
+/** The state of a tab's most recent run. */
 export interface Result {
   readonly state: 'idle' | 'running' | 'done' | 'failed' | 'stopped';
   readonly rows: readonly unknown[];
-  /** There are more than are kept here. */
+  /** Whether the result has more rows than are kept here. */
   readonly isCut?: boolean;
   readonly stats?: QueryStatsBody | undefined;
   readonly warnings?: readonly QueryWarningBody[];
@@ -15,7 +15,7 @@ export interface Result {
   readonly explanation?: Explanation | undefined;
   readonly error?: unknown;
   readonly startedAt: number;
-  /** As the reader waited for it. */
+  /** The elapsed time as measured in the browser. */
   readonly ms: number;
 }
 
@@ -27,7 +27,7 @@ export interface QueryToRun {
 
 const nothing: Result = { state: 'idle', rows: [], startedAt: 0, ms: 0 };
 
-/** What a table of the page holds without a stutter; an export gets all. */
+/** The maximum number of rows kept for display. An export contains all rows. */
 export const rowsMax = 100_000;
 const pageRows = 5_000;
 const queryTimeoutMs = 3_600_000;
@@ -37,7 +37,7 @@ export class Runner {
   readonly result: Store<Result> = makeStore(nothing);
   #abort: AbortController | undefined;
 
-  /** Resolves when it ended, however it did. */
+  /** Resolves when the query ends, whether it succeeded, failed or was stopped. */
   async run(query: QueryToRun, options: { readonly isProfiled: boolean }): Promise<Result> {
     return this.#work(async (signal) => {
       const cursor = clientOf(query.namespace).query(query.text, query.params, {
@@ -69,7 +69,7 @@ export class Runner {
     });
   }
 
-  /** The server stops a query whose client is gone. */
+  /** Aborts the request. The server cancels a query when its client disconnects. */
   stop(): void {
     this.#abort?.abort();
   }
@@ -99,7 +99,7 @@ export class Runner {
 
 const runners = new Map<string, Runner>();
 
-/** The runner of a tab; it goes on while another page is shown. */
+/** Returns a tab's runner, which keeps running while another page is shown. */
 export function runnerOf(tabId: string): Runner {
   let runner = runners.get(tabId);
   if (runner === undefined) runners.set(tabId, (runner = new Runner()));

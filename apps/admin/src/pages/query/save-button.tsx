@@ -2,7 +2,7 @@ import { useState, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { AskDialog } from '../../parts/ask-dialog.tsx';
 import { useWords } from '../../words/language.ts';
-import { keep, saved } from './kept.ts';
+import { keep, saved } from './stored-queries.ts';
 import { newId, tabs, titleOf, withChange, type QueryTab } from './tabs.ts';
 import { words } from './words.ts';
 
@@ -31,7 +31,7 @@ export function SaveButton({ tab }: { readonly tab: QueryTab }): ReactElement {
         action={text.save}
         first={titleOf(tab)}
         onClose={() => setOpen(false)}
-        onAnswer={save}
+        onResponse={save}
       />
     </>
   );

@@ -8,11 +8,11 @@ import { useFields } from '../../server/fields.ts';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
 import { editorHandle } from './editor/handle.ts';
-import { history, saved } from './kept.ts';
+import { history, saved } from './stored-queries.ts';
 import { newTab, tabs, titleOf, withTab } from './tabs.ts';
 import { words } from './words.ts';
 import type { CollectionBody } from '@themisdb/protocol';
-import { meetNamespace } from '../../server/namespaces.ts';
+import { rememberNamespace } from '../../server/namespaces.ts';
 
 type View = 'collections' | 'saved' | 'history';
 
@@ -83,7 +83,7 @@ function CollectionItem({ collection, isOpen, onToggle }: CollectionItemProps): 
   );
 }
 
-/** A click writes the name where the cursor is. */
+/** Lists a collection's fields. Clicking one inserts its name at the cursor. */
 function Fields({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const { data = [] } = useFields(collection.namespace, collection.name);
   const indexed = new Set(collection.indexes.flatMap(({ fields }) => fields));
@@ -144,7 +144,7 @@ function History(): ReactElement {
             className="ci tall"
             title={query.slice(0, 500)}
             onClick={() => {
-              meetNamespace(namespace);
+              rememberNamespace(namespace);
               tabs.set((before) => withTab(before, newTab(query, { typed })));
             }}
           >

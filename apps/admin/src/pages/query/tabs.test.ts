@@ -12,7 +12,7 @@ test('a new query takes the place of an empty one', () => {
   expect([ids(tabs), tabs.current]).toEqual([[a.id, b.id], b.id]);
 });
 
-test('closing goes on with the neighbour, and never leaves nothing', () => {
+test('closing a tab selects its neighbour, and one tab always remains', () => {
   const tabs: Tabs = { open: [a, b, c], current: b.id };
   expect(withoutTab(tabs, b.id).current).toBe(c.id);
   expect(withoutTab({ ...tabs, current: c.id }, c.id).current).toBe(b.id);
@@ -27,7 +27,7 @@ test('a change keeps the others', () => {
   expect(changed.open).toEqual([a, { ...b, text: 'x' }]);
 });
 
-test('a query is called by its name, its first comment or its first words', () => {
+test("a tab's title is its name, its first comment or its first words", () => {
   expect(titleOf({ name: 'Mine', text: 'RETURN 1' })).toBe('Mine');
   expect(titleOf({ text: '\n// Busiest airports\nFOR a IN b RETURN a' })).toBe('Busiest airports');
   expect(titleOf({ text: 'FOR a\n  IN b RETURN a' })).toBe('FOR a IN b RETURN a');

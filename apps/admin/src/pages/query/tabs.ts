@@ -3,10 +3,10 @@ import { makePrivateStore } from '../../parts/private-store.ts';
 /** A query that is being written. */
 export interface QueryTab {
   readonly id: string;
-  /** Given when it was saved. */
+  /** Set when the query is saved. */
   readonly name?: string | undefined;
   readonly text: string;
-  /** What was typed for each parameter. */
+  /** The text entered for each bind parameter. */
   readonly typed: Readonly<Record<string, string>>;
 }
 
@@ -16,7 +16,7 @@ export interface Tabs {
 }
 
 let ids = 0;
-/** Ids need to differ within this browser only. */
+/** Ids only need to be unique within this browser. */
 export function newId(): string {
   return `${Date.now().toString(36)}-${(ids++).toString(36)}`;
 }
@@ -28,13 +28,13 @@ export function newTab(text = '', rest: Partial<QueryTab> = {}): QueryTab {
 const first = newTab();
 export const tabs = makePrivateStore<Tabs>('query-tabs', { open: [first], current: first.id });
 
-/** Opens it beside the others, or in place of the one that is empty. */
+/** Adds a tab, or replaces the empty tab if there is one. */
 export function withTab({ open, current }: Tabs, tab: QueryTab): Tabs {
   const rest = open.filter(({ id, text }) => id !== current || text.trim() !== '');
   return { open: [...rest, tab], current: tab.id };
 }
 
-/** There is always one: closing the last leaves an empty one. */
+/** Closes a tab. Closing the last tab leaves an empty one. */
 export function withoutTab({ open, current }: Tabs, id: string): Tabs {
   const at = open.findIndex((tab) => tab.id === id);
   const rest = open.filter((tab) => tab.id !== id);
@@ -47,7 +47,7 @@ export function withChange({ open, current }: Tabs, id: string, change: Partial<
   return { open: open.map((tab) => (tab.id === id ? { ...tab, ...change } : tab)), current };
 }
 
-/** Its name, or the comment it begins with, or its first words. */
+/** Returns a tab's title: its name, its leading comment, or its first words. */
 export function titleOf({ name, text }: Pick<QueryTab, 'name' | 'text'>): string {
   if (name !== undefined) return name;
   const comment = /^\s*\/\/[ \t]*(\S.*)/.exec(text)?.[1];

@@ -6,7 +6,10 @@ import { useCollections } from '../../server/collections.ts';
 import { knowledge } from './editor/knowledge.ts';
 import { sourcesOf } from './editor/sources.ts';
 
-/** Tells completion what there is: collections, and the attributes of those the query names. */
+/**
+ * Supplies completion with the collections, and with the attributes of the collections that the query
+ * uses.
+ */
 export function useKnowledge(namespace: string, text: string): void {
   const { data: collections } = useCollections(namespace);
   const names = collections?.map(({ name }) => name) ?? [];

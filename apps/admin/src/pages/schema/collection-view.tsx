@@ -25,7 +25,7 @@ export function CollectionView({
   const { parts, query } = useAddress();
   const tab = tabs.find((known) => known === query.get('tab')) ?? 'overview';
   const setTab = (next: typeof tab): void => go(pathTo(parts, { tab: next }), { replace: true });
-  /** A rule made of the fields that were seen, not saved yet. */
+  /** An unsaved validation rule inferred from the sampled fields. */
   const [proposal, setProposal] = useState<object>();
   const { name, model, type, count, indexes, schema } = collection;
   const holds = type === 'edge' ? text.edges : model === 'relational' ? text.rows : text.documents;

@@ -9,7 +9,7 @@ import { useWords } from '../../words/language.ts';
 import { ColumnInputs } from './column-inputs.tsx';
 import { words } from './words.ts';
 
-/** What rows of the collection are declared to hold. */
+/** Shows the collection's declared columns. */
 export function Columns({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const text = useWords(words);
   const { columns = [], foreignKeys = [] } = collection;

@@ -3,7 +3,7 @@ import { useState, type ReactElement } from 'react';
 import { FormDialog } from '../../parts/form-dialog.tsx';
 import { TextInput } from '../../parts/inputs.tsx';
 import { Segments } from '../../parts/segments.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { go, pathTo } from '../../shell/address.ts';
@@ -44,7 +44,7 @@ export function CreateCollection({ namespace, onClose }: CreateCollectionProps):
     await clientOf(namespace).createCollection(specOf(form));
     await collectionsChanged(namespace);
     onClose();
-    say(text.created(form.name));
+    showToast(text.created(form.name));
     go(pathTo(['browse', namespace, form.name]));
   };
   return (

@@ -1,7 +1,7 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { DangerDialog } from '../../parts/danger-dialog.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
@@ -20,13 +20,13 @@ export function DangerZone({ collection }: { readonly collection: CollectionBody
   const close = (): void => setAsked(undefined);
   const drop = async (): Promise<void> => {
     await client.drop();
-    say(text.dropped(name));
+    showToast(text.dropped(name));
     go(pathTo(['schema', namespace]));
     await collectionsChanged(namespace);
   };
   const empty = async (): Promise<void> => {
     await client.truncate();
-    say(text.emptied(name));
+    showToast(text.emptied(name));
     close();
     await collectionsChanged(namespace);
   };

@@ -3,7 +3,7 @@ import { useState, type ReactElement } from 'react';
 import { Icon } from '../../look/icon.tsx';
 import { factsOf } from '../../parts/error-words.ts';
 import { Status } from '../../parts/status.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
@@ -85,9 +85,9 @@ function IndexRow({
   const drop = async (): Promise<void> => {
     try {
       await client.dropIndex(name);
-      say(text.indexDropped(name), { label: text.undo, run: () => void restore() });
+      showToast(text.indexDropped(name), { label: text.undo, run: () => void restore() });
     } catch (error) {
-      say(factsOf(error).message);
+      showToast(factsOf(error).message);
     }
     await collectionsChanged(collection.namespace);
   };

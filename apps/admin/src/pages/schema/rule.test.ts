@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { fieldsOf } from '../../server/fields-of.ts';
 import { ruleOf } from './rule.ts';
 
-test('a rule is what the documents seen have in common', () => {
+test('infers a schema from the sampled documents', () => {
   const documents = [
     { _key: 'a', title: 'Alien', rating: 8, year: null },
     { _key: 'b', title: 'Brazil', rating: 7.9, tags: ['x'] },

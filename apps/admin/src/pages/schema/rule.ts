@@ -11,7 +11,7 @@ const names: Readonly<Record<ValueType, string>> = {
   object: 'object',
 };
 
-/** A JSON Schema that the documents seen fit: their types, and what all of them have. */
+/** Infers a JSON Schema from sampled fields. Fields that every document has become required. */
 export function ruleOf(fields: readonly Field[]): object {
   const properties = fields
     .filter(({ type }) => type !== 'null')

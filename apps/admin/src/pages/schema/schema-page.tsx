@@ -6,7 +6,7 @@ import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { useStore } from '../../parts/store.ts';
 import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { collectionIcon, useCollections } from '../../server/collections.ts';
-import { currentNamespace, meetNamespace } from '../../server/namespaces.ts';
+import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
 import { go, pathTo, useAddress } from '../../shell/address.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Link } from '../../shell/link.tsx';
@@ -28,7 +28,7 @@ export function SchemaPage(): ReactElement {
   const { data, error, refetch } = useCollections(namespace);
   const collection = data?.find((entry) => entry.name === name);
   const [isCreating, setCreating] = useState(false);
-  useEffect(() => meetNamespace(namespace), [namespace]);
+  useEffect(() => rememberNamespace(namespace), [namespace]);
   useKeys({
     b: () => {
       if (collection !== undefined) go(pathTo(['browse', namespace, collection.name]));

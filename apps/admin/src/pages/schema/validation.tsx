@@ -2,7 +2,7 @@ import type { CollectionBody, SchemaBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { parseJson, stringifyJson } from '@themisdb/client';
 import { FailureBar } from '../../parts/states.tsx';
-import { say } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
@@ -12,7 +12,7 @@ import { words } from './words.ts';
 
 interface ValidationProps {
   readonly collection: CollectionBody;
-  /** Shown instead of the rule there is, until it is saved. */
+  /** A proposed rule, shown instead of the current one until it is saved. */
   readonly proposal: object | undefined;
 }
 
@@ -31,7 +31,7 @@ export function Validation({ collection, proposal }: ValidationProps): ReactElem
       const path = `/collections/${encodeURIComponent(name)}`;
       await clientOf(namespace).request('PATCH', path, { json: { schema: next } });
       await collectionsChanged(namespace);
-      say(done);
+      showToast(done);
     } catch (reason) {
       setError(reason);
     }

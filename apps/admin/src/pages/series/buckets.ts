@@ -9,7 +9,7 @@ export interface BucketSize {
   readonly ms: number;
 }
 
-/** Sizes that people count in. A month and a year are about that long. */
+/** The available bucket sizes. The lengths of months and years are approximate. */
 export const sizes: readonly BucketSize[] = [
   { name: 'PT1S', ms: second },
   { name: 'PT10S', ms: 10 * second },
@@ -25,7 +25,7 @@ export const sizes: readonly BucketSize[] = [
   { name: 'P1Y', ms: 365 * day },
 ];
 
-/** More points than a curve can show. */
+/** The maximum number of buckets that a chart can show legibly. */
 const bucketsMax = 400;
 
 /**
@@ -37,12 +37,12 @@ export function bucketSize(spanMs: number, stepMs: number): BucketSize {
   return sizes.find(({ ms }) => ms >= least) ?? sizes.at(-1)!;
 }
 
-/** Sizes one may choose for a span: some buckets at least, and no more than can be read. */
+/** Returns the sizes that divide a span into a readable number of buckets. */
 export function sensibleSizes(spanMs: number): readonly BucketSize[] {
   return sizes.filter(({ ms }) => spanMs / ms >= 2 && spanMs / ms <= 4 * bucketsMax);
 }
 
-/** The usual distance of two points, whatever gaps there are. */
+/** Returns the typical interval between points, ignoring gaps. */
 export function stepOf(series: readonly { readonly times: readonly number[] }[]): number {
   const steps = series
     .flatMap(({ times }) => times.slice(1).map((time, at) => time - times[at]!))

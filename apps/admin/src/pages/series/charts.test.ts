@@ -7,7 +7,7 @@ import { functions, queryText } from './query-text.ts';
 
 const day = 86_400_000;
 
-test('a bucket is as fine as one can read, but not finer than the points', () => {
+test('picks the finest readable bucket that is not finer than the points', () => {
   expect(bucketSize(4 * 365 * day, day).name).toBe('P1W');
   expect(bucketSize(30 * day, day).name).toBe('P1D');
   expect(bucketSize(60_000, 10).name).toBe('PT1S');
@@ -17,7 +17,7 @@ test('a bucket is as fine as one can read, but not finer than the points', () =>
   expect(stepOf([{ times: [5] }])).toBe(0);
 });
 
-test('there is a chart for each thing measured, and a line for each place', () => {
+test('draws one chart per measure and one line per city', () => {
   const series = ['Seattle', 'New York'].flatMap((city, i) =>
     ['wind', 'rain'].map((measure) => ({
       tags: { city, measure },
@@ -50,7 +50,7 @@ test('more lines than colours are counted, not drawn', () => {
   expect(chartsOf(series, 'avg', undefined)[0]).toMatchObject({ more: 3 });
 });
 
-test('chosen tags come back from the address, whatever is in them', () => {
+test('any tag selection round-trips through the URL', () => {
   const chosen = toggle(toggle({}, 'host "a"', 'x&y'), 'floor', 3);
   expect(readChosen(writeChosen(chosen)!)).toEqual(chosen);
   expect(toggle(toggle(chosen, 'floor', 3), 'host "a"', 'x&y')).toEqual({});
@@ -58,7 +58,7 @@ test('chosen tags come back from the address, whatever is in them', () => {
   for (const text of ['', 'x', '[]', 'null']) expect(readChosen(text)).toEqual({});
 });
 
-test('what is asked can be asked in AQL, whatever the names', () => {
+test('generates the equivalent AQL for any names', () => {
   const asked = functions.map((aggregate) =>
     queryText({
       collection: 'filter',

@@ -1,4 +1,4 @@
-import type { SeriesAggregateAnswer, TagValue } from '@themisdb/protocol';
+import type { SeriesAggregateResponse, TagValue } from '@themisdb/protocol';
 
 export type Tags = Readonly<Record<string, TagValue>>;
 
@@ -9,18 +9,18 @@ export interface Row {
 }
 
 export interface ChartBody {
-  /** What its lines have in common. */
+  /** The tag value that the chart's lines share. */
   readonly title: string;
   readonly lines: readonly string[];
   readonly rows: readonly Row[];
-  /** Lines left out, since nobody could tell them apart. */
+  /** The number of lines omitted to keep the chart legible. */
   readonly more: number;
 }
 
-/** As many colours as there are. */
+/** One line per available colour. */
 const linesMax = 6;
 
-/** Tags that usually say what was measured: values of different ones have no scale in common. */
+/** Tags that usually name the measured quantity. Different quantities do not share a scale. */
 const measures = ['measure', 'metric', 'measurement', 'field', 'quantity', 'sensor', 'name'];
 
 export function measureOf(tags: readonly string[]): string | undefined {
@@ -29,11 +29,11 @@ export function measureOf(tags: readonly string[]): string | undefined {
 
 /** A chart for each value of the tag `by`, with a line for each series. */
 export function chartsOf(
-  series: SeriesAggregateAnswer['series'],
+  series: SeriesAggregateResponse['series'],
   column: string,
   by: string | undefined,
 ): readonly ChartBody[] {
-  const groups = new Map<string, SeriesAggregateAnswer['series'][number][]>();
+  const groups = new Map<string, SeriesAggregateResponse['series'][number][]>();
   for (const each of series) {
     const title = by === undefined ? '' : textOf(each.tags[by]);
     groups.set(title, [...(groups.get(title) ?? []), each]);
@@ -49,7 +49,7 @@ export function chartsOf(
   });
 }
 
-/** What tells a series from others of its chart. */
+/** Returns a label that distinguishes a series from the others in its chart. */
 export function labelOf(tags: Tags, without?: string): string {
   const values = Object.entries(tags).flatMap(([name, value]) =>
     name === without ? [] : [textOf(value)],
@@ -78,7 +78,7 @@ function rowsOf(lines: readonly Line[]): readonly Row[] {
   return [...rows].map(([at, values]) => ({ at, values })).sort((a, b) => a.at - b.at);
 }
 
-/** Each tag with the values it has, in the order of their names. */
+/** Returns each tag with its values, sorted by name. */
 export function tagValues(
   series: readonly { readonly tags: Tags }[],
 ): ReadonlyMap<string, readonly TagValue[]> {

@@ -1,12 +1,12 @@
 import type { TagValue } from '@themisdb/protocol';
 import type { Chosen } from './query-text.ts';
 
-/** As the address holds it. */
+/** Serializes the tag selection for the URL. */
 export function writeChosen(chosen: Chosen): string | undefined {
   return Object.keys(chosen).length === 0 ? undefined : JSON.stringify(chosen);
 }
 
-/** What somebody changed by hand and is no choice of tags is left out. */
+/** Parses the tag selection from the URL, dropping invalid entries. */
 export function readChosen(text: string | null): Chosen {
   if (text === null) return {};
   try {
@@ -21,7 +21,7 @@ export function readChosen(text: string | null): Chosen {
   }
 }
 
-/** With a value taken in, or out if it is there. */
+/** Adds a value to the selection, or removes it if it is already selected. */
 export function toggle(chosen: Chosen, tag: string, value: TagValue): Chosen {
   const { [tag]: values = [], ...others } = chosen;
   const next = values.includes(value)

@@ -2,7 +2,7 @@ import type { CollectionBody, SeriesAggregateRequest } from '@themisdb/protocol'
 import { clientOf } from '../../server/client.ts';
 import type { Tags } from './charts.ts';
 
-/** How the last points lie, which tells how often something was measured. */
+/** The number of recent points from which the sampling interval is estimated. */
 const lastMax = 20;
 
 export interface SeriesHead {
@@ -19,7 +19,7 @@ export interface Heads {
   readonly last: number;
 }
 
-/** What series there are, and from when to when they go, without reading them whole. */
+/** Lists the series and their time range without reading all their points. */
 export async function heads({ namespace, name }: CollectionBody): Promise<Heads> {
   const client = clientOf(namespace);
   const [series, begins] = await Promise.all([

@@ -5,10 +5,10 @@ import { aqlName } from '../../parts/aql-name.ts';
 export const functions = ['avg', 'min', 'max', 'sum', 'count', 'median', 'p95', 'rate'] as const;
 export type AggregateFunction = (typeof functions)[number];
 
-/** The values a tag may have; a tag that is not named may have any. */
+/** The selected values of each tag. A tag that is not listed matches any value. */
 export type Chosen = Readonly<Record<string, readonly TagValue[]>>;
 
-/** Functions that AQL has as well, by their names there. */
+/** The AQL names of the aggregate functions that AQL also has. */
 const aqlFunctions: Partial<Record<AggregateFunction, string>> = {
   avg: 'AVG(p.value)',
   min: 'MIN(p.value)',
@@ -26,7 +26,7 @@ interface Aggregation {
   readonly tags: readonly string[];
 }
 
-/** The same as a query to go on with; undefined for what AQL cannot aggregate. */
+/** Returns the equivalent AQL query, or undefined if AQL lacks the aggregate function. */
 export function queryText(asked: Aggregation): string | undefined {
   const { collection, chosen, from, size, aggregate: name, tags } = asked;
   const computed = aqlFunctions[name];

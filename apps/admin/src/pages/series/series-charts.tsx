@@ -6,7 +6,7 @@ import { useWords } from '../../words/language.ts';
 import type { ChartBody, Row } from './charts.ts';
 import { words } from './words.ts';
 
-/** More than these are slow to draw and nobody compares them. */
+/** More charts than this are slow to draw and hard to compare. */
 const chartsMax = 12;
 
 interface SeriesChartsProps {

@@ -4,7 +4,7 @@ import { CollectionPlace } from '../../parts/collection-menu.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { useStore } from '../../parts/store.ts';
 import { useCollections } from '../../server/collections.ts';
-import { currentNamespace, meetNamespace } from '../../server/namespaces.ts';
+import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
 import { pathTo, useAddress } from '../../shell/address.ts';
 import { Link } from '../../shell/link.tsx';
 import { Page } from '../../shell/page.tsx';
@@ -24,7 +24,7 @@ export function SeriesPage(): ReactElement {
   const fitting = data?.filter(isSeries) ?? [];
   const collection =
     parts[2] === undefined ? fitting[0] : fitting.find(({ name }) => name === parts[2]);
-  useEffect(() => meetNamespace(namespace), [namespace]);
+  useEffect(() => rememberNamespace(namespace), [namespace]);
   return (
     <Page
       title={text.title}

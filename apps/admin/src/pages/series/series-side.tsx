@@ -1,6 +1,6 @@
 import type { TagValue } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { AskedAs } from '../../parts/asked-as.tsx';
+import { EquivalentRequest } from '../../parts/equivalent-request.tsx';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
 import { labelOf } from './charts.ts';
@@ -22,7 +22,7 @@ interface SeriesSideProps {
   readonly asked: string | undefined;
 }
 
-/** What one may choose among, and the latest value of each series. */
+/** Shows the tag filters and the latest value of each series. */
 export function SeriesSide(props: SeriesSideProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
@@ -69,7 +69,7 @@ export function SeriesSide(props: SeriesSideProps): ReactElement {
         </section>
         {asked !== undefined && (
           <section className="sect">
-            <AskedAs text={asked} namespace={namespace} typed={{}} />
+            <EquivalentRequest text={asked} namespace={namespace} typed={{}} />
           </section>
         )}
       </div>

@@ -21,13 +21,13 @@ import '../../parts/graph/graph.css';
 import './series.css';
 
 const day = 86_400_000;
-/** Back from the last point. */
+/** Time ranges, measured back from the last point. */
 const ranges = { '1h': day / 24, '1d': day, '1w': 7 * day, '1m': 30 * day, '1y': 365 * day };
 type Range = keyof typeof ranges | 'all';
 
 const none = 'none';
 
-/** Curves of what was measured, in buckets that one can read. All that is chosen stands in the address. */
+/** Charts a time series collection in readable buckets. All selections are stored in the URL. */
 export function SeriesView({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const text = useWords(words);
   const { namespace, name } = collection;
@@ -140,7 +140,7 @@ export function SeriesView({ collection }: { readonly collection: CollectionBody
         <Segments<Range>
           label={text.range}
           value={range}
-          // Another range has buckets of its own.
+          // Reset the bucket size, which depends on the range.
           onChange={(next) => set({ range: next === 'all' ? undefined : next, every: undefined })}
           options={[
             ...(Object.keys(ranges) as (keyof typeof ranges)[])

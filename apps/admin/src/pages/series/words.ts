@@ -2,13 +2,13 @@ import type { AggregateFunction } from './query-text.ts';
 
 const functionsEn: Record<AggregateFunction, string> = {
   avg: 'average',
-  min: 'lowest',
-  max: 'highest',
+  min: 'minimum',
+  max: 'maximum',
   sum: 'sum',
   count: 'number of points',
   median: 'median',
   p95: '95th percentile',
-  rate: 'increase a second',
+  rate: 'rate per second',
 };
 
 const functionsDe: typeof functionsEn = {
@@ -27,7 +27,7 @@ export const words = {
     title: 'Series',
     none: 'No time series here yet',
     noneWhy:
-      'A time series holds what is measured again and again: temperatures, prices, load. Such a collection has the model timeseries. The demo data has one: the weather of Seattle and New York.',
+      'A time series holds repeated measurements, such as temperatures, prices or load, in a collection with the timeseries model. The demo data includes one: the weather in Seattle and New York.',
     make: 'Create a collection',
     empty: 'This collection holds no points yet',
     emptyWhy:
@@ -36,17 +36,17 @@ export const words = {
     view: 'Show as',
     charts: 'Charts',
     table: 'Table',
-    aggregate: 'Value of each bucket',
+    aggregate: 'Aggregate',
     functions: functionsEn,
     size: 'Bucket',
     each: (size: string) => `each ${size}`,
     range: 'Range',
     all: 'All',
-    by: 'A chart for each',
-    byNothing: 'one chart for all',
+    by: 'Split by',
+    byNothing: 'a single chart',
     byTag: (tag: string) => `a chart for each ${tag}`,
     tags: 'Tags',
-    any: 'Choose none to see all.',
+    any: 'With no tag selected, all series are shown.',
     latest: 'Latest values',
     more: (count: string) => `${count} more. Choose tags to see them.`,
     nothing: 'No points in this range',

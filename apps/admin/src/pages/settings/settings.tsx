@@ -9,16 +9,17 @@ import { chosenLanguage, setLanguage, useLanguage, useWords } from '../../words/
 const words = {
   en: {
     title: 'Settings',
-    lead: 'These stay in this browser.',
-    why: 'What the server does is set where it is started: themisdb start --help lists everything.',
+    lead: 'These settings are stored in this browser.',
+    why: 'Server settings are configured at startup; see themisdb start --help.',
     theme: 'Theme',
-    system: 'as the system',
+    system: 'system default',
     light: 'light',
     dark: 'dark',
     language: 'Language',
-    browser: 'as the browser',
-    keys: 'Single letters as keys',
-    keysWhy: 'G then a letter, J, K, E, ?. Off for those whom they surprise.',
+    browser: 'browser default',
+    keys: 'Single-key shortcuts',
+    keysWhy:
+      'G followed by a letter, J, K, E and ?. Turn them off if you trigger them by accident.',
     on: 'on',
     off: 'off',
   },

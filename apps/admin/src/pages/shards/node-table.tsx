@@ -4,9 +4,9 @@ import { GuardedButton } from '../../parts/guarded-button.tsx';
 import { Pane } from '../../parts/pane.tsx';
 import { Status } from '../../parts/status.tsx';
 import { Table } from '../../parts/table.tsx';
-import { say, sayFailure } from '../../parts/toast.tsx';
+import { showToast, showErrorToast } from '../../parts/toast.tsx';
 import { soleLeaderOf } from '../../server/leaders.ts';
-import { sendOrder } from '../../server/orders.ts';
+import { sendAdminRequest } from '../../server/signed-requests.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
@@ -28,8 +28,8 @@ export function NodeTable({ topology }: { readonly topology: TopologyBody }): Re
     return shards.length === 1 ? text.roles[role] : text.leadsSome(led, shards.length);
   };
   const lead = async (to: number): Promise<void> => {
-    if (await sendOrder({ title: text.lead, path: '/api/admin/transfer', json: { to } }))
-      say(text.leading(to));
+    if (await sendAdminRequest({ title: text.lead, path: '/api/admin/transfer', json: { to } }))
+      showToast(text.leading(to));
   };
   return (
     <Pane isFlush title={text.nodes} count={nodes.length}>
@@ -71,7 +71,7 @@ export function NodeTable({ topology }: { readonly topology: TopologyBody }): Re
                 <GuardedButton
                   needs="server:manage"
                   className="btn quiet sm"
-                  onClick={() => void lead(id).catch(sayFailure)}
+                  onClick={() => void lead(id).catch(showErrorToast)}
                 >
                   {text.lead}
                 </GuardedButton>

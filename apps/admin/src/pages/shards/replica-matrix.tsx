@@ -10,7 +10,7 @@ import { pathTo } from '../../shell/address.ts';
 import { Link } from '../../shell/link.tsx';
 import { useFormat } from '../../words/format.ts';
 import { useWords } from '../../words/language.ts';
-import { copiesByShard, isServing, type Copy } from './copies.ts';
+import { replicasByShard, isServing, type Replica } from './replicas.ts';
 import { words } from './words.ts';
 
 interface ReplicaMatrixProps {
@@ -19,11 +19,11 @@ interface ReplicaMatrixProps {
   readonly rates: ReadonlyMap<string, number>;
 }
 
-/** Shards × nodes. */
+/** A matrix of replicas by shard and node. */
 export function ReplicaMatrix({ topology, chosen, rates }: ReplicaMatrixProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const rows = copiesByShard(topology).map((row, at) => ({ ...row, ...topology.shards[at]! }));
+  const rows = replicasByShard(topology).map((row, at) => ({ ...row, ...topology.shards[at]! }));
   type Row = (typeof rows)[number];
   const health = ({ leader, copies }: Row): ReactElement => {
     const all = copies.filter(({ state }) => state !== 'none').length;
@@ -71,7 +71,7 @@ export function ReplicaMatrix({ topology, chosen, rates }: ReplicaMatrixProps): 
   );
 }
 
-function CopyCell({ copy: { state, behind } }: { readonly copy: Copy }): ReactElement {
+function CopyCell({ copy: { state, behind } }: { readonly copy: Replica }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   switch (state) {

@@ -7,7 +7,7 @@ import { go, pathTo, useAddress } from '../../shell/address.ts';
 import { useKeys, useRowKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../words/language.ts';
-import { spareOf } from './copies.ts';
+import { faultToleranceOf } from './replicas.ts';
 import { NodeTable } from './node-table.tsx';
 import { ReplicaMatrix } from './replica-matrix.tsx';
 import { RingPane } from './ring-pane.tsx';
@@ -18,9 +18,9 @@ import './shards.css';
 /** `/shards/<chosen shard>`. */
 export function ShardsPage(): ReactElement {
   const text = useWords(words);
-  const answer = useTopology();
+  const response = useTopology();
   const rates = useLogRates();
-  const shards = answer.data?.shards ?? [];
+  const shards = response.data?.shards ?? [];
   const [, id] = useAddress().parts;
   const chosen = shards.find(({ shard_id }) => shard_id === id);
   const plan = (): void =>
@@ -40,7 +40,7 @@ export function ShardsPage(): ReactElement {
         </GuardedButton>
       }
     >
-      <Loaded query={answer}>
+      <Loaded query={response}>
         {(topology) => (
           <>
             <Verdict topology={topology} />
@@ -75,7 +75,7 @@ function Verdict({ topology }: { readonly topology: TopologyBody }): ReactElemen
   return (
     <Headline
       sentence={shards.length === 1 ? whoLeads : text.led(without, shards.length)}
-      detail={without === 0 && text.spare(spareOf(topology))}
+      detail={without === 0 && text.spare(faultToleranceOf(topology))}
     />
   );
 }

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'react';
 import { useTopology } from '../../server/topology.ts';
 
-/** The entries a second that each shard has committed to its log between the last two looks at the topology. */
+/** Returns each shard's committed log entries per second between the last two topology polls. */
 export function useLogRates(): ReadonlyMap<string, number> {
   const { data, dataUpdatedAt: atMs } = useTopology();
   const last = useRef(new Map<string, { readonly index: number; readonly atMs: number }>());

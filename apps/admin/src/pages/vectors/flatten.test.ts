@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { flatten } from './flatten.ts';
 
-test('what is alike lies together, what is not lies apart', () => {
+test('similar vectors are projected close together, and different ones far apart', () => {
   const around = (center: readonly number[]): number[][] =>
     [0, 0.1, 0.2].map((by) => center.map((value, i) => value + (i % 2 === 0 ? by : -by)));
   const [a, b] = [around([9, 0, 0, 1]), around([0, 9, 5, 1])];
@@ -13,7 +13,7 @@ test('what is alike lies together, what is not lies apart', () => {
   expect(flatten([...a, ...b], { isByAngle: false })).toEqual(points);
 });
 
-test('nothing, one vector and equal vectors have places, too', () => {
+test('handles no vectors, one vector and identical vectors', () => {
   expect(flatten([], { isByAngle: true })).toEqual([]);
   for (const vectors of [
     [[0, 0]],

@@ -1,11 +1,11 @@
 import type { Point } from '../../parts/graph/graph-canvas.tsx';
 
-/** So many steps bring the direction near enough for a picture. */
+/** The number of power iterations, which is accurate enough for a plot. */
 const stepsMax = 30;
 
 /**
- * Lays vectors on a plane so that what is far apart stays far apart: along their two principal components,
- * found by power iteration. The same vectors give the same picture each time.
+ * Projects vectors onto their first two principal components (PCA), found by power iteration. The result
+ * is deterministic.
  */
 export function flatten(
   vectors: readonly (readonly number[])[],
@@ -25,9 +25,9 @@ export function flatten(
   return rows.map((row, at) => ({ x: xs[at]!, y: dot(row, y) }));
 }
 
-/** The direction in which the rows differ most. */
+/** Returns the direction of greatest variance. */
 function principal(rows: readonly Float64Array[], dimension: number): Float64Array {
-  // Any beginning will do that is not at a right angle to it.
+  // Any start vector works unless it is orthogonal to the principal component.
   let direction = ofLengthOne(Array.from({ length: dimension }, (_, i) => Math.sin(i + 1)));
   for (let step = 0; step < stepsMax; step++) {
     const next = new Float64Array(dimension);

@@ -9,7 +9,7 @@ interface HitsProps {
   readonly onChoose: (id: string) => void;
 }
 
-/** Nearest first; the longer the bar, the nearer. A click looks around from there. */
+/** Lists the neighbours, nearest first, with longer bars for nearer ones. Clicking one searches from it. */
 export function Hits({ hits, metric, labelOf, onChoose }: HitsProps): ReactElement {
   const format = useFormat();
   const scores = hits.map(({ score }) => score);

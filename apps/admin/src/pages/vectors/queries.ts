@@ -5,7 +5,7 @@ import { labelNames } from '../../parts/graph/graph-of.ts';
 import { clientOf } from '../../server/client.ts';
 import { stringifyJson } from '@themisdb/client';
 
-/** An index of vectors, and what they are compared by. */
+/** A vector index and its distance metric. */
 export interface VectorIndex {
   readonly field: string;
   readonly dimension: number;
@@ -34,11 +34,11 @@ export interface Search {
   readonly index: VectorIndex;
   readonly filters: readonly Filter[];
   readonly count: number;
-  /** The vector itself is a parameter, not that of a document. */
+  /** Whether the parameter is a vector, rather than the id of a document. */
   readonly isVector: boolean;
 }
 
-/** A search for the nearest, as people would write it. Its parameter is `near`. */
+/** Returns a readable nearest neighbour query with the bind parameter `near`. */
 export function searchText({ collection, index, filters, count, isVector }: Search): string {
   const [compare, order] = functions[index.metric];
   const field = aqlName(index.field);
@@ -62,11 +62,11 @@ export async function search(namespace: string, text: string, near: unknown): Pr
   return clientOf(namespace).query<Hit>(text, { near }).all();
 }
 
-/** A picture shows no more than these, and they must come in a moment. */
+/** The maximum number of documents on the map, which keeps loading fast. */
 const sampleMax = 2_000;
 const numbersMax = 200_000;
 
-/** Some documents with their names and vectors. */
+/** Fetches a sample of documents with their labels and vectors. */
 export function sample(
   { namespace, name }: CollectionBody,
   { field, dimension }: VectorIndex,

@@ -7,27 +7,27 @@ import { flatten } from './flatten.ts';
 import { sample, type Hit, type VectorIndex } from './queries.ts';
 
 interface VectorMap {
-  readonly answer: UseQueryResult<readonly Readonly<Record<string, unknown>>[]>;
-  /** Those of the sample and the hits; from the document searched near an edge leads to each hit. */
+  readonly response: UseQueryResult<readonly Readonly<Record<string, unknown>>[]>;
+  /** The sampled documents and the hits, with an edge from the query document to each hit. */
   readonly graph: ResultGraph;
   readonly places: ReadonlyMap<string, Point>;
 }
 
-/** Documents on a plane, so that one sees what is alike. */
+/** Plots documents in two dimensions, with similar ones close together. */
 export function useMap(
   collection: CollectionBody,
   index: VectorIndex,
   { near, hits }: { readonly near: string | undefined; readonly hits: readonly Hit[] },
 ): VectorMap {
   const { field, metric } = index;
-  const answer = useQuery({
+  const response = useQuery({
     queryKey: ['vectors', collection.namespace, collection.name, field],
     staleTime: 600_000,
     queryFn: () => sample(collection, index),
   });
   const map = useMemo(() => {
     const documents = new Map(
-      [...(answer.data ?? []), ...hits.map(({ d }) => d)].flatMap((document) =>
+      [...(response.data ?? []), ...hits.map(({ d }) => d)].flatMap((document) =>
         isVector(document[field]) ? [[String(document['_id']), document] as const] : [],
       ),
     );
@@ -47,8 +47,8 @@ export function useMap(
       graph: { vertices: all, edges: drawn },
       places: new Map([...documents.keys()].map((id, at) => [id, points[at]!])),
     };
-  }, [answer.data, hits, near, field, metric]);
-  return { answer, ...map };
+  }, [response.data, hits, near, field, metric]);
+  return { response, ...map };
 }
 
 function isVector(value: unknown): boolean {

@@ -1,7 +1,7 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useMemo, useRef, useState, type FormEvent, type ReactElement } from 'react';
-import { AskedAs } from '../../parts/asked-as.tsx';
+import { EquivalentRequest } from '../../parts/equivalent-request.tsx';
 import { FilterBar } from '../../parts/filters/filter-bar.tsx';
 import { readFilters, writeFilters } from '../../parts/filters/filters.ts';
 import { GraphCanvas } from '../../parts/graph/graph-canvas.tsx';
@@ -28,7 +28,10 @@ const countDefault = 20;
 const countMax = 200;
 const none: readonly Hit[] = [];
 
-/** The nearest of a document or of any vector, as a list and on a map. All that is asked stands in the address. */
+/**
+ * Shows the nearest neighbours of a document or vector as a list and on a map. The search is stored in
+ * the URL.
+ */
 export function VectorSearch({ collection, index }: VectorSearchProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
@@ -56,13 +59,13 @@ export function VectorSearch({ collection, index }: VectorSearchProps): ReactEle
   });
   const hits = (near === undefined ? undefined : found.data) ?? none;
   const id = typeof near === 'string' ? near : undefined;
-  const { answer, graph, places } = useMap(collection, index, { near: id, hits });
+  const { response, graph, places } = useMap(collection, index, { near: id, hits });
   const rows = useMemo(
     () => hits.map(({ score, d }) => ({ score: rounded(score), ...without(d, index.field) })),
     [hits, index.field],
   );
-  if (answer.error !== null) return <Failure error={answer.error} onRetry={answer.refetch} />;
-  if (answer.isPending) return <Loading />;
+  if (response.error !== null) return <Failure error={response.error} onRetry={response.refetch} />;
+  if (response.isPending) return <Loading />;
   return (
     <div className="canvas-page">
       <div className="bar">
@@ -82,7 +85,7 @@ export function VectorSearch({ collection, index }: VectorSearchProps): ReactEle
         />
         <div className="grow" />
         <span className="cap nw hide-s">
-          {text.sample(format.number(answer.data.length), format.number(count))} ·{' '}
+          {text.sample(format.number(response.data.length), format.number(count))} ·{' '}
           {text.facts(format.number(index.dimension), text.metrics[index.metric])}
         </span>
       </div>
@@ -104,7 +107,7 @@ export function VectorSearch({ collection, index }: VectorSearchProps): ReactEle
               key={`${typed} ${wanted}`}
               typed={typed}
               count={wanted}
-              example={answer.data[0] === undefined ? '' : String(answer.data[0]['_id'])}
+              example={response.data[0] === undefined ? '' : String(response.data[0]['_id'])}
               nearField={nearField}
               onFind={(next) => set(next)}
             />
@@ -120,7 +123,11 @@ export function VectorSearch({ collection, index }: VectorSearchProps): ReactEle
                   labelOf={labelOf}
                   onChoose={(next) => set({ near: next })}
                 />
-                <AskedAs text={asked} namespace={namespace} typed={{ near: typedOf(near) }} />
+                <EquivalentRequest
+                  text={asked}
+                  namespace={namespace}
+                  typed={{ near: typedOf(near) }}
+                />
               </section>
             )}
           </div>

@@ -15,18 +15,18 @@ const odd: readonly Filter[] = [
   { field: 'filter', operator: 'like', value: '%ö%' },
 ];
 
-test('filters come back from the address as they were', () => {
+test('filters round-trip through the URL', () => {
   expect(readFilters(writeFilters(odd)!)).toEqual(odd);
   expect(writeFilters([])).toBeUndefined();
 });
 
-test('what is no filter is left out', () => {
+test('invalid filters are dropped', () => {
   for (const text of [null, 'x', '{}', '[1, ["a"], ["a", "DROP", 1], [1, "==", 1]]']) {
     expect(readFilters(text)).toEqual([]);
   }
 });
 
-test('every filter makes AQL, whatever the names and values', () => {
+test('filters produce valid AQL for any names and values', () => {
   const filters = [
     ...odd,
     ...operators.map((operator): Filter => ({ field: 'a', operator, value: 1 })),

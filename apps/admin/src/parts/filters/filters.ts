@@ -1,5 +1,5 @@
 import { parseJson, stringifyJson } from '@themisdb/client';
-/** How an attribute is compared; the words stand in the address. */
+/** The comparison operators. These strings appear in URLs. */
 export const operators = ['==', '!=', '<', '<=', '>', '>=', 'contains', 'like'] as const;
 export type Operator = (typeof operators)[number];
 
@@ -9,13 +9,13 @@ export interface Filter {
   readonly value: unknown;
 }
 
-/** As the address holds them: JSON, so that any name and value come back as they were. */
+/** Serializes filters for the URL as JSON, so that any name and value round-trips. */
 export function writeFilters(filters: readonly Filter[]): string | undefined {
   if (filters.length === 0) return undefined;
   return stringifyJson(filters.map(({ field, operator, value }) => [field, operator, value]));
 }
 
-/** What somebody changed by hand and is no filter is left out. */
+/** Parses filters from the URL, dropping invalid entries. */
 export function readFilters(text: string | null): readonly Filter[] {
   if (text === null) return [];
   try {
@@ -39,7 +39,7 @@ export interface Selection {
   readonly count: number;
 }
 
-/** The documents of a page, with the values beside the text. */
+/** Returns the query for one page of documents, with its values as bind parameters. */
 export function selectionQuery({ collection, filters, offset, count }: Selection): {
   readonly text: string;
   readonly params: Readonly<Record<string, unknown>>;
@@ -55,7 +55,7 @@ export function selectionQuery({ collection, filters, offset, count }: Selection
   };
 }
 
-/** The same to read and go on from, with the values in it. */
+/** Returns the same query with its values inlined, for display and editing. */
 export function selectionText({ collection, filters, count }: Selection): string {
   const conditions = filters.map(
     (filter) => `  FILTER ${conditionOf(filter, stringifyJson(filter.value))}\n`,
@@ -63,7 +63,7 @@ export function selectionText({ collection, filters, count }: Selection): string
   return `FOR d IN \`${collection}\`\n${conditions.join('')}  LIMIT ${count}\n  RETURN d`;
 }
 
-/** As AQL has it, of a document `d`. */
+/** Formats a filter as an AQL condition on the document `d`. */
 export function conditionOf({ field, operator }: Filter, value: string): string {
   const attribute = /^[a-z_]\w*$/i.test(field) ? `d.\`${field}\`` : `d[${JSON.stringify(field)}]`;
   if (operator === 'contains') return `${value} IN ${attribute}`;

@@ -5,7 +5,7 @@ export const words = {
     field: 'Field',
     operator: 'Comparison',
     value: 'Value',
-    valueHint: 'JSON, or a text as it is',
+    valueHint: 'JSON or plain text',
     add: 'Add',
     remove: (name: string) => `Remove the filter ${name}`,
   },

@@ -21,9 +21,9 @@ interface GraphCanvasProps {
   readonly label: string;
   readonly chosen: string | undefined;
   readonly onChoose: (id: string | undefined) => void;
-  /** Where each vertex stands; without it they are arranged by their edges. */
+  /** Fixed vertex positions. Without them, a force-directed layout is used. */
   readonly places?: ReadonlyMap<string, Point> | undefined;
-  /** Drawn small behind the graph, without names. */
+  /** Unlabelled points drawn behind the graph. */
   readonly dots?: readonly Point[] | undefined;
   /** Ids of the vertices along a path, which is drawn in a colour of its own. */
   readonly path?: readonly string[] | undefined;
@@ -34,10 +34,13 @@ const words = {
   de: { nearer: 'Vergrößern', farther: 'Verkleinern', all: 'Alles zeigen' },
 };
 
-// A CommonJS module, whose types are one level deeper than what is there.
+// This CommonJS module's types declare one more level of `default` than exists at run time.
 const { default: forceAtlas2 } = layout as unknown as typeof layout.default;
 
-/** Steps of the arrangement for one vertex: many get fewer, so that the page does not stand still. */
+/**
+ * The layout budget in iterations times vertices. Larger graphs get fewer iterations, so the page stays
+ * responsive.
+ */
 const stepsForAll = 100_000;
 
 const whole = { x: 0.5, y: 0.5, angle: 0, ratio: 1 };
@@ -54,7 +57,7 @@ export function GraphCanvas({
   const text = useWords(words);
   const place = useRef<HTMLDivElement>(null);
   const sigma = useRef<Sigma>(undefined);
-  /** What is seen at first, and again after "Show all". */
+  /** The initial camera state, which "Show all" restores. */
   const home = useRef(whole);
   const choose = useRef(onChoose);
   choose.current = onChoose;
@@ -101,13 +104,13 @@ export function GraphCanvas({
     });
   }, [arranged, chosen, colors, path, places]);
 
-  // After the colours, which the first picture needs. It goes on when another vertex is chosen.
+  // Runs after the colour effect, which the first render needs. The renderer survives selection changes.
   useEffect(() => {
     home.current = whole;
     const renderer = new Sigma(arranged, place.current!, {
       settings: {
         stagePadding: 40,
-        // In pixels: places may be degrees, or parts of one.
+        // Sizes are in pixels, because positions may be degrees or fractions of a degree.
         itemSizesReference: 'screen',
         labelRenderedSizeThreshold: 2,
         gestureTarget: 'graph',
@@ -129,7 +132,7 @@ export function GraphCanvas({
           size: { attribute: 'size' },
           zIndex: { attribute: 'over', defaultValue: 0 },
           path: 'straight',
-          // There and back again lie beside each other.
+          // Draw opposite edges side by side.
           parallelPath: 'curved',
           parallelSpread: 0.12,
         },
@@ -175,7 +178,10 @@ export function GraphCanvas({
   }
 }
 
-/** The chosen vertex and its neighbours have their names, as long as those can be read. */
+/**
+ * Whether to label a vertex. The selected vertex and its neighbours are labelled unless there are too
+ * many.
+ */
 function isNamed(near: ReadonlySet<string> | undefined, id: string): boolean {
   return near !== undefined && near.size <= 40 && near.has(id);
 }
@@ -195,8 +201,8 @@ function frameOf(renderer: Sigma, { x, y }: Extent): typeof whole {
 }
 
 /**
- * At their places, or around a circle in the order of their edges at first, then by what joins them: the
- * same each time.
+ * Positions vertices at their fixed locations if given. Otherwise starts from a circle ordered by degree
+ * and runs ForceAtlas2. The layout is deterministic.
  */
 function arrange(
   graph: ResultGraph,

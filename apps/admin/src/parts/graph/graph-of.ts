@@ -3,14 +3,14 @@ import { isRecord } from '../grid/columns.ts';
 export interface GraphEdge {
   readonly from: string;
   readonly to: string;
-  /** Its first number, such as flights a year; 1 without one. */
+  /** The edge's first numeric attribute, such as flights per year, or 1 if it has none. */
   readonly weight: number;
 }
 
 export interface GraphVertex {
   /** `airports/ATL` */
   readonly id: string;
-  /** What people call it, where the result holds the document. */
+  /** The display name, taken from the document if the result includes it. */
   readonly label: string;
 }
 
@@ -20,11 +20,14 @@ export interface ResultGraph {
   readonly edges: readonly GraphEdge[];
 }
 
-/** Rows, `{ v, e }` and paths with `vertices` and `edges`: an edge is never deeper. */
+/** Deep enough to find edges in rows, in `{ v, e }` and in paths with `vertices` and `edges`. */
 const depthMax = 4;
 export const labelNames = ['iata', 'name', 'title', 'label', '_key'];
 
-/** Finds edges wherever a query has put them: as rows, beside vertices, in paths. Each counts once. */
+/**
+ * Collects the distinct edges of a result, whether they are rows, nested next to vertices, or part of
+ * paths.
+ */
 export function graphOf(rows: readonly unknown[]): ResultGraph {
   const vertices = new Map<string, GraphVertex>();
   const edges = new Map<string, GraphEdge>();
@@ -70,7 +73,7 @@ export interface Neighbour {
   readonly weight: number;
 }
 
-/** What a vertex leads to, the strongest first. */
+/** Returns a vertex's outgoing neighbours, heaviest edge first. */
 export function neighboursOf({ edges }: ResultGraph, id: string): readonly Neighbour[] {
   return edges
     .filter(({ from }) => from === id)
@@ -78,7 +81,7 @@ export function neighboursOf({ edges }: ResultGraph, id: string): readonly Neigh
     .sort((a, b) => b.weight - a.weight);
 }
 
-/** How many edges each vertex has, the busiest first. */
+/** Returns the vertices with their degrees, highest first. */
 export function byEdges({
   vertices,
   edges,

@@ -9,12 +9,12 @@ test('a place is found in two attributes, in GeoJSON and in a pair, with north a
   expect(placeOf({ position: [12.5, 41.9] })).toEqual(rome);
 });
 
-test('what is no place on earth is none', () => {
+test('invalid coordinates give no location', () => {
   for (const document of [{ lat: 1 }, { lat: 91, lon: 0 }, { location: 'Rome' }, null, [1, 2]])
     expect(placeOf(document)).toBeUndefined();
 });
 
-test('the map shows where most places are, not the island far away', () => {
+test("the map's extent ignores outliers", () => {
   const near = Array.from({ length: 20 }, (_, i) => ({ x: i, y: i % 5 }));
   expect(mainExtent([...near, { x: 900, y: 2 }])!.x[1]).toBeLessThan(30);
   expect(mainExtent([{ x: 1, y: 1 }])).toBeUndefined();

@@ -1,7 +1,7 @@
 import { isRecord } from '../grid/columns.ts';
 import type { Point } from './graph-canvas.tsx';
 
-/** The names under which documents tell where they are: two attributes, or GeoJSON. */
+/** Common attribute names for a location: a latitude and longitude pair, or GeoJSON. */
 const pairs: readonly (readonly [latitude: string, longitude: string])[] = [
   ['latitude', 'longitude'],
   ['lat', 'lon'],
@@ -12,7 +12,7 @@ const shapes = ['location', 'geometry', 'position', 'coordinates', 'geo', 'place
 
 export const placeAttributes: readonly string[] = [...new Set([...pairs.flat(), ...shapes])];
 
-/** Where a document says it is, as a point on a map; undefined when it does not say. */
+/** Returns a document's location as a point on the map, or undefined if it has none. */
 export function placeOf(document: unknown): Point | undefined {
   if (!isRecord(document)) return undefined;
   for (const [latitude, longitude] of pairs) {
@@ -28,7 +28,7 @@ export function placeOf(document: unknown): Point | undefined {
   return undefined;
 }
 
-/** Mercator, as on the maps people know. The poles are cut off. */
+/** Applies the Mercator projection, clamping latitudes near the poles. */
 function pointAt(longitude: unknown, latitude: unknown): Point | undefined {
   if (typeof longitude !== 'number' || typeof latitude !== 'number') return undefined;
   if (Math.abs(longitude) > 180 || Math.abs(latitude) > 90) return undefined;
@@ -42,10 +42,13 @@ export interface Extent {
   readonly y: [number, number];
 }
 
-/** At each edge of the map so many places may lie outside. */
+/** The fraction of points that may lie beyond each edge of the map. */
 const strayShare = 0.07;
 
-/** The part of the map that most places are in: a few islands far away would make all else tiny. */
+/**
+ * Returns the bounding box of most points. Outliers are ignored, because they would shrink everything
+ * else.
+ */
 export function mainExtent(places: readonly Point[]): Extent | undefined {
   const inner = (values: readonly number[]): [number, number] => {
     const sorted = values.toSorted((a, b) => a - b);

@@ -10,8 +10,8 @@ const words = {
     graphSize: (vertices: string, edges: string) => `${vertices} vertices, ${edges} edges`,
     openDocument: 'Open',
     allVertices: 'All vertices',
-    leadsTo: 'Leads to',
-    leadsNowhere: 'Leads nowhere in this graph',
+    leadsTo: 'Outgoing edges',
+    leadsNowhere: 'No outgoing edges in this graph',
   },
   de: {
     graphSize: (vertices: string, edges: string) => `${vertices} Knoten, ${edges} Kanten`,
@@ -29,11 +29,14 @@ interface VertexPaneProps {
   readonly namespace: string;
   readonly chosen: string | undefined;
   readonly onChoose: (id: string | undefined) => void;
-  /** More that one can do with the chosen vertex. */
+  /** Additional actions for the selected vertex. */
   readonly children?: ReactNode;
 }
 
-/** The way into a graph without a mouse, and for those who do not see it: a vertex, or the busiest of all. */
+/**
+ * The keyboard and screen reader view of a graph. Shows the selected vertex, or the vertices of highest
+ * degree.
+ */
 export function VertexPane(props: VertexPaneProps): ReactElement {
   return props.chosen === undefined ? (
     <Busiest {...props} />

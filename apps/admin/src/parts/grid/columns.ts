@@ -1,28 +1,28 @@
 import { preview } from './preview.ts';
 import { typeOf, type ValueType } from './value-type.ts';
 
-/** A column of a result, found by looking at its rows. */
+/** A result column, inferred from the rows. */
 export interface ResultColumn {
-  /** Undefined: the row itself, where rows are no objects. */
+  /** Undefined denotes the row itself, for rows that are not objects. */
   readonly name: string | undefined;
-  /** What its values are, nulls left out; `mixed` when they differ. */
+  /** The type of the non-null values, or `mixed` if their types differ. */
   readonly type: ValueType | 'mixed';
-  /** Pixels that hold most of its values. */
+  /** A width in pixels that fits most values. */
   readonly width: number;
 }
 
 const sampleMax = 200;
-/** In a long list nobody compares lengths. */
+/** Bars are not drawn for longer results, where they do not help comparison. */
 const barRowsMax = 200;
 const characterPx = 7.4;
-/** The width of the type's name, beside that of the column. */
+/** The width of the type label next to the column name. */
 const typePx = 40;
 
 export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** In the order in which the rows bring them, from the first rows of a result. */
+/** Infers the columns from the first rows of a result, in order of appearance. */
 export function columnsOf(
   rows: readonly unknown[],
   hidden: readonly string[] = [],
@@ -63,8 +63,8 @@ function commonType(types: ReadonlySet<ValueType>): ValueType | 'mixed' {
 }
 
 /**
- * The column whose values say most as bars beside their figures: the first of numbers that are all 0 and
- * more, and not all the same. With its largest value.
+ * Picks the column to draw as bars: the first numeric column whose values are non-negative and not all
+ * equal. Also returns its maximum.
  */
 export function barsOf(
   rows: readonly unknown[],

@@ -17,13 +17,13 @@ describe('columns of a result', () => {
     ]);
   });
 
-  test('values that are no objects have a column without a name', () => {
+  test('non-object rows get an unnamed column', () => {
     const rows = [1, [2], { a: 3 }];
     expect(columnsOf(rows).map(({ name }) => name)).toEqual([undefined, 'a']);
     expect(rows.map((row) => cellOf(row, undefined))).toEqual([1, [2], undefined]);
   });
 
-  test('names that every object has are names like others', () => {
+  test('handle attribute names that exist on Object.prototype', () => {
     expect(cellOf({ a: 1 }, 'constructor')).toBeUndefined();
     expect(cellOf(JSON.parse('{"__proto__": 1}'), '__proto__')).toBe(1);
   });
@@ -35,7 +35,7 @@ describe('the preview of a value', () => {
     expect(preview({ a: [1, 'x', null], b: {} })).toBe('{a: [1, "x", null], b: {}}');
   });
 
-  test('ends soon, however large the value', () => {
+  test('is short for any size of value', () => {
     const many = Array.from({ length: 1_000_000 }, (_, i) => i);
     for (const value of ['x'.repeat(1e7), many, { deep: many }, [many, many]]) {
       expect(preview(value, 50).length).toBeLessThan(120);

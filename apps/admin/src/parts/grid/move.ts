@@ -6,11 +6,11 @@ export interface Cell {
 interface Size {
   readonly rows: number;
   readonly columns: number;
-  /** Rows in sight. */
+  /** The number of visible rows. */
   readonly page: number;
 }
 
-/** The cell a key leads to, as in every grid; undefined when the key does not move. */
+/** Returns the cell that a navigation key moves to, or undefined for other keys. */
 export function move(
   { row, column }: Cell,
   key: string,

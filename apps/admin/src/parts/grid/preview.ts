@@ -50,7 +50,7 @@ class Writer {
   }
 }
 
-/** Without a list of all: an object may have a million. */
+/** Iterates without building an array, because an object may have a million attributes. */
 function* namesOf(members: Record<string, unknown>): Iterable<string> {
   for (const name in members) if (Object.hasOwn(members, name)) yield name;
 }

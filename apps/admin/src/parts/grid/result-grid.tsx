@@ -53,14 +53,14 @@ interface ResultGridProps {
   readonly firstNumber?: number;
   /** Draws one column of numbers as bars as well. */
   readonly hasBars?: boolean;
-  /** Columns left out; the same list each time. */
+  /** Columns to hide. The array's identity must be stable across renders. */
   readonly hidden?: readonly string[];
 }
 
 const rowPx = 28;
 const barPx = 96;
 
-/** A table of any number of rows and columns: only what is seen is drawn. */
+/** A virtualized grid that renders only the visible rows and columns. */
 export function ResultGrid({
   rows,
   label,
@@ -72,7 +72,7 @@ export function ResultGrid({
 }: ResultGridProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  // The first rows tell the columns; later ones come while one already scrolls.
+  // The first rows determine the columns. Later rows may arrive while the user scrolls.
   const head = rows.length < 200 ? rows : rows[0];
   const found = useMemo(() => columnsOf(rows, hidden), [head, hidden]);
   const bars = useMemo(() => (hasBars ? barsOf(rows, found) : undefined), [hasBars, rows, found]);
@@ -81,7 +81,7 @@ export function ResultGrid({
       found.map((column, at) => definitionOf(column, at, column.name === bars?.name ? barPx : 0)),
     [found, bars?.name],
   );
-  // A row may be any value: the table hands it to `accessorFn` and looks at nothing in it.
+  // A row can be any value, because the table only passes it to `accessorFn`.
   const data = rows as readonly RowData[];
   const table = useTable({
     features,
@@ -91,7 +91,7 @@ export function ResultGrid({
   });
   const sorted = table.getRowModel().rows;
   const headers = table.getHeaderGroups()[0]?.headers ?? [];
-  // Room for the longest number of a row.
+  // Reserve space for the longest row number.
   const numberPx = 28 + 8 * format.number(firstNumber + rows.length).length;
   const scroller = useRef<HTMLDivElement>(null);
   const [active, setActive] = useState<Cell>({ row: 0, column: 0 });

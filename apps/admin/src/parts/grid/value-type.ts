@@ -25,12 +25,15 @@ const rank = (value: unknown): number => {
   return order.indexOf(type === 'float' ? 'int' : type);
 };
 
-/** The order of AQL between types: null, bool, number, string, array, object. Within arrays and objects by text. */
+/**
+ * Compares values in AQL's type order: null, bool, number, string, array, object. Arrays and objects
+ * compare as text.
+ */
 export function compareValues(a: unknown, b: unknown): number {
   const byType = rank(a) - rank(b);
   if (byType !== 0) return byType;
   if (typeof a === 'string') return a < (b as string) ? -1 : a === b ? 0 : 1;
   if (typeof a === 'object' && a !== null) return compareValues(stringifyJson(a), stringifyJson(b));
-  // Exact, also where one is a bigint.
+  // These comparisons are exact even if one operand is a bigint.
   return (a as number) < (b as number) ? -1 : (a as number) > (b as number) ? 1 : 0;
 }

@@ -4,7 +4,7 @@ export interface TokenRange {
   readonly last: string;
 }
 
-/** A part of the ring, in turns from its top: 0 to 1. */
+/** A section of the ring, as fractions of a turn from the top (0 to 1). */
 export type Span = readonly [start: number, end: number];
 
 export function spanOf({ first, last }: TokenRange): Span {

@@ -13,7 +13,7 @@ const words = {
 
 interface RingProps {
   readonly shards: readonly ShardBody[];
-  /** More is drawn stronger. Default: the share of the tokens. */
+  /** Higher weights are shaded more strongly. Defaults to the shard's share of the ring. */
   readonly weightOf?: ((shard: ShardBody) => number) | undefined;
   readonly moves: readonly RangeMove[];
   readonly chosen?: string | undefined;
@@ -23,7 +23,10 @@ interface RingProps {
 /** A narrower range has no room for the number of its shard. */
 const numberedShareMin = 0.03;
 
-/** The token space, clockwise from the top. A moving range is an outer arc, with a line to the shard that takes it. */
+/**
+ * Draws the token ring clockwise from the top. A moving range is an outer arc with a line to its target
+ * shard.
+ */
 export function Ring({
   shards,
   weightOf = ({ ranges }) => shareOf(ranges),

@@ -38,10 +38,10 @@ async def follow_changes(
     after: str | None,
     collection: str | None,
     wait: float,
-    patience: float,
+    retry_timeout: float,
     on_token: Callable[[str], object] | None,
 ) -> AsyncIterator[Change]:
-    """Follows the feed by long polling, also over restarts of the server."""
+    """An endless change feed that uses long polling and survives server restarts."""
     lost_since: float | None = None
     while True:
         try:
@@ -50,7 +50,7 @@ async def follow_changes(
             )
         except ThemisError as error:
             lost_since = lost_since or monotonic()
-            if not error.retryable or monotonic() - lost_since >= patience:
+            if not error.retryable or monotonic() - lost_since >= retry_timeout:
                 raise
             await sleep(random.uniform(0.1, 2))
             continue

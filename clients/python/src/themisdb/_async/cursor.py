@@ -17,15 +17,16 @@ from ..errors import BadRequest
 from .runtime import Startable
 from .session import AsyncSession
 
-# A false match is harmless: the read then goes to the leader.
+# Detects modifying queries. A false positive only sends a read to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
 class AsyncCursor(Startable):
     """The rows of one query, which can be read once.
 
-    A query that only reads is sent when the first row is asked for. Pages are fetched as needed.
-    Leaving the loop early closes the cursor on the server; so does the end of a `with` block.
+    A read-only query is sent when the first row is requested, and pages are fetched on
+    demand. Leaving the loop early or exiting a `with` block closes the server-side
+    cursor.
     """
 
     def __init__(
@@ -45,7 +46,7 @@ class AsyncCursor(Startable):
         self._is_read = False
         self._page: list[Any] = []
         self._id: str | None = None
-        #: Statistics of the last page fetched; they are final after the last row.
+        #: The query statistics as of the last page fetched. They are final after the last row.
         self.stats: dict[str, Any] = {}
         self.warnings: list[dict[str, Any]] = []
         self.profile: Any = None
@@ -62,7 +63,7 @@ class AsyncCursor(Startable):
             await self.aclose()
 
     async def pages(self) -> AsyncIterator[list[Any]]:
-        """The rows page by page."""
+        """Yields the rows one page at a time."""
         self._begin_reading()
         try:
             while (page := await self._next_page()) is not None:
@@ -71,6 +72,7 @@ class AsyncCursor(Startable):
             await self.aclose()
 
     async def all(self) -> list[Any]:
+        """Fetches all rows and returns them as a list."""
         self._begin_reading()
         rows: list[Any] = []
         while (page := await self._next_page()) is not None:
@@ -78,22 +80,22 @@ class AsyncCursor(Startable):
         return rows
 
     async def first(self) -> Any:
-        """The first row, or None."""
+        """Returns the first row, if any, and closes the cursor."""
         self._begin_reading()
         page = await self._next_page()
         await self.aclose()
         return page[0] if page else None
 
     async def to_pandas(self) -> Any:
-        """All rows as a DataFrame; needs pandas."""
+        """Returns all rows as a DataFrame. Requires pandas."""
         pandas: Any = import_module("pandas")
         return pandas.DataFrame(await self.all())
 
     async def aclose(self) -> None:
-        """Gives up the rows that were not read."""
+        """Closes the cursor and discards any unread rows."""
         self._is_started = self._is_read = True
         cursor, self._id = self._id, None
-        # A forked process leaves the cursors of its parent open.
+        # A forked process must not close its parent's cursors.
         if cursor is None or self._process != os.getpid():
             return
         path = f"/cursor/{quote(cursor, safe='')}"
@@ -101,7 +103,7 @@ class AsyncCursor(Startable):
             call = Call(method="DELETE", path=path, repeatable=True)
             await self._session.call(call)
         except ThemisError:
-            # The server closes a cursor that nobody reads.
+            # The server expires idle cursors anyway.
             pass
 
     async def __aenter__(self) -> Self:
@@ -118,7 +120,7 @@ class AsyncCursor(Startable):
     def _begin_reading(self) -> None:
         if self._is_read:
             raise BadRequest(
-                "the rows of a cursor can be read once; keep them, or run the query again"
+                "the rows of a cursor can only be read once; store them, or run the query again"
             )
         self._is_read = True
 
@@ -136,16 +138,16 @@ class AsyncCursor(Startable):
 
     async def _load(self) -> None:
         try:
-            answer = await (self._fetch(self._id) if self._id else self._send())
+            response = await (self._fetch(self._id) if self._id else self._send())
         except ThemisError:
             await self.aclose()
             raise
         self._is_started = True
-        self._id = answer.get("cursor") if answer["has_more"] else None
-        self.stats = answer["stats"]
-        self.warnings = answer["warnings"]
-        self.profile = answer.get("profile")
-        self._page = answer["results"]
+        self._id = response.get("cursor") if response["has_more"] else None
+        self.stats = response["stats"]
+        self.warnings = response["warnings"]
+        self.profile = response.get("profile")
+        self._page = response["results"]
 
     async def _send(self) -> dict[str, Any]:
         options = self._options

@@ -1,4 +1,4 @@
-"""What differs between the asynchronous and the blocking client beyond `await`."""
+"""Runtime primitives that differ between the async and sync clients."""
 
 import asyncio
 import os
@@ -14,12 +14,14 @@ Lock = anyio.Lock
 
 
 def shield() -> anyio.CancelScope:
-    """A block that a cancelled task still finishes."""
+    """Returns a scope that is shielded from cancellation."""
     return anyio.CancelScope(shield=True)
 
 
 def connection_owner() -> object:
-    """Connections are of use only to the process and the asyncio loop that opened them."""
+    """Identifies the process and event loop, because connections cannot be shared across
+    either.
+    """
     try:
         return os.getpid(), asyncio.get_running_loop()
     except RuntimeError:

@@ -10,13 +10,13 @@ from .caller import AsyncCaller
 
 @dataclass
 class AsyncSession:
-    """The namespace and, if there is one, the transaction that calls belong to."""
+    """The namespace and optional transaction that calls run in."""
 
     caller: AsyncCaller
     namespace: str
     transaction: str | None = None
-    others_wait: bool = False
-    #: In a transaction on several shards: the entity that it named last.
+    has_priority: bool = False
+    #: The entity that the transaction accessed last, if the database has several shards.
     last_uuid: str | None = None
 
     async def call(self, call: Call) -> Any:
@@ -25,12 +25,14 @@ class AsyncSession:
                 call,
                 namespace=self.namespace,
                 transaction=self.transaction,
-                others_wait=self.others_wait,
+                has_priority=self.has_priority,
             )
         )
 
     def uuid_of(self, reference: str) -> str | None:
-        """What a call about this entity is routed by. A transaction stays on its node."""
+        """Returns the UUID to route a call by, or None inside a transaction, which is pinned
+        to one node.
+        """
         found = self.caller.routes.uuid_of(self.namespace, reference)
         if self.transaction is None:
             return found
@@ -42,13 +44,15 @@ class AsyncSession:
         return await self.call(call)
 
     async def write(self, call: Call, idempotency_key: str | None = None) -> Any:
-        """Sends a write under an idempotency key.
+        """Sends a write.
 
-        Inside a transaction only the commit needs protection, so there is no key.
+        Writes get an idempotency key, except inside a transaction, where only the commit
+        needs one.
         """
         if self.transaction is not None:
             return await self.call(replace(call, repeatable=False))
-        # The server keeps the answer to a key that ends in a uuid on the shard of that entity.
+        # The `@uuid` suffix makes the server store the idempotency record on that entity's
+        # shard.
         key = idempotency_key or str(uuid.uuid4()) + (f"@{call.uuid}" if call.uuid else "")
         headers = {**call.headers, "idempotency-key": key}
         return await self.call(replace(call, headers=headers, repeatable=True))

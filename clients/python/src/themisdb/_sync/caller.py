@@ -6,15 +6,15 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from .._answers import decode_answer, error_from_answer
 from .._call import Call, Request
 from .._deadline import Deadline
 from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._json import encode
-from .._orders import OrderSigner
+from .._responses import decode_response, error_from_response
 from .._retry import RetryPolicy
 from .._routes import ShardRoutes
+from .._signing import RequestSigner
 from ..errors import BadRequest, InvalidField
 from .runtime import Lock, sleep
 from .transport import Transport
@@ -22,14 +22,15 @@ from .transport import Transport
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer
 
-#: Seconds that a call waits for the shard map at most.
+#: The timeout for fetching the shard map, in seconds.
 _MAP_TIMEOUT = 2
-#: A leader that steps down passes an order on, and its successor needs a new signature.
+#: The maximum number of signatures for one call. A leader that steps down forwards the request
+#: to its successor, which rejects the used signature as a replay.
 _SIGNATURES_MAX = 4
 
 
 class Caller:
-    """Sends calls: picks a node, holds the deadline, and retries where that is safe."""
+    """Executes calls: picks a node, enforces the deadline, and retries when that is safe."""
 
     def __init__(
         self,
@@ -44,7 +45,7 @@ class Caller:
         token: str | Callable[[], str] | None,
         renew_token: Callable[[], str] | None,
         tracer: Tracer | None,
-        signer: OrderSigner | None,
+        signer: RequestSigner | None,
     ) -> None:
         self._endpoints = endpoints
         self._retry = retry
@@ -58,7 +59,7 @@ class Caller:
         self._renewing = Lock()
         self._tracer = tracer
         self._signer = signer
-        #: The newest commit that an answer told of. These tokens sort as strings.
+        #: The newest commit token seen in any response. Commit tokens sort as strings.
         self._seen = ""
         self._closed = False
         self.routes = ShardRoutes()
@@ -83,12 +84,12 @@ class Caller:
             leader = self.routes.leader_of(call.uuid)
             origin = self._endpoints.pick(write=call.write, shard_leader=leader)
             try:
-                answer = self._once(origin, call, content, deadline)
+                response = self._once(origin, call, content, deadline)
                 self._retry.succeeded()
-                return answer
+                return response
             except ThemisError as error:
                 if renew is not None and error.code == "UNAUTHENTICATED":
-                    # Calls that are refused together share one renewal.
+                    # Concurrent calls that fail authentication share one token renewal.
                     with self._renewing:
                         if self._token is token:
                             self._token = renew()
@@ -99,7 +100,7 @@ class Caller:
                     continue
                 if (
                     call.sign_for
-                    and error.code == "ORDER_REPEATED"
+                    and error.code == "REQUEST_REPLAYED"
                     and signatures < _SIGNATURES_MAX
                 ):
                     signatures += 1
@@ -115,7 +116,7 @@ class Caller:
         self._transport.close()
 
     def _refresh_routes(self, waiting: Call, deadline: Deadline) -> None:
-        """Keeps the old map if no new one is to be had soon."""
+        """Refreshes the shard map. Keeps the cached map if the request fails or times out."""
         origin = self.routes.begin_refresh()
         if origin is None:
             return
@@ -127,7 +128,7 @@ class Caller:
             self.routes.keep(self._once(origin, call, None, soon))
 
     def _delay(self, call: Call, attempt: int, error: ThemisError) -> float | None:
-        # After these the caller has to begin again, not this call.
+        # After these errors, the application must restart the whole transaction or query.
         if error.code in ("TRANSACTION_LOST", "CURSOR_LOST"):
             return None
         if call.transaction is not None and error.code == "WRITE_CONFLICT":
@@ -136,7 +137,7 @@ class Caller:
 
     def _once(self, origin: str, call: Call, content: bytes | None, deadline: Deadline) -> Any:
         if self._closed:
-            raise BadRequest("the client was closed; make a new one")
+            raise BadRequest("the client was closed; create a new one")
         deadline.check()
         sent = self._headers_of(call, deadline)
         if self._signer is not None and call.sign_for is not None:
@@ -144,20 +145,20 @@ class Caller:
         request = Request(origin, call.method, call.path, sent, content)
         try:
             status, headers, body = self._transport.send(
-                request, deadline, others_wait=call.others_wait
+                request, deadline, has_priority=call.has_priority
             )
         except ThemisError:
             self._endpoints.failed(origin)
             raise
-        self._endpoints.answered(origin)
-        self._endpoints.heard(headers.get("x-themis-leader"))
-        self.routes.heard(origin, headers.get("x-themis-shard-map"))
-        self._seen = max(self._seen, headers.get("x-themis-token", ""))
+        self._endpoints.succeeded(origin)
+        self._endpoints.record_leader(headers.get("x-themis-leader"))
+        self.routes.record_version(origin, headers.get("x-themis-shard-map"))
+        self._seen = max(self._seen, headers.get("x-themis-commit-token", ""))
         if 200 <= status < 300:
-            return decode_answer(status, body)
+            return decode_response(status, body)
         if status == 503:
             self._endpoints.failed(origin)
-        raise error_from_answer(status, body)
+        raise error_from_response(status, body)
 
     def _headers_of(self, call: Call, deadline: Deadline) -> dict[str, str]:
         headers = dict(self._headers)
@@ -178,7 +179,7 @@ class Caller:
         for name, value in headers.items():
             if not (value.isascii() and value.isprintable()):
                 raise InvalidField(
-                    f"the header {name} may hold printable ASCII only, and no line break"
+                    f"the header {name} must contain only printable ASCII characters"
                 )
         return headers
 

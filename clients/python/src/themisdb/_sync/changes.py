@@ -39,17 +39,17 @@ def follow_changes(
     after: str | None,
     collection: str | None,
     wait: float,
-    patience: float,
+    retry_timeout: float,
     on_token: Callable[[str], object] | None,
 ) -> Iterator[Change]:
-    """Follows the feed by long polling, also over restarts of the server."""
+    """An endless change feed that uses long polling and survives server restarts."""
     lost_since: float | None = None
     while True:
         try:
             page = read_changes(session, after=after, collection=collection, limit=None, wait=wait)
         except ThemisError as error:
             lost_since = lost_since or monotonic()
-            if not error.retryable or monotonic() - lost_since >= patience:
+            if not error.retryable or monotonic() - lost_since >= retry_timeout:
                 raise
             sleep(random.uniform(0.1, 2))
             continue

@@ -19,8 +19,8 @@ from .._certs import context_of_folder
 from .._deadline import Deadline
 from .._endpoints import Endpoints
 from .._error import ThemisError
-from .._orders import OrderSigner
 from .._retry import RetryPolicy, is_in_doubt
+from .._signing import RequestSigner
 from .._types import Change, Changes
 from ..errors import (
     ConnectionFailed,
@@ -46,7 +46,7 @@ R = TypeVar("R")
 
 
 class Transaction(Scope):
-    """Reads and writes of one open transaction.
+    """An open transaction, with the same read and write operations as a client.
 
     As a context manager it commits at the end of the block, and rolls back if the block raises.
     """
@@ -57,18 +57,26 @@ class Transaction(Scope):
         self._is_open = True
         self._process = os.getpid()
         self._commit_key: str | None = None
-        #: A commit may have taken effect, so the failure of a later one proves nothing.
+        #: Whether an earlier commit attempt may have succeeded. If so, a later failure does not
+        #: prove that the transaction aborted.
         self._is_in_doubt = False
 
     def commit(self) -> dict[str, Any]:
-        """If the answer is lost, the client asks again.
+        """Commits the transaction.
 
-        `UnknownOutcome` if no node can tell in time; a later call asks once more.
+        Its writes are durable when this returns. If the response is lost, the commit is
+        resent with the same idempotency key.
+
+        Raises:
+            WriteConflict: If the transaction conflicts with a concurrent one.
+            TransactionLost: If the node that held the transaction has lost it.
+            UnknownOutcome: If no node reports the outcome before the timeout. Call `commit`
+                again to find out.
         """
         self._is_open = False
-        # The answer is kept on a shard that takes part anyway.
-        place = f"@{self._session.last_uuid}" if self._session.last_uuid else ""
-        self._commit_key = self._commit_key or f"commit-{self.id}{place}"
+        # The suffix stores the idempotency record on a shard that is already a participant.
+        suffix = f"@{self._session.last_uuid}" if self._session.last_uuid else ""
+        self._commit_key = self._commit_key or f"commit-{self.id}{suffix}"
         deadline = Deadline(self._session.caller.timeout)
         while True:
             call = Call(
@@ -79,7 +87,7 @@ class Transaction(Scope):
                 write=True,
                 timeout=deadline.remaining,
             )
-            # It stays so if the task is cancelled.
+            # Set before sending, so that a cancelled task leaves the commit in doubt.
             self._is_in_doubt = True
             try:
                 return cast("dict[str, Any]", self._session.call(call))
@@ -96,6 +104,7 @@ class Transaction(Scope):
                     ) from error
 
     def rollback(self) -> dict[str, Any]:
+        """Rolls back the transaction and discards its writes."""
         self._is_open = False
         call = Call(method="POST", path="/transaction/rollback", repeatable=False, write=True)
         return cast("dict[str, Any]", self._session.call(call))
@@ -109,25 +118,32 @@ class Transaction(Scope):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        # A forked process leaves the transactions of its parent open.
+        # A forked process must not end its parent's transactions.
         if not self._is_open or self._process != os.getpid():
             return
         if error is None:
             self.commit()
             return
         with shield():
-            self._give_up()
+            self._rollback_quietly()
 
-    def _give_up(self) -> None:
+    def _rollback_quietly(self) -> None:
         try:
             self.rollback()
         except ThemisError:
-            # The server has ended the transaction or will do so.
+            # A failed rollback is ignored, because the server has already aborted the
+            # transaction or will expire it.
             pass
 
 
 class ThemisClient(Scope):
-    """A client for one database. Share one, and close it at the end."""
+    """A ThemisDB client. Share one instance, and close it at shutdown.
+
+    Example:
+        with ThemisClient("http://127.0.0.1:8080") as client:
+            users = client.create_collection("users", if_not_exists=True)
+            users.put("ada", {"name": "Ada"})
+    """
 
     def __init__(
         self,
@@ -150,32 +166,37 @@ class ThemisClient(Scope):
         protocol: Protocol = "auto",
         tracer: Tracer | None = None,
     ) -> None:
-        """Opens no connection yet.
+        """Creates the client. Connections are opened on first use.
 
         Args:
-            endpoints: The address of a node, or of several of one cluster. One is used until it
-                fails, then the next; writes go to the leader.
+            endpoints: The addresses of one or more nodes of a cluster. The client uses one node
+                until it fails, then fails over to the next. Writes go to the leader.
             namespace: The namespace to use.
-            timeout: Seconds for a whole call, retries included.
-            token: An API key or the token of a login; a function is asked for it at each request.
-            renew_token: Called when the server refuses the token. The call is sent again with the
-                new one, which holds from then on.
-            auth: A name and a password, instead of a token.
-            certs: A folder that `themis secure` made: the authority of the nodes and, if the client
-                logs in by certificate, its own.
-            operator: A folder with the certificate and the key of an operator, which sign the
-                changes of a secured cluster.
-            consistency: How fresh reads have to be, unless a call says it: `strong` (default),
-                `bounded`, `bounded=<milliseconds>`, `eventual`.
-            session: Reads at any node see what this client wrote or read before.
-            spread_reads: Read from all nodes in turn.
-            attempts_max: How often a call is sent at most.
-            connections_max: Connections at the same time, for each of the two protocols.
-            headers: Sent with every request.
-            ssl_context: For certificates that are kept in another way than `certs` has them.
-            protocol: `auto` changes from HTTP to frames after a few calls, `frames` at once; both
-                stay with HTTP where frames do not get through. `http` never tries.
-            tracer: A tracer of OpenTelemetry: each call becomes a span.
+            timeout: The timeout of a call in seconds, including retries.
+            token: An API key or access token, or a function that supplies one for every request.
+            renew_token: Returns a new access token when the server rejects the current one. The
+                call is retried with the new token, which is also used for later calls.
+            auth: A username and password, instead of `token`.
+            certs: A folder created by `themis secure`, with the cluster's CA certificate and
+                optionally a client certificate for mutual TLS.
+            operator: A folder with an operator's certificate and key, which sign administrative
+                requests to a secured cluster.
+            consistency: The default read consistency level: `strong` (default), `bounded`,
+                `bounded=<milliseconds>` or `eventual`.
+            session: Enables session consistency: reads on any node see this client's earlier
+                writes and reads.
+            spread_reads: Distributes reads across all nodes round-robin.
+            attempts_max: The maximum number of attempts for a call, including the first.
+            connections_max: The maximum number of connections for each of the two protocols.
+            headers: Custom headers to send with every request.
+            ssl_context: A custom TLS context, as an alternative to `certs`.
+            protocol: `auto` switches from HTTP to the frame protocol after a few calls, and
+                `frames` does so immediately. Both fall back to HTTP. `http` never switches.
+            tracer: An OpenTelemetry tracer, which records a span for each call.
+
+        Raises:
+            InvalidField: If an address or the protocol is invalid.
+            ConfigInvalid: If the `certs` or `operator` folder cannot be loaded.
         """
         if ssl_context is None and certs is not None:
             ssl_context = context_of_folder(certs)
@@ -192,12 +213,18 @@ class ThemisClient(Scope):
             token=token,
             renew_token=renew_token,
             tracer=tracer,
-            signer=None if operator is None else OrderSigner(operator),
+            signer=None if operator is None else RequestSigner(operator),
         )
         super().__init__(Session(caller, namespace))
 
     def namespace(self, name: str) -> ThemisClient:
-        """A client for another namespace that shares the connections of this one."""
+        """Returns a client for another namespace.
+
+        Both clients share their connections.
+
+        Args:
+            name: The namespace.
+        """
         other = ThemisClient.__new__(ThemisClient)
         Scope.__init__(other, replace(self._session, namespace=name))
         return other
@@ -211,9 +238,18 @@ class ThemisClient(Scope):
         if_not_exists: bool = False,
         **more: object,
     ) -> Collection:
-        """Creates a collection; `more` are other members of its definition, such as `schema`.
+        """Creates a collection and returns a handle for it.
 
-        If it exists: `CollectionExists`, or with `if_not_exists` it is left as it is.
+        Args:
+            name: The collection name.
+            model: The data model, such as `vector` or `timeseries`.
+            type: `edge` for a collection of graph edges.
+            if_not_exists: Leaves an existing collection unchanged instead of failing.
+            **more: Other fields of the collection definition, such as `schema`.
+
+        Raises:
+            CollectionExists: If the name is taken and the call does not allow an existing
+                collection.
         """
         spec = {"name": name, **more}
         spec |= {} if model is None else {"model": model}
@@ -229,6 +265,7 @@ class ThemisClient(Scope):
         return self.collection(name)
 
     def collections(self) -> list[dict[str, Any]]:
+        """Lists the collections in the namespace."""
         return (self._session.read("GET", "/collections"))["collections"]
 
     def begin(
@@ -238,17 +275,27 @@ class ThemisClient(Scope):
         read_only: bool = False,
         retry_of: str | None = None,
     ) -> Transaction:
-        """Opens a transaction. `retry_of` names an attempt that ended in `WriteConflict`."""
+        """Starts a transaction that the caller commits or rolls back.
+
+        Prefer `transaction`, which also retries after conflicts.
+
+        Args:
+            isolation: The isolation level. Defaults to `serializable`.
+            read_only: Starts a read-only transaction.
+            retry_of: The ID of an attempt that failed with `WriteConflict`. The retry gets
+                priority.
+        """
         body: dict[str, object] = {"read_only": read_only}
         body |= {} if isolation is None else {"isolation": isolation}
         body |= {} if retry_of is None else {"retry_of": retry_of}
-        # A transaction whose id never arrived stays empty, and expires.
+        # Safe to retry: if the response is lost, the orphaned transaction is empty and
+        # expires.
         call = Call(
             method="POST", path="/transaction/begin", json=body, repeatable=True, write=True
         )
         id = cast("dict[str, Any]", self._session.call(call))["id"]
-        others_wait = retry_of is not None
-        return Transaction(replace(self._session, transaction=id, others_wait=others_wait), id)
+        has_priority = retry_of is not None
+        return Transaction(replace(self._session, transaction=id, has_priority=has_priority), id)
 
     def transaction(
         self,
@@ -257,10 +304,27 @@ class ThemisClient(Scope):
         isolation: Literal["serializable", "snapshot"] | None = None,
         attempts_max: int = 10,
     ) -> R:
-        """Runs `body` in a transaction and commits it.
+        """Runs a function in a transaction and commits it.
 
-        After a conflict, or when the leader is lost, it runs `body` again from the start, so `body`
-        must have no effects outside the database. Any other error rolls back and is raised.
+        After a write conflict or the loss of a node, the function is retried from the start,
+        for up to ten attempts by default. Any other error rolls the transaction back and is
+        passed to the caller.
+
+        Args:
+            body: The work to do. It may run several times, so it must have no side effects
+                outside the database.
+            isolation: The isolation level. Defaults to `serializable`.
+            attempts_max: The maximum number of attempts.
+
+        Returns:
+            The result of `body`.
+
+        Raises:
+            WriteConflict: If the last attempt also conflicts.
+            UnknownOutcome: If the client cannot determine whether the commit succeeded.
+
+        Example:
+            client.transaction(lambda tx: tx.patch("users/ada", {"age": 37}))
         """
         conflicted: str | None = None
         attempt = 1
@@ -272,7 +336,8 @@ class ThemisClient(Scope):
             except WriteConflict:
                 if attempt >= attempts_max:
                     raise
-                # The server schedules the next attempt, so there is no need to wait here.
+                # No backoff is needed after a conflict, because the server schedules the
+                # retry.
                 conflicted = transaction.id
             except (TransactionLost, ConnectionFailed, ShuttingDown):
                 if attempt >= attempts_max:
@@ -287,26 +352,30 @@ class ThemisClient(Scope):
         *,
         collection: str | None = None,
         wait: float = 25,
-        patience: float = 60,
+        retry_timeout: float = 60,
         on_token: Callable[[str], object] | None = None,
     ) -> Iterator[Change]:
-        """Follows committed changes, for ever.
+        """Follows the change feed indefinitely, reconnecting after server restarts.
 
         Args:
-            after: The token to go on from; `"now"` begins with the next change. By default it
-                begins with the oldest change that is kept.
-            collection: Only changes of this collection.
-            wait: Seconds one request waits for news.
-            patience: Seconds the server may be away before its error is raised.
-            on_token: Called with a new token after each page of changes has been handled, and at
-                times when there are none. Save it to go on from there after a restart.
+            after: The resume token to continue from, or `"now"` for new changes only. With
+                None, starts at the oldest retained change.
+            collection: The collection to follow, or None for all collections.
+            wait: The duration of each long poll, in seconds.
+            retry_timeout: How long to retry while the server is unavailable, in seconds.
+            on_token: Receives a new resume token after each page has been processed, and
+                periodically while idle. Save it to resume after a restart.
+
+        Raises:
+            ChangesTrimmed: During iteration, if the changes after the resume token are no
+                longer retained.
         """
         return follow_changes(
             self._session,
             after=after,
             collection=collection,
             wait=wait,
-            patience=patience,
+            retry_timeout=retry_timeout,
             on_token=on_token,
         )
 
@@ -318,7 +387,21 @@ class ThemisClient(Scope):
         limit: int | None = None,
         wait: float = 0,
     ) -> Changes:
-        """One page of changes; empty when none came within `wait` seconds."""
+        """Reads one page of the change feed.
+
+        Args:
+            after: The resume token to continue from, or `"now"` for new changes only. With
+                None, starts at the oldest retained change.
+            collection: The collection to read, or None for all collections.
+            limit: The maximum number of changes, or None for the server's default.
+            wait: How long to wait for a change, in seconds.
+
+        Returns:
+            The changes, which may be empty, and the next resume token.
+
+        Raises:
+            ChangesTrimmed: If the changes after the resume token are no longer retained.
+        """
         return read_changes(
             self._session, after=after, collection=collection, limit=limit, wait=wait
         )
@@ -332,9 +415,23 @@ class ThemisClient(Scope):
         headers: Mapping[str, str] | None = None,
         timeout: float | None = None,
     ) -> Any:
-        """Calls any route of the HTTP API. `path` includes the query string.
+        """Calls any endpoint of the HTTP API.
 
-        Only GET requests are sent again when the connection breaks.
+        Only GET requests are retried after a connection failure.
+
+        Args:
+            method: The HTTP method.
+            path: The path, including the query string.
+            json: The JSON request body, or None.
+            headers: Additional request headers.
+            timeout: The timeout in seconds, including retries.
+
+        Returns:
+            The parsed response body.
+
+        Raises:
+            InvalidField: If the path does not start with a slash or contains control
+                characters.
         """
         if not re.fullmatch(r"/[^\x00-\x1f\x7f]*", path):
             raise InvalidField(
@@ -351,7 +448,7 @@ class ThemisClient(Scope):
         return self._session.call(call)
 
     def close(self) -> None:
-        """Closes all connections. Calls after it raise `BadRequest`."""
+        """Closes the client's connections. Later calls fail with `BadRequest`."""
         self._session.caller.close()
 
     def __enter__(self) -> Self:
@@ -370,8 +467,8 @@ def _finished(result: R) -> R:
     if iscoroutine(result):
         result.close()
         raise InvalidField(
-            "the function of the transaction returned a coroutine, whose work was not done; "
-            "it has to be awaited, with the client for asyncio"
+            "the function of the transaction returned a coroutine, which was never awaited; "
+            "use the asyncio client to run coroutines"
         )
     return result
 

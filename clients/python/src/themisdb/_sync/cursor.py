@@ -18,15 +18,16 @@ from ..errors import BadRequest
 from .runtime import Startable
 from .session import Session
 
-# A false match is harmless: the read then goes to the leader.
+# Detects modifying queries. A false positive only sends a read to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
 class Cursor(Startable):
     """The rows of one query, which can be read once.
 
-    A query that only reads is sent when the first row is asked for. Pages are fetched as needed.
-    Leaving the loop early closes the cursor on the server; so does the end of a `with` block.
+    A read-only query is sent when the first row is requested, and pages are fetched on
+    demand. Leaving the loop early or exiting a `with` block closes the server-side
+    cursor.
     """
 
     def __init__(
@@ -46,7 +47,7 @@ class Cursor(Startable):
         self._is_read = False
         self._page: list[Any] = []
         self._id: str | None = None
-        #: Statistics of the last page fetched; they are final after the last row.
+        #: The query statistics as of the last page fetched. They are final after the last row.
         self.stats: dict[str, Any] = {}
         self.warnings: list[dict[str, Any]] = []
         self.profile: Any = None
@@ -63,7 +64,7 @@ class Cursor(Startable):
             self.close()
 
     def pages(self) -> Iterator[list[Any]]:
-        """The rows page by page."""
+        """Yields the rows one page at a time."""
         self._begin_reading()
         try:
             while (page := self._next_page()) is not None:
@@ -72,6 +73,7 @@ class Cursor(Startable):
             self.close()
 
     def all(self) -> list[Any]:
+        """Fetches all rows and returns them as a list."""
         self._begin_reading()
         rows: list[Any] = []
         while (page := self._next_page()) is not None:
@@ -79,22 +81,22 @@ class Cursor(Startable):
         return rows
 
     def first(self) -> Any:
-        """The first row, or None."""
+        """Returns the first row, if any, and closes the cursor."""
         self._begin_reading()
         page = self._next_page()
         self.close()
         return page[0] if page else None
 
     def to_pandas(self) -> Any:
-        """All rows as a DataFrame; needs pandas."""
+        """Returns all rows as a DataFrame. Requires pandas."""
         pandas: Any = import_module("pandas")
         return pandas.DataFrame(self.all())
 
     def close(self) -> None:
-        """Gives up the rows that were not read."""
+        """Closes the cursor and discards any unread rows."""
         self._is_started = self._is_read = True
         cursor, self._id = self._id, None
-        # A forked process leaves the cursors of its parent open.
+        # A forked process must not close its parent's cursors.
         if cursor is None or self._process != os.getpid():
             return
         path = f"/cursor/{quote(cursor, safe='')}"
@@ -102,7 +104,7 @@ class Cursor(Startable):
             call = Call(method="DELETE", path=path, repeatable=True)
             self._session.call(call)
         except ThemisError:
-            # The server closes a cursor that nobody reads.
+            # The server expires idle cursors anyway.
             pass
 
     def __enter__(self) -> Self:
@@ -119,7 +121,7 @@ class Cursor(Startable):
     def _begin_reading(self) -> None:
         if self._is_read:
             raise BadRequest(
-                "the rows of a cursor can be read once; keep them, or run the query again"
+                "the rows of a cursor can only be read once; store them, or run the query again"
             )
         self._is_read = True
 
@@ -137,16 +139,16 @@ class Cursor(Startable):
 
     def _load(self) -> None:
         try:
-            answer = self._fetch(self._id) if self._id else self._send()
+            response = self._fetch(self._id) if self._id else self._send()
         except ThemisError:
             self.close()
             raise
         self._is_started = True
-        self._id = answer.get("cursor") if answer["has_more"] else None
-        self.stats = answer["stats"]
-        self.warnings = answer["warnings"]
-        self.profile = answer.get("profile")
-        self._page = answer["results"]
+        self._id = response.get("cursor") if response["has_more"] else None
+        self.stats = response["stats"]
+        self.warnings = response["warnings"]
+        self.profile = response.get("profile")
+        self._page = response["results"]
 
     def _send(self) -> dict[str, Any]:
         options = self._options

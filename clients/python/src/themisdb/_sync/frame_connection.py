@@ -8,16 +8,16 @@ import httpcore
 import httpx
 
 from .. import _frames as frames
-from .._answers import error_from_body
-from .._call import Answer, Request
+from .._call import Request, Response
 from .._deadline import Deadline, RemainingTime
+from .._responses import error_from_body
 from .runtime import shield
 
-#: What reading and writing raise when the connection breaks or carries no frames.
+#: The exceptions that indicate a broken connection or a protocol violation.
 BROKEN = (httpcore.NetworkError, OSError, ValueError)
 
-#: Every request of a client has these or none has, so the connection can hold them.
-_LASTING = ("authorization", "host", "user-agent", "x-themis-namespace")
+#: These headers are on all of a client's requests, so they can be connection defaults.
+_CONNECTION_HEADERS = ("authorization", "host", "user-agent", "x-themis-namespace")
 
 
 class FrameConnection:
@@ -25,16 +25,18 @@ class FrameConnection:
 
     _stream: httpcore.NetworkStream
     _peer: frames.Peer
-    _lasting: Mapping[str, str]
+    _defaults: Mapping[str, str]
 
     def __init__(self) -> None:
         self._response: httpx.Response | None = None
         self._buffer = bytearray()
 
     def open(self, pool: httpx.HTTPTransport, first: Request, deadline: Deadline) -> bool:
-        """False if the server, or a proxy before it, does not change the protocol."""
-        self._lasting = {name: first.headers[name] for name in _LASTING if name in first.headers}
-        headers = {**self._lasting, "connection": "Upgrade", "upgrade": frames.PROTOCOL}
+        """Performs the HTTP upgrade. Reports failure if the server or a proxy declines it."""
+        self._defaults = {
+            name: first.headers[name] for name in _CONNECTION_HEADERS if name in first.headers
+        }
+        headers = {**self._defaults, "connection": "Upgrade", "upgrade": frames.PROTOCOL}
         extensions = {"timeout": RemainingTime(deadline)}
         request = httpx.Request(
             "GET", f"{first.origin}/frames", headers=headers, extensions=extensions
@@ -49,22 +51,24 @@ class FrameConnection:
 
     @property
     def is_stale(self) -> bool:
-        """Between calls a server speaks only to hang up, or to ask if the client is still there."""
+        """Whether the idle connection has pending input, which can only be a disconnect or a
+        ping.
+        """
         return bool(self._buffer) or self._stream.get_extra_info("is_readable")
 
-    def exchange(self, request: Request, deadline: Deadline) -> Answer | None:
-        """None if the request has to go over HTTP."""
-        frame = frames.encode_request(request, self._lasting, self._peer)
-        if frame is None or not self._lasting.keys() <= request.headers.keys():
+    def exchange(self, request: Request, deadline: Deadline) -> Response | None:
+        """Sends a request and returns the response, or None if the request must use HTTP."""
+        frame = frames.encode_request(request, self._defaults, self._peer)
+        if frame is None or not self._defaults.keys() <= request.headers.keys():
             return None
         self._stream.write(frame, deadline.socket_timeout)
         kind, body = self._message(deadline)
         if kind == frames.ERROR:
             error = json.loads(body)
             raise error_from_body(error, status=503, problem=error)
-        if kind != frames.ANSWER:
-            raise ValueError(f"a frame of type {kind} came in place of the answer")
-        return frames.decode_answer(body)
+        if kind != frames.RESPONSE:
+            raise ValueError(f"a frame of type {kind} arrived instead of the response")
+        return frames.decode_response(body)
 
     def close(self) -> None:
         if self._response is not None:
@@ -72,7 +76,7 @@ class FrameConnection:
                 self._response.close()
 
     def _message(self, deadline: Deadline) -> tuple[int, bytes]:
-        """The type and the body of the next message, put together from its parts."""
+        """Returns the type and body of the next message, reassembling its fragments."""
         first = 0
         parts: list[bytearray] = []
         while True:
@@ -81,7 +85,7 @@ class FrameConnection:
                 raise ValueError(f"a frame claims a length of {length} bytes")
             body = self._take(length - 6, deadline)
             if kind == frames.GOODBYE:
-                raise ConnectionError(f"the server said goodbye: {body[1:].decode()}")
+                raise ConnectionError(f"the server closed the connection: {body[1:].decode()}")
             if kind == frames.PING:
                 self._stream.write(frames.frame(frames.PONG), deadline.socket_timeout)
                 continue
@@ -95,7 +99,7 @@ class FrameConnection:
             deadline.check()
             received = self._stream.read(65536, deadline.socket_timeout)
             if not received:
-                raise ConnectionError("the server hung up")
+                raise ConnectionError("the connection was closed")
             self._buffer += received
         taken = self._buffer[:count]
         del self._buffer[:count]

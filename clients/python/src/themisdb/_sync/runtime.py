@@ -1,4 +1,4 @@
-"""What differs between the asynchronous and the blocking client beyond `await`."""
+"""Runtime primitives that differ between the async and sync clients."""
 
 import os
 import threading

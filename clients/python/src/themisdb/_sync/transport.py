@@ -10,25 +10,27 @@ from typing import Literal, cast, get_args
 import httpcore
 import httpx
 
-from .._call import Answer, Protocol, Request
+from .._call import Protocol, Request, Response
 from .._deadline import Deadline, RemainingTime
 from .._error import ThemisError
 from ..errors import ConnectionFailed, InvalidField, RequestTimeout
 from .frame_connection import BROKEN, FrameConnection
 from .runtime import connection_owner
 
-#: Programs that ask less than this are not worth a second connection.
+#: The number of HTTP requests before upgrading. Short-lived programs would not benefit from a
+#: second connection.
 _REQUESTS_BEFORE_FRAMES = 8
-#: Seconds until a server is asked for frames again, and that asking may take.
+#: In seconds: the backoff after a declined upgrade, the backoff after a failure, and the
+#: upgrade timeout.
 _AFTER_REFUSAL, _AFTER_FAILURE, _OPENING_MAX = 60, 1, 5
 
-#: While a transaction has right of way, others that wait for its end may occupy every
-#: connection, so it has some of its own.
-_Purpose = Literal["calls", "right of way", "frames"]
+#: A transaction with retry priority gets a separate pool, because the requests that wait for it
+#: could occupy every regular connection.
+_Purpose = Literal["calls", "priority", "frames"]
 
 
 class Transport:
-    """Frames where the server takes them, and HTTP for all else."""
+    """Sends requests over the frame protocol when possible, and otherwise over HTTP."""
 
     def __init__(
         self, protocol: Protocol, connections_max: int, verify: ssl.SSLContext | bool
@@ -42,19 +44,19 @@ class Transport:
         self._no_frames_until: dict[str, float] = {}
         self._forget_connections()
 
-    def send(self, request: Request, deadline: Deadline, *, others_wait: bool) -> Answer:
+    def send(self, request: Request, deadline: Deadline, *, has_priority: bool) -> Response:
         if self._owner != connection_owner():
             self._forget_connections()
         self._requests += 1
         is_busy = self._protocol == "auto" and self._requests > _REQUESTS_BEFORE_FRAMES
         try:
             if is_busy or self._protocol == "frames":
-                answer = self._by_frames(request, deadline)
-                if answer is not None:
-                    return answer
-            return self._by_http(request, deadline, "right of way" if others_wait else "calls")
+                response = self._by_frames(request, deadline)
+                if response is not None:
+                    return response
+            return self._by_http(request, deadline, "priority" if has_priority else "calls")
         except (httpx.HTTPError, httpcore.TimeoutException, *BROKEN) as error:
-            # What httpx raised says no more, and its traceback is long.
+            # The httpx exception adds no information, only a long traceback.
             raise _error_of(request.origin, error, deadline) from None
 
     def close(self) -> None:
@@ -69,7 +71,7 @@ class Transport:
         self._framed: set[FrameConnection] = set()
         self._idle: dict[str, list[FrameConnection]] = defaultdict(list)
 
-    def _by_http(self, request: Request, deadline: Deadline, purpose: _Purpose) -> Answer:
+    def _by_http(self, request: Request, deadline: Deadline, purpose: _Purpose) -> Response:
         sent = httpx.Request(
             request.method,
             request.origin + request.path,
@@ -83,24 +85,24 @@ class Transport:
             for part in cast("Iterable[bytes]", response.stream):
                 parts.append(part)
                 deadline.check()
-            return Answer(response.status_code, response.headers, b"".join(parts))
+            return Response(response.status_code, response.headers, b"".join(parts))
         finally:
             response.close()
 
-    def _by_frames(self, request: Request, deadline: Deadline) -> Answer | None:
+    def _by_frames(self, request: Request, deadline: Deadline) -> Response | None:
         connection = self._take_idle(request.origin) or self._open(request, deadline)
         if connection is None:
             return None
         try:
-            answer = connection.exchange(request, deadline)
+            response = connection.exchange(request, deadline)
         except BaseException:
             self._discard(connection)
             raise
-        if answer is not None and answer.headers.get("connection") == "close":
+        if response is not None and response.headers.get("connection") == "close":
             self._discard(connection)
         else:
             self._idle[request.origin].append(connection)
-        return answer
+        return response
 
     def _take_idle(self, origin: str) -> FrameConnection | None:
         while True:
@@ -126,7 +128,7 @@ class Transport:
         except (httpx.TimeoutException, httpcore.TimeoutException, RequestTimeout):
             pause = _AFTER_REFUSAL
         except (httpx.HTTPError, *BROKEN):
-            # If the server is away, the attempt over HTTP says so.
+            # If the server is down, the HTTP fallback reports the error.
             pause = _AFTER_FAILURE
         except BaseException:
             self._discard(connection)
@@ -150,7 +152,8 @@ class Transport:
 
 def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
     if isinstance(error, httpx.LocalProtocolError):
-        # The message of httpx quotes the header, which may hold a secret.
+        # The httpx message is omitted because it quotes the header, which may contain a
+        # secret.
         return InvalidField(
             "the request cannot be sent: the token or a header may be empty, or end in a space"
         )
@@ -166,15 +169,18 @@ def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
     sent = not isinstance(error, (httpx.ConnectError, httpx.ConnectTimeout))
     advice = _scheme_advice(origin) if sent or "SSL" in reason else ""
     message = (
-        f"the certificate of {origin} is not trusted ({reason}): give its authority by `certs`"
+        f"the certificate of {origin} is not trusted ({reason}): "
+        "specify its certificate authority with `certs`"
         if "CERTIFICATE_VERIFY_FAILED" in reason
-        else f"no answer from {origin} ({reason}); is the server running there?{advice}"
+        else f"no response from {origin} ({reason}); is the server running there?{advice}"
     )
     return ConnectionFailed(message, details={"origin": origin, "reason": reason, "sent": sent})
 
 
 def _scheme_advice(origin: str) -> str:
-    """For a port that takes connections and gives no answer, as when only one side speaks TLS."""
+    """Returns a hint for a server that accepts connections but does not respond, which often
+    means that only one side uses TLS.
+    """
     scheme, _, rest = origin.partition(":")
     if scheme == "https":
         return f" If it runs without TLS, use http:{rest}"

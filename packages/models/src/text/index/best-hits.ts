@@ -1,9 +1,9 @@
 import type { SlotHit } from '@themisdb/storage';
 
-/** Compares hits: the better one first, of equals the one that comes first in the collection. */
+/** Orders hits by descending score, and breaks ties by collection order. */
 export type HitOrder = (a: SlotHit, b: SlotHit) => number;
 
-/** Keeps the best of many hits: a heap with the worst of them on top. */
+/** Collects the top k hits in a heap whose root is the worst of them. */
 export class BestHits {
   readonly #order: HitOrder;
   readonly #max: number;

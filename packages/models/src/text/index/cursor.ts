@@ -1,14 +1,14 @@
 import { noSlot } from './postings.ts';
 
-/** Slots in ascending order. */
+/** Iterates over slots (the index's document numbers) in ascending order. */
 export interface Cursor {
-  /** Where it stands, or `noSlot` at its end. */
+  /** The current slot, or `noSlot` when the cursor is exhausted. */
   readonly slot: number;
-  /** Goes on to the first slot that is not below `target`. */
+  /** Advances to the first slot at or after `target`. */
   seek(target: number): void;
 }
 
-/** Slots in a list of their own. */
+/** A cursor over an explicit list of slots. */
 export class ListCursor implements Cursor {
   readonly #slots: Uint32Array;
   readonly #counts: Uint32Array;
@@ -40,8 +40,8 @@ export class ListCursor implements Cursor {
   }
 }
 
-/** All slots below an end. */
-export class EverySlot implements Cursor {
+/** A cursor over all slots below a bound. */
+export class AllSlotsCursor implements Cursor {
   slot: number;
   readonly #end: number;
 
@@ -55,8 +55,8 @@ export class EverySlot implements Cursor {
   }
 }
 
-/** Slots at which all of some cursors stand. There is at least one; the rarest should come first. */
-export class InAll implements Cursor {
+/** The intersection of one or more cursors. Pass the rarest first. */
+export class IntersectionCursor implements Cursor {
   slot: number = 0;
   readonly #cursors: readonly Cursor[];
 
@@ -83,8 +83,8 @@ export class InAll implements Cursor {
   }
 }
 
-/** Slots at which at least `needed` of some cursors stand; none of them goes beyond. */
-export class InSome implements Cursor {
+/** The slots that occur in at least `needed` of the cursors. No cursor advances past the current slot. */
+export class MinMatchCursor implements Cursor {
   slot: number = 0;
   readonly #cursors: readonly Cursor[];
   readonly #needed: number;
@@ -118,8 +118,8 @@ export class InSome implements Cursor {
   }
 }
 
-/** The slots of one cursor at which none of some others stands. */
-export class Without implements Cursor {
+/** The slots of one cursor, minus those of the others. */
+export class ExclusionCursor implements Cursor {
   readonly #cursor: Cursor;
   readonly #excluded: readonly Cursor[];
 

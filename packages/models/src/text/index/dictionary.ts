@@ -1,23 +1,26 @@
-import { detached } from '../remembering.ts';
+import { detached } from '../memoize.ts';
 
-/** New terms are sorted when there are so many of them. */
+/** New terms are sorted in runs of this length. */
 const runLength = 4096;
 
-/** All terms of an attribute, by number. Numbers rise from 1 on, so that frequent terms tend to have small ones. */
+/**
+ * Assigns ids to the terms of an attribute. Ids count up from 1, so frequent terms tend to get small
+ * ones.
+ */
 export class Dictionary {
   readonly terms: string[] = [''];
   readonly #ids = new Map<string, number>();
-  /** Numbers in the order of their terms, `runLength` each; terms after them are looked at one by one. */
+  /** Term ids in runs of `runLength`, each sorted by term. Newer terms are searched linearly. */
   readonly #runs: Uint32Array[] = [];
-  /** UTF-16 units of all terms. */
+  /** The total length of all terms, in UTF-16 units. */
   units = 0;
 
-  /** The number of a term, or undefined when no text has it. */
+  /** Returns the id of a term, or undefined if no text contains it. */
   find(term: string): number | undefined {
     return this.#ids.get(term);
   }
 
-  /** The number of a term, which may be new. */
+  /** Returns the id of a term, assigning one if the term is new. */
   add(term: string): number {
     const known = this.#ids.get(term);
     if (known !== undefined) return known;
@@ -30,7 +33,7 @@ export class Dictionary {
     return id;
   }
 
-  /** The numbers of all terms that begin with a text. */
+  /** Yields the ids of all terms that start with `prefix`. */
   *startingWith(prefix: string): Generator<number, void> {
     const { terms } = this;
     for (const run of this.#runs) {

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { Meter, Steps } from '../../meter.ts';
+import type { Meter, Steps } from '../../contract/meter.ts';
 import { eachWord } from '../analysed-value.ts';
 import type { Analyzer } from '../analyzer.ts';
 import { nextWord } from '../words.ts';
@@ -8,13 +8,13 @@ import { countMax, Postings } from './postings.ts';
 import { SlotWords } from './slot-words.ts';
 import { WordCache } from './word-cache.ts';
 
-/** One attribute of all slots, with its words. */
+/** The inverted index of one attribute. */
 export class IndexedText {
   readonly analyzer: Analyzer;
   readonly dictionary: Dictionary = new Dictionary();
   readonly postings: Postings = new Postings();
   readonly words: SlotWords = new SlotWords();
-  /** The term of each word; 0 for those that are left out. */
+  /** Caches the term id of each word; 0 for a word that the analyzer drops. */
   readonly #terms = new WordCache((written) => {
     const term = this.analyzer.tokens.termOf!(written);
     return term === '' ? 0 : this.dictionary.add(term);
@@ -24,7 +24,7 @@ export class IndexedText {
     this.analyzer = analyzer;
   }
 
-  /** Takes in the next slot. A long text takes several turns. */
+  /** Indexes the next slot. A long text takes several time slices. */
   *add(slot: number, value: Value, meter: Meter): Steps<void> {
     this.words.begin(slot);
     if (typeof value === 'string' && this.analyzer.tokens.termOf !== undefined)
@@ -37,7 +37,7 @@ export class IndexedText {
     }
   }
 
-  /** The usual case, in a fraction of the time. */
+  /** The fast path for analyzers that map words to terms one by one. */
   *#addWords(slot: number, text: string, meter: Meter): Steps<void> {
     let position = 0;
     for (let word = nextWord(text, 0); word !== undefined; word = nextWord(text, word.end)) {
@@ -49,7 +49,7 @@ export class IndexedText {
     }
   }
 
-  /** How often a term occurs in a slot, where its posting says `count`. */
+  /** Returns the exact frequency of a term in a slot, given the capped `count` of its posting. */
   occurrences(term: number, slot: number, count: number): number {
     if (count < countMax) return count;
     let exact = 0;

@@ -1,20 +1,20 @@
-import type { Meter, Steps } from '../../meter.ts';
+import type { Meter, Steps } from '../../contract/meter.ts';
 import { hasSequence, phraseStarts } from '../occurrences.ts';
 import type { PatternLeaf, PhrasePart } from '../pattern.ts';
 import type { TermTest } from '../term-test.ts';
-import { InAll, ListCursor, type Cursor } from './cursor.ts';
+import { IntersectionCursor, ListCursor, type Cursor } from './cursor.ts';
 import type { IndexedText } from './indexed-text.ts';
 import { countMax, noSlot, type PostingsReader } from './postings.ts';
 
-/** The slots in which a leaf of a pattern occurs; `count` says how often in the current one. */
+/** Iterates over the slots that match a pattern leaf. `count` is the frequency in the current slot. */
 export interface LeafCursor extends Cursor {
   readonly count: number;
 }
 
-/** Finds the slots of one leaf, any number of times. */
+/** Opens cursors for one pattern leaf. */
 export interface LeafSource {
   readonly length: number;
-  /** The only term that is looked for, where there is one. */
+  /** The term id, if the leaf matches exactly one term. */
   readonly term?: number;
   open(): LeafCursor;
 }
@@ -25,7 +25,7 @@ function listSource(slots: Uint32Array, counts: Uint32Array): LeafSource {
   return { length: slots.length, open: () => new ListCursor(slots, counts) };
 }
 
-/** `end`: slots from there on are left out. */
+/** Resolves a pattern leaf against the index, ignoring slots from `end` on. */
 export function* leafSource(
   leaf: PatternLeaf,
   text: IndexedText,
@@ -44,7 +44,7 @@ export function* leafSource(
   }
 }
 
-/** The numbers of the terms that a test accepts. */
+/** Returns the ids of the terms that a test accepts. */
 function* termsOf(
   test: TermTest,
   { dictionary }: IndexedText,
@@ -136,7 +136,10 @@ class TermCursor implements LeafCursor {
   }
 }
 
-/** Where all parts occur, the words of the slot tell how they stand to each other. */
+/**
+ * Finds a phrase: intersects the postings of its parts, then checks the word positions in each candidate
+ * slot.
+ */
 function* phraseSource(
   parts: readonly PhrasePart[],
   text: IndexedText,
@@ -151,7 +154,7 @@ function* phraseSource(
     cursors.push((yield* unionSource(found, text, end, meter)).open());
   }
   const found = new Occurrences(end);
-  const both = new InAll(cursors);
+  const both = new IntersectionCursor(cursors);
   for (; both.slot < end; both.seek(both.slot + 1)) {
     const positions = terms.map((): number[] => []);
     text.words.read(both.slot, (term, position) => {

@@ -1,13 +1,13 @@
 import { assert } from '@themisdb/base';
 
 const pageCells = 0x10000;
-/** How many postings the chunks of a term hold, one after the other; the last size is kept. */
+/** The capacities of a term's successive chunks. The last size repeats. */
 const chunkSizes = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096];
 
-/** More occurrences in one document are told by its words. */
+/** The cap on a stored term frequency. Higher frequencies are counted from `SlotWords`. */
 export const countMax = 255;
 
-/** What is known of a term stands side by side, so that adding a posting reads one cache line. */
+/** The offsets of a term's fields, which are adjacent so that adding a posting touches one cache line. */
 const field = {
   /** The first chunk. */
   first: 0,
@@ -18,7 +18,7 @@ const field = {
   next: 3,
   length: 4,
   lastSlot: 5,
-  /** The most occurrences in one slot, up to `countMax`. */
+  /** The highest frequency in any slot, capped at `countMax`. */
   most: 6,
 } as const;
 const termCells = 8;
@@ -29,15 +29,16 @@ interface Page {
 }
 
 /**
- * For each term the slots that have it, ascending, and how often. Postings are only ever appended, since slots rise.
- * They stand in chunks of shared pages, each followed by a cell that leads to the next one: 5 bytes a posting.
+ * Posting lists: for each term, the ascending slots that contain it, with frequencies. They are
+ * append-only, because slots only increase. Each list is a chain of linked chunks in shared pages, at 5
+ * bytes per posting.
  */
 export class Postings {
   readonly #pages: Page[] = [];
   #end = 0;
   #terms = new Uint32Array(512 * termCells);
 
-  /** One more occurrence of a term in the newest slot. */
+  /** Records one more occurrence of a term in the newest slot. */
   add(term: number, slot: number): void {
     const own = term * termCells;
     if (own >= this.#terms.length) this.#grow(own);
@@ -58,7 +59,7 @@ export class Postings {
     terms[own + field.lastSlot] = slot;
   }
 
-  /** How many slots have a term. */
+  /** Returns the number of slots that contain a term. */
   lengthOf(term: number): number {
     return this.#terms[term * termCells + field.length] ?? 0;
   }
@@ -94,14 +95,14 @@ export class Postings {
     terms[own + field.link] = chunk + chunkSizes[level]!;
   }
 
-  /** Cells for a chunk and its link, which stand on one page. */
+  /** Allocates the cells for a chunk and its link on a single page. */
   #allocate(size: number): number {
     if ((this.#end & 0xffff) + size + 1 > pageCells || this.#pages.length === 0) {
       this.#end = this.#pages.length * pageCells;
       this.#pages.push(newPage());
     }
     const at = this.#end;
-    // The last page may be full to its end.
+    // The last page may be exactly full.
     this.#end += size + 1;
     if ((this.#end & 0xffff) === 0) this.#pages.push(newPage());
     return at;
@@ -114,12 +115,12 @@ export class Postings {
   }
 }
 
-/** Most counts are 1, and need not be written. */
+/** Allocates a page with all counts preset to 1, the most common value. */
 function newPage(): Page {
   return { slots: new Uint32Array(pageCells), counts: new Uint8Array(pageCells).fill(1) };
 }
 
-/** Slots past all others: a reader at its end stands there. */
+/** A sentinel above every slot, which marks an exhausted reader. */
 export const noSlot = 0x7fff_ffff;
 
 /** Reads the postings of a term. Those appended after it was opened are left out. */
@@ -130,11 +131,11 @@ export class PostingsReader {
   readonly #pages: readonly Page[];
   #slots: Uint32Array;
   #counts: Uint8Array;
-  /** In the current page. */
+  /** The offset in the current page. */
   #at: number;
   #chunkEnd: number;
   #level = 0;
-  /** Postings after the current chunk. */
+  /** The number of postings after the current chunk. */
   #left: number;
 
   constructor(pages: readonly Page[], first: number, length: number) {
@@ -160,16 +161,16 @@ export class PostingsReader {
     else this.#openNext();
   }
 
-  /** Goes on to the first slot that is not below `target`. */
+  /** Advances to the first slot at or after `target`. */
   seek(target: number): void {
     if (this.slot >= target) return;
-    // Whole chunks are passed by their last slot.
+    // Skip whole chunks by comparing their last slot.
     while (this.#slots[this.#chunkEnd - 1]! < target) {
       this.#openNext();
       if (this.slot >= target) return;
     }
     let [low, high] = [this.#at + 1, this.#chunkEnd - 1];
-    // What is looked for is mostly near.
+    // Use galloping search, because the target is usually close.
     for (let step = 1; low + step < high; step *= 2) {
       if (this.#slots[low + step]! >= target) {
         high = low + step;

@@ -1,28 +1,32 @@
 import { stringifyJson } from '@themisdb/protocol';
 import type { SlotSet } from '@themisdb/storage';
-import type { Meter, Steps } from '../../meter.ts';
+import { LRUCache } from 'lru-cache';
+import type { Meter, Steps } from '../../contract/meter.ts';
 import { patternOf, type Pattern, type PatternLeaf } from '../pattern.ts';
 import type { TermTest } from '../term-test.ts';
 import type { IndexedText } from './indexed-text.ts';
 import { leafSource, type LeafSource } from './leaf-source.ts';
 import type { AttributePattern, TextCondition } from './text-query.ts';
 
-/** A pattern, and where each of its leaves occurs. */
+/** A pattern whose leaves have been resolved against the index. */
 export interface PreparedPattern {
   readonly text: IndexedText;
   readonly pattern: Pattern;
   readonly sources: readonly LeafSource[];
 }
 
-/** A score needs counts first and hits then: what took long to find is kept for a moment. */
-const keptMax = 4;
+/**
+ * The number of prepared patterns to cache. Scoring needs each twice: first for statistics, then for
+ * hits.
+ */
+const cacheSize = 4;
 
-/** Finds where patterns occur. */
+/** Resolves patterns against the index, and computes their statistics. */
 export class PreparedPatterns {
   readonly #textOf: (path: readonly string[]) => IndexedText;
-  /** By pattern and end, the newest last. */
-  readonly #kept = new Map<string, PreparedPattern>();
-  /** By attribute, the last counts of documents and words. */
+  /** Keyed by attribute, pattern and end slot. */
+  readonly #cache = new LRUCache<string, PreparedPattern>({ max: cacheSize });
+  /** The most recent document and word counts of each attribute. */
   readonly #totals = new WeakMap<IndexedText, Totals>();
 
   constructor(textOf: (path: readonly string[]) => IndexedText) {
@@ -35,19 +39,18 @@ export class PreparedPatterns {
     meter: Meter,
   ): Steps<PreparedPattern> {
     const key = stringifyJson([path, value, end]);
-    const kept = this.#kept.get(key);
-    if (kept !== undefined) return kept;
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) return cached;
     const text = this.#textOf(path);
     const pattern = patternOf(value, text.analyzer);
     const sources: LeafSource[] = [];
     for (const leaf of pattern.leaves) sources.push(yield* leafSource(leaf, text, end, meter));
     const prepared = { text, pattern, sources };
-    this.#kept.set(key, prepared);
-    if (this.#kept.size > keptMax) this.#kept.delete(this.#kept.keys().next().value!);
+    this.#cache.set(key, prepared);
     return prepared;
   }
 
-  /** Over the slots that can be seen: see `scorersOf`. */
+  /** Returns the scoring statistics of the visible slots; see `scorersOf`. */
   *countsIn(given: AttributePattern, visible: SlotSet, meter: Meter): Steps<readonly number[]> {
     const { text, sources } = yield* this.prepare(given, visible.end, meter);
     const { documents, words } = yield* this.#totalsOf(text, visible, meter);
@@ -56,7 +59,7 @@ export class PreparedPatterns {
     return counts;
   }
 
-  /** How many slots match a condition, roughly. */
+  /** Estimates the number of slots that match a condition. */
   estimate(condition: TextCondition): number {
     if ('all' in condition) return Math.min(...condition.all.map((each) => this.estimate(each)));
     if ('any' in condition) {
@@ -68,7 +71,8 @@ export class PreparedPatterns {
       .filter(({ isExcluded }) => isExcluded !== true)
       .map((leaf) => estimateLeaf(leaf, text))
       .sort((a, b) => a - b);
-    // Not more than the rarest words leave, but for one word as many as all have together.
+    // If several words are required, the rarer ones bound the matches. If one is enough, their counts
+    // add up.
     if (needed > 1) return counts[counts.length - needed] ?? 0;
     return needed <= 0 ? text.words.slots : counts.reduce((sum, count) => sum + count, 0);
   }
@@ -115,14 +119,14 @@ function* matchesIn(
   return count;
 }
 
-/** Terms looked at for an estimate. */
+/** The maximum number of terms examined for an estimate. */
 const estimatedMax = 100;
 
 function estimateLeaf(leaf: PatternLeaf, text: IndexedText): number {
   const ofTest = (test: TermTest): number => estimateTest(test, text);
   if (leaf.type === 'terms') return ofTest(leaf.test);
   if (leaf.type === 'phrase') return Math.min(...leaf.parts.map(({ test }) => ofTest(test)));
-  // Nobody knows: a hundredth.
+  // Without statistics, assume a selectivity of 1%.
   return text.words.slots / 100;
 }
 

@@ -1,24 +1,24 @@
 import { assert } from '@themisdb/base';
 
 const pageBytes = 0x10_0000;
-/** Stands before a step that is not 1: no term has this number. */
+/** Marks a position increment other than 1. No term has this id. */
 const jump = 0;
 
 /**
- * For each slot the terms of its text in their order, as numbers of 7 bits a byte: 1 to 3 bytes a word. From them
- * come positions, which postings do not hold.
+ * A forward index: the term ids of each slot in text order, as varints of 1 to 3 bytes. It supplies word
+ * positions, which the postings do not store.
  */
 export class SlotWords {
   readonly #pages: Uint8Array[] = [];
   #end = 0;
-  /** Where the words of each slot begin; those of the next slot follow. */
+  /** The offset of each slot's first word. Slots are stored back to back. */
   #starts = new Float64Array(1024);
   #lengths = new Uint32Array(1024);
-  /** Slots begun so far. */
+  /** The number of slots started so far. */
   slots = 0;
   #position = -1;
 
-  /** Begins the words of a slot; they follow in the order of their positions. */
+  /** Starts a slot. Its words must then be added in position order. */
   begin(slot: number): void {
     assert(slot === this.slots, 'slots rise by one');
     if (slot === this.#starts.length) {
@@ -45,7 +45,7 @@ export class SlotWords {
     this.#lengths[this.slots - 1]!++;
   }
 
-  /** How many words each slot has. A new array takes its place when there are more slots. */
+  /** The number of words in each slot. The array is reallocated as slots are added. */
   get lengths(): Uint32Array {
     return this.#lengths;
   }

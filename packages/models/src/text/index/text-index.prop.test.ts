@@ -5,7 +5,7 @@ import { countsOf, scoreText } from '../score-text.ts';
 import { scoringOf, type TextCondition } from './text-query.ts';
 import { textIndex } from './text-index.ts';
 
-// The index gives what looking at every text gives: the same slots, the same scores to the last bit, the same order.
+// The index must return the same as a full scan: the same slots, the same scores to the last bit, the same order.
 
 const analyzer = objectFrom({
   type: 'text',

@@ -5,12 +5,12 @@ import {
   type IndexInfo,
   type IndexKind,
   type IndexSearch,
-  type ResidentIndex,
+  type InMemoryIndex,
   type SearchRequest,
   type SlotSet,
   type StoredRecord,
 } from '@themisdb/storage';
-import { finished, type Meter, type Steps } from '../../meter.ts';
+import { runToCompletion, type Meter, type Steps } from '../../contract/meter.ts';
 import { analyzerOf, defaultTextAnalyzer } from '../analyzers.ts';
 import { countsOf, scoreText } from '../score-text.ts';
 import { IndexedText } from './indexed-text.ts';
@@ -23,14 +23,14 @@ import {
 import { PreparedPatterns } from './prepared-patterns.ts';
 import { TextSearch } from './text-search.ts';
 
-/** An index of the words in one or more attributes, made by one analyzer. */
+/** The full-text index: an in-memory inverted index over one or more attributes, with one analyzer. */
 export const textIndex: IndexKind = {
   type: 'text',
   define({ fields, unique, sparse, storedValues = [], deduplicate, params = {} }) {
     if (fields.length === 0 || fields.length > 32) refuse('a text index has 1 to 32 fields');
     if (new Set(fields).size !== fields.length) refuse('an index names a field twice');
     if (fields.some((field) => parseAttributePath(field).expandAfter !== undefined))
-      refuse('a text index takes in arrays of texts as they are: leave out the [*]');
+      refuse('a text index expands arrays of strings automatically: remove the [*]');
     if (unique === true || sparse === true || deduplicate === false || storedValues.length > 0)
       refuse('a text index is neither unique nor sparse, and stores no other values');
     const { analyzer = defaultTextAnalyzer, ...unknown } = params;
@@ -50,7 +50,7 @@ function refuse(why: string): never {
 /** Units of work in a slice of about 2 ms: see `Meter`. */
 const sliceUnits = 100_000;
 
-/** Counts work, and says when a slice is over. */
+/** A meter that signals the end of each time slice. */
 class Slices implements Meter {
   #left = sliceUnits;
 
@@ -62,20 +62,20 @@ class Slices implements Meter {
   }
 
   charge(): void {
-    // What a search takes for a moment is not accounted for.
+    // The transient memory of a search is not tracked.
   }
 }
 
-class TextIndex implements ResidentIndex {
+class TextIndex implements InMemoryIndex {
   readonly #index: IndexInfo;
   readonly #texts: readonly IndexedText[];
   readonly #patterns = new PreparedPatterns((path) => this.#textOf(path));
   readonly #meter = new Slices();
-  /** The attributes of slots that nobody has begun to take in. */
+  /** The attribute values of slots that are queued for indexing. */
   #put: (readonly Value[])[] = [];
-  /** UTF-16 units of texts that wait. */
-  #putUnits = 0;
-  /** Slots put, and those whose words are in. */
+  /** The total length of the queued texts, in UTF-16 units. */
+  #queuedUnits = 0;
+  /** The number of slots received, and the number already indexed. */
   #slots = 0;
   #done = 0;
   #adding: Steps<void> | undefined;
@@ -91,7 +91,7 @@ class TextIndex implements ResidentIndex {
     this.#slots++;
     const values = this.#index.paths.map((path) => record.read(path));
     this.#put.push(values);
-    for (const value of values) this.#putUnits += unitsOf(value);
+    for (const value of values) this.#queuedUnits += unitsOf(value);
   }
 
   get waiting(): number {
@@ -108,19 +108,19 @@ class TextIndex implements ResidentIndex {
   search(request: SearchRequest, visible: SlotSet): IndexSearch {
     const query = request.query as unknown as TextQuery;
     const search = new TextSearch(this.#patterns, query, visible, new Slices());
-    const takeIn = (): Generator<[], void> => this.#takeIn(visible.end);
+    const indexQueued = (): Generator<[], void> => this.#indexQueued(visible.end);
     return {
       *hits() {
-        yield* takeIn();
+        yield* indexQueued();
         yield* search.hits(request.wanted);
       },
-      score: (record) => finished(this.#scoreOf(record, query)),
+      score: (record) => runToCompletion(this.#scoreOf(record, query)),
     };
   }
 
-  /** For a `TextQuery` the number of its matches; for an `AttributePattern` the counts that scores need. */
+  /** Returns the number of matches of a `TextQuery`, or the scoring statistics of an `AttributePattern`. */
   *measure(query: Value, visible: SlotSet): Steps<readonly number[]> {
-    for (const _ of this.#takeIn(visible.end)) yield;
+    for (const _ of this.#indexQueued(visible.end)) yield;
     const asked = query as unknown as AttributePattern | TextQuery;
     if ('condition' in asked)
       return [yield* new TextSearch(this.#patterns, asked, visible, new Slices()).count()];
@@ -129,10 +129,11 @@ class TextIndex implements ResidentIndex {
 
   measureOf(query: Value, record: StoredRecord): readonly number[] {
     const asked = query as unknown as AttributePattern | TextQuery;
-    if ('condition' in asked) return [finished(this.#scoreOf(record, asked)) === undefined ? 0 : 1];
+    if ('condition' in asked)
+      return [runToCompletion(this.#scoreOf(record, asked)) === undefined ? 0 : 1];
     const { path, pattern } = asked;
     const analyzer = this.#index.params['analyzer']!;
-    return finished(countsOf(record.read({ steps: path }), pattern, analyzer, new Slices()));
+    return runToCompletion(countsOf(record.read({ steps: path }), pattern, analyzer, new Slices()));
   }
 
   estimate(query: Value): number {
@@ -140,11 +141,11 @@ class TextIndex implements ResidentIndex {
   }
 
   get bytes(): number {
-    return this.#texts.reduce((sum, text) => sum + text.bytes, this.#putUnits);
+    return this.#texts.reduce((sum, text) => sum + text.bytes, this.#queuedUnits);
   }
 
-  /** Nothing is searched before its words are in the index. */
-  *#takeIn(end: number): Generator<[], void> {
+  /** Indexes the queued slots below `end`, which must happen before they are searched. */
+  *#indexQueued(end: number): Generator<[], void> {
     while (this.#done < end) {
       this.work();
       yield [];
@@ -157,7 +158,7 @@ class TextIndex implements ResidentIndex {
     for (const values of waiting) {
       for (const [i, text] of this.#texts.entries()) {
         yield* text.add(this.#done, values[i]!, this.#meter);
-        this.#putUnits -= unitsOf(values[i]!);
+        this.#queuedUnits -= unitsOf(values[i]!);
       }
       this.#done++;
     }

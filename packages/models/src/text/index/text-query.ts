@@ -1,10 +1,10 @@
 import type { Value } from '@themisdb/base';
 import { bm25, tfidf, type Scoring } from '../score.ts';
 
-/** What a search asks of a text index: a plain value, which the planner makes. */
+/** A text index query, which the planner builds as plain data. */
 export interface TextQuery {
   readonly condition: TextCondition;
-  /** Absent: hits come in any order. */
+  /** If omitted, hits are returned in any order. */
   readonly score?: TextScore;
 }
 
@@ -15,7 +15,7 @@ export type TextCondition =
   | { readonly any: readonly TextCondition[] };
 
 export interface AttributePattern {
-  /** The steps of the attribute; it is one of the index's fields. */
+  /** The attribute path, which must be one of the index's fields. */
   readonly path: readonly string[];
   readonly pattern: Value;
 }
@@ -28,7 +28,7 @@ export interface TextScore {
 
 export interface ScoredPattern extends AttributePattern {
   readonly boost: number;
-  /** For the whole collection: see `scorersOf`. */
+  /** The collection-wide scoring statistics; see `scorersOf`. */
   readonly counts: readonly number[];
 }
 

@@ -1,10 +1,16 @@
 import type { SlotHit, SlotSet } from '@themisdb/storage';
-import type { Meter } from '../../meter.ts';
+import type { Meter } from '../../contract/meter.ts';
 import type { PatternLeaf } from '../pattern.ts';
 import type { Scorer } from '../score.ts';
 import { scorersOf } from '../score-text.ts';
 import { BestHits, type HitOrder } from './best-hits.ts';
-import { EverySlot, InAll, InSome, Without, type Cursor } from './cursor.ts';
+import {
+  AllSlotsCursor,
+  IntersectionCursor,
+  MinMatchCursor,
+  ExclusionCursor,
+  type Cursor,
+} from './cursor.ts';
 import type { IndexedText } from './indexed-text.ts';
 import type { LeafCursor } from './leaf-source.ts';
 import type { PreparedPattern, PreparedPatterns } from './prepared-patterns.ts';
@@ -18,17 +24,17 @@ import {
 } from './text-query.ts';
 import { searchWindows, type SearchedWord, type WindowQuery } from './window-search.ts';
 
-/** The leaves of one scored pattern, read beside those of the condition. */
+/** The leaves of one scored pattern, which advance in step with the condition's cursor. */
 interface ScoredLeaves {
   readonly text: IndexedText;
   readonly boost: number;
   readonly leaves: readonly { readonly cursor: LeafCursor; readonly scorer: Scorer }[];
 }
 
-/** Hits given at once where nothing says how many are wanted. */
+/** The number of hits per batch if the query has no limit. */
 const hitsDefault = 1000;
 
-/** Finds the slots that a query matches, in slices that end with an empty list. */
+/** Finds the slots that match a query. It yields an empty list at the end of each time slice. */
 export class TextSearch {
   readonly #patterns: PreparedPatterns;
   readonly #query: TextQuery;
@@ -76,7 +82,7 @@ export class TextSearch {
     yield hits;
   }
 
-  /** The best hits, then the best of those after them, and so on: a reader rarely wants more than the first ones. */
+  /** Yields hits best first, one top-k pass at a time, because most readers stop after the first batch. */
   *#bestFirst(wanted: number): Generator<readonly SlotHit[], void> {
     const visible = this.#visible;
     const order: HitOrder = (a, b) => b.score - a.score || visible.compare(a.slot, b.slot);
@@ -99,7 +105,10 @@ export class TextSearch {
     }
   }
 
-  /** The query as words of which any, or some of one attribute, must be there; undefined where it is more than that. */
+  /**
+   * Converts the query for `searchWindows` if it is a plain disjunction of terms, or requires some terms
+   * of one attribute. Otherwise returns undefined.
+   */
   #wordsOnly(): WindowQuery | undefined {
     const { condition, score } = this.#query;
     const patterns = alternatives(condition);
@@ -121,7 +130,7 @@ export class TextSearch {
     }
     const { pattern, sources } = this.#prepared.get(patterns[0]!)!;
     const { needed, leaves } = pattern;
-    // Where all words are needed, going from one to the next is faster.
+    // If all terms are required, intersecting their postings is faster.
     if (terms.length === 0 || needed <= 0 || (needed === terms.length && needed > 1))
       return undefined;
     const excluded = sources
@@ -145,24 +154,25 @@ export class TextSearch {
   }
 
   #open(condition: TextCondition): Cursor {
-    if ('all' in condition) return new InAll(condition.all.map((each) => this.#open(each)));
+    if ('all' in condition)
+      return new IntersectionCursor(condition.all.map((each) => this.#open(each)));
     if ('any' in condition)
-      return new InSome(
+      return new MinMatchCursor(
         condition.any.map((each) => this.#open(each)),
         1,
       );
     const { pattern, sources } = this.#prepared.get(condition)!;
     const { leaves, needed } = pattern;
-    // Numbers are not in the index: any document could have one, and whoever asks looks at it.
-    if (leaves.some(({ type }) => type === 'scalar')) return new EverySlot(this.#visible.end);
+    // Scalars are not indexed, so every document is a candidate, and the caller rechecks it.
+    if (leaves.some(({ type }) => type === 'scalar')) return new AllSlotsCursor(this.#visible.end);
     const open = (isExcluded: boolean): Cursor[] =>
       sources
         .filter((_, i) => (leaves[i]!.isExcluded ?? false) === isExcluded)
         .sort((a, b) => a.length - b.length)
         .map((source) => source.open());
     const [wanted, excluded] = [open(false), open(true)];
-    const found = needed <= 0 ? new EverySlot(this.#visible.end) : atLeast(needed, wanted);
-    return excluded.length === 0 ? found : new Without(found, excluded);
+    const found = needed <= 0 ? new AllSlotsCursor(this.#visible.end) : atLeast(needed, wanted);
+    return excluded.length === 0 ? found : new ExclusionCursor(found, excluded);
   }
 
   #scoredLeaves(term: ScoredPattern): ScoredLeaves {
@@ -176,7 +186,7 @@ export class TextSearch {
   }
 }
 
-/** The patterns of which any must match; undefined for other conditions. */
+/** Returns the patterns of a disjunction, or undefined for any other condition. */
 function alternatives(condition: TextCondition): readonly AttributePattern[] | undefined {
   if ('path' in condition) return [condition];
   if ('all' in condition) return undefined;
@@ -189,12 +199,14 @@ function isSpecial({ isExcluded, type }: PatternLeaf): boolean {
 }
 
 function atLeast(needed: number, cursors: readonly Cursor[]): Cursor {
-  if (needed > cursors.length) return new EverySlot(0);
+  if (needed > cursors.length) return new AllSlotsCursor(0);
   if (cursors.length === 1) return cursors[0]!;
-  return needed === cursors.length ? new InAll(cursors) : new InSome(cursors, needed);
+  return needed === cursors.length
+    ? new IntersectionCursor(cursors)
+    : new MinMatchCursor(cursors, needed);
 }
 
-/** As `scoreText` adds it up. */
+/** Sums the scores in the same order as `scoreText`. */
 function scoreOf(scored: readonly ScoredLeaves[], slot: number): number {
   let total = 0;
   for (const { text, boost, leaves } of scored) {

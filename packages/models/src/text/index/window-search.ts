@@ -1,15 +1,18 @@
 import type { SlotSet } from '@themisdb/storage';
-import type { Meter } from '../../meter.ts';
+import type { Meter } from '../../contract/meter.ts';
 import type { Scorer } from '../score.ts';
 import type { BestHits } from './best-hits.ts';
 import type { Cursor } from './cursor.ts';
 import type { IndexedText } from './indexed-text.ts';
 import { countMax, type PostingsReader } from './postings.ts';
 
-/** Slots looked at together. */
+/** The base 2 logarithm of the number of slots per window. */
 const windowBits = 13;
 const windowSlots = 1 << windowBits;
-/** What the strong words add up to in each slot of a window, and a bit where that is not 0. Both are cleared before a pause. */
+/**
+ * The summed scores of the essential terms for each slot of a window, and a bitmap of the non-zero ones.
+ * Both are cleared before yielding.
+ */
 const sums = new Float64Array(windowSlots);
 const touched = new Int32Array(windowSlots / 32);
 
@@ -18,32 +21,33 @@ export interface SearchedWord {
   readonly text: IndexedText;
   readonly term: number;
   readonly scorer: Scorer;
-  /** Scores of words in one group are added up before they are multiplied by its boost. */
+  /** The scores of a group's terms are summed, then multiplied by the group's boost. */
   readonly group: number;
   readonly boost: number;
 }
 
 interface WindowWord extends SearchedWord {
   readonly reader: PostingsReader;
-  /** Follows `reader`, for the slots that are worth a closer look. */
+  /** A second reader that trails `reader`, and seeks only to candidate slots. */
   readonly probe: PostingsReader;
-  /** No slot scores more for it. */
+  /** An upper bound on this term's score. */
   readonly max: number;
 }
 
 export interface WindowQuery {
-  /** By group. */
+  /** Sorted by group. */
   readonly terms: readonly SearchedWord[];
-  /** How many of them a slot must have. */
+  /** The number of terms that a slot must contain. */
   readonly needed: number;
   readonly excluded: readonly Cursor[];
   readonly visible: SlotSet;
 }
 
 /**
- * Finds the best slots for some words, window by window: each word adds its scores to an array, as in Lucene's
- * BooleanScorer. Once there are enough hits, words that cannot lift a slot above the worst of them are only looked up
- * where others occur (MaxScore, Turtle and Flood 1995). Yields when its turn is over.
+ * Finds the top-scoring slots one window at a time: each term adds its scores to an array, as in
+ * Lucene's BooleanScorer. Once there are enough hits, terms that cannot lift a slot into the top k are
+ * only looked up where other terms occur (MaxScore, Turtle and Flood 1995). Yields at the end of each
+ * time slice.
  */
 export function* searchWindows(
   { terms: given, needed, excluded, visible }: WindowQuery,
@@ -63,12 +67,12 @@ export function* searchWindows(
       boost,
       reader: text.postings.open(term),
       probe: text.postings.open(term),
-      // The shortest text, and the most occurrences there are.
+      // The upper bound assumes the shortest text and the highest frequency.
       max: max * boost * (1 + rounding),
     };
   });
   const byMax = [...terms].sort((a, b) => a.max - b.max);
-  /** What the weakest words up to each reach together. */
+  /** Prefix sums of the upper bounds, from the weakest term up. */
   const reached = byMax.map((_, i) => byMax.slice(0, i + 1).reduce((sum, { max }) => sum + max, 0));
   for (;;) {
     const { scoreMin } = best;
@@ -77,7 +81,7 @@ export function* searchWindows(
     const strong = byMax.slice(firstNeeded);
     const first = Math.min(...strong.map(({ reader }) => reader.slot));
     if (first >= visible.end) return;
-    // The first windows are small, since all that is in them is a candidate.
+    // Start with small windows, because every match is a candidate until the heap is full.
     const end = Math.min(first + Math.min(windowSlots, first + 256), visible.end);
     let visited = 0;
     for (const word of strong) visited += addScores(word, first, end);
@@ -90,7 +94,7 @@ export function* searchWindows(
   }
 }
 
-/** Returns how many slots of the window have the word. */
+/** Adds a term's scores to the window, and returns the number of slots that contain it. */
 function addScores(word: WindowWord, base: number, end: number): number {
   const { reader, boost } = word;
   let count = 0;
@@ -102,7 +106,10 @@ function addScores(word: WindowWord, base: number, end: number): number {
   return count;
 }
 
-/** The slots of the window that reach a score with the help of the weak words. */
+/**
+ * Collects the slots of the window that could reach the threshold once the non-essential terms are
+ * added.
+ */
 function takeCandidates(
   base: number,
   weak: readonly WindowWord[],
@@ -128,7 +135,10 @@ function takeCandidates(
   return slots;
 }
 
-/** Adds in the order of the query, since sums depend on it. Undefined where too few of the words are there. */
+/**
+ * Sums the scores in query order, because floating-point addition is not associative. Returns undefined
+ * if too few terms match.
+ */
 function exactScore(
   words: readonly WindowWord[],
   needed: number,
@@ -150,7 +160,7 @@ function exactScore(
   return found < needed ? undefined : total;
 }
 
-/** Sums in another order differ by less. */
+/** A bound on the relative error from summing in a different order. */
 const rounding = 1e-9;
 
 function scoreAt({ text, term, scorer }: WindowWord, { slot, count }: PostingsReader): number {

@@ -1,10 +1,10 @@
-/** Longer words are not kept. */
+/** Longer words are not cached. */
 const unitsMax = 12;
 const entriesMax = 2 ** 18;
 
 /**
- * A number for each word as it is written, found without making a string of it. An entry has three cells with the
- * Latin-1 characters of a word and one with its number; a new word replaces the one in its place.
+ * A direct-mapped cache from words to term ids, which needs no string allocation for a lookup. An entry
+ * has three cells for the word's Latin-1 characters and one for its id.
  */
 export class WordCache {
   readonly #compute: (written: string) => number;

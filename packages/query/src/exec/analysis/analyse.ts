@@ -1,6 +1,6 @@
 import { isObject, objectFrom, suggest, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Evaluate } from '../../expression/contract.ts';
+import type { Evaluate } from '../../runtime/contract.ts';
 import type { AnalysisNode } from '../../plan/graph/analysis.ts';
 import type { Batches, Operator, Row, Run } from '../operator.ts';
 import { connectedComponents } from './connected-components.ts';
@@ -8,29 +8,29 @@ import { readGraph, type GraphTable } from './graph-table.ts';
 import { inSlices } from './in-slices.ts';
 import { pageRank } from './pagerank.ts';
 
-export interface AnalysisParts extends Pick<AnalysisNode, 'algorithm' | 'edges' | 'vertices'> {
+export interface AnalysisDeps extends Pick<AnalysisNode, 'algorithm' | 'edges' | 'vertices'> {
   readonly nodeId: number;
   readonly options: Evaluate;
   readonly register: number;
 }
 
-/** FOR over what an algorithm found out about each vertex of a graph. */
-export function makeAnalysis(parts: AnalysisParts): Operator {
-  return { nodeId: parts.nodeId, open: (input, run) => analyseRows(input, parts, run) };
+/** The operator for graph algorithms, which produces one row per vertex. */
+export function makeAnalysis(deps: AnalysisDeps): Operator {
+  return { nodeId: deps.nodeId, open: (input, run) => analyseRows(input, deps, run) };
 }
 
-async function* analyseRows(input: Batches, parts: AnalysisParts, run: Run): Batches {
+async function* analyseRows(input: Batches, deps: AnalysisDeps, run: Run): Batches {
   for await (const batch of input) {
     for (const outer of batch) {
-      const options = await run.evaluate((context) => parts.options(outer, context));
-      const table = await run.shared(parts.nodeId, () => readGraph(parts, run));
-      const resultOf = await analyse(parts, table, options, run);
+      const options = await run.evaluate((context) => deps.options(outer, context));
+      const table = await run.shared(deps.nodeId, () => readGraph(deps, run));
+      const resultOf = await analyse(deps, table, options, run);
       for (let start = 0; start < table.vertices.length; start += run.batchRows) {
         const rows: Row[] = [];
         const end = Math.min(table.vertices.length, start + run.batchRows);
         for (let vertex = start; vertex < end; vertex++) {
           const row = outer.slice();
-          row[parts.register] = resultOf(vertex);
+          row[deps.register] = resultOf(vertex);
           rows.push(row);
         }
         if (run.checkpoint()) await run.pause();
@@ -40,9 +40,9 @@ async function* analyseRows(input: Batches, parts: AnalysisParts, run: Run): Bat
   }
 }
 
-/** Runs the algorithm; what it gives makes the result of one vertex. */
+/** Runs the algorithm and returns a function that builds the result for one vertex. */
 async function analyse(
-  { algorithm }: AnalysisParts,
+  { algorithm }: AnalysisDeps,
   table: GraphTable,
   given: Value,
   run: Run,
@@ -84,13 +84,13 @@ async function analyse(
   }
 }
 
-/** The defaults with what was given instead: numbers from 0 on. AQL_INVALID_OPTION. */
+/** Merges the given options, which must be non-negative numbers, with the defaults. Throws AQL_INVALID_OPTION. */
 function optionsOf<Options extends Readonly<Record<string, number>>>(
   algorithm: string,
   given: Value,
   defaults: Options,
 ): Options {
-  if (!isObject(given)) throw refused(`Options of ${algorithm}() are an object.`);
+  if (!isObject(given)) throw refused(`The options of ${algorithm}() must be an object.`);
   for (const [name, value] of Object.entries(given)) {
     if (!Object.hasOwn(defaults, name)) {
       const near = suggest(name, Object.keys(defaults));
@@ -98,7 +98,7 @@ function optionsOf<Options extends Readonly<Record<string, number>>>(
       throw refused(`${algorithm}() has no option ${name}.${hint}`);
     }
     const isRight = typeof value === 'number' && value >= 0 && (name !== 'damping' || value <= 1);
-    if (!isRight) throw refused(`Option ${name} of ${algorithm}() has a wrong value.`);
+    if (!isRight) throw refused(`Option ${name} of ${algorithm}() has an invalid value.`);
   }
   return { ...defaults, ...given } as Options;
 }

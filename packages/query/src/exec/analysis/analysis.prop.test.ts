@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { randomGraph, type RandomGraph } from '../../testing/random-graph.ts';
 import { TestDatabase } from '../../testing/test-database.ts';
 
-/** Components as a search from every vertex finds them, ranks as the equation they solve says. */
+/** Checks components against a search from every vertex, and ranks against the PageRank equation. */
 test.each([1, 2, 3, 4])('analyses of random graphs are right (seed %i)', async (seed) => {
   const prng = new Prng(seed);
   const graph = randomGraph(prng);

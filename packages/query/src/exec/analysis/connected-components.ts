@@ -3,13 +3,13 @@ import type { GraphTable } from './graph-table.ts';
 import { inSlices } from './in-slices.ts';
 
 export interface Components {
-  /** For each vertex the lowest number of a vertex it is joined with: that names the component. */
+  /** The component id of each vertex, which is the lowest vertex number in the component. */
   readonly of: Uint32Array;
-  /** At the number that names a component, how many vertices it has. */
+  /** The number of vertices in each component, indexed by component id. */
   readonly sizes: Uint32Array;
 }
 
-/** Union-find with path halving; edges join whatever their direction. */
+/** Finds weakly connected components, using union-find with path halving. */
 export async function connectedComponents(
   { vertices, from, to }: GraphTable,
   run: Run,

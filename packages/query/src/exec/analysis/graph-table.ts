@@ -10,10 +10,10 @@ export interface GraphTable {
   readonly to: Uint32Array;
 }
 
-// An id twice (in the list and as key of the map), and the map's own entry.
+// Covers two copies of the id (in the array and as a map key), and the map entry.
 const vertexBytes = 180;
 
-/** Reads vertices, then edges; ends of edges that are no entities count as vertices too. */
+/** Loads the vertices and then the edges. Dangling edge endpoints also count as vertices. */
 export async function readGraph(
   parts: {
     readonly edges: readonly CollectionInfo[];
@@ -64,7 +64,7 @@ async function eachRow(
   }
 }
 
-/** A growing list of numbers of 32 bits. */
+/** A growable array of 32-bit integers. */
 class Numbers {
   readonly #run: Run;
   #items = new Uint32Array(1024);

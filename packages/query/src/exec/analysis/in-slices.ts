@@ -2,7 +2,7 @@ import type { Run } from '../operator.ts';
 
 const sliceLength = 100_000;
 
-/** Calls `step` for 0 up to `length`, and lets others have their turn in between. */
+/** Calls `step` for each index below `length`, yielding to the event loop between time slices. */
 export async function inSlices(length: number, run: Run, step: (i: number) => void): Promise<void> {
   for (let start = 0; start < length; start += sliceLength) {
     const end = Math.min(length, start + sliceLength);

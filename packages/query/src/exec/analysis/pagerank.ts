@@ -3,16 +3,16 @@ import type { GraphTable } from './graph-table.ts';
 import { inSlices } from './in-slices.ts';
 
 export interface PageRankOptions {
-  /** Share of steps that follow an edge; the others jump to any vertex. */
+  /** The probability that the random walk follows an edge instead of jumping to a random vertex. */
   readonly damping: number;
-  /** It ends when all ranks together change by less than this. */
+  /** Iteration stops when the total change of all ranks is below this value. */
   readonly tolerance: number;
   readonly iterationsMax: number;
 }
 
 /**
- * Brin and Page's algorithm by power iteration. Where a vertex has no edge to follow, the walk goes on at
- * any vertex, so that the ranks add up to 1.
+ * Computes PageRank by power iteration. The rank of vertices without outgoing edges is spread over all vertices, so
+ * that the ranks sum to 1.
  */
 export async function pageRank(
   { vertices, from, to }: GraphTable,

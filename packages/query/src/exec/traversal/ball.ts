@@ -3,8 +3,8 @@ import type { Step } from './step.ts';
 
 const togetherMax = 256;
 
-/** All vertices within some number of edges of one vertex, and a way to each; grows by whole depths. */
-export class Ball {
+/** The vertices within a radius of one vertex, with a path to each. It grows one breadth-first level at a time. */
+export class SearchFrontier {
   readonly #expander: Expander;
   readonly #steps = new Map<string, Step>();
   readonly #held: Children[] = [];
@@ -20,26 +20,26 @@ export class Ball {
     for (const step of this.#edge) this.#steps.set(step.vertex, step);
   }
 
-  /** The way to a vertex that was met. */
+  /** The path to a visited vertex. */
   stepTo(vertex: string): Step | undefined {
     return this.#steps.get(vertex);
   }
 
   /**
-   * Edges between the centre and a vertex. What was not met is further away than the radius, or, once
-   * everything was met, out of reach.
+   * The distance from the centre in edges. An unvisited vertex is beyond the radius, or unreachable once the search is
+   * exhausted.
    */
   distanceTo(vertex: string): number {
     const beyond = this.#edge.length === 0 ? Infinity : this.#radius + 1;
     return this.#steps.get(vertex)?.depth ?? beyond;
   }
 
-  /** Vertices at the outermost depth: how much the next `grow` has to do. */
+  /** The number of vertices at the outermost level, which predicts the cost of the next `grow`. */
   get edgeSize(): number {
     return this.#edge.length;
   }
 
-  /** One edge further in all directions; ends early with the first step for which `isFound` holds. */
+  /** Expands by one level. Stops early at the first step that satisfies `isFound`. */
   async grow(isFound: (step: Step) => boolean = () => false): Promise<Step | undefined> {
     const next: Step[] = [];
     for (let at = 0; at < this.#edge.length; at += togetherMax) {

@@ -1,18 +1,18 @@
-import { Ball } from './ball.ts';
+import { SearchFrontier } from './ball.ts';
 import { depthFirst } from './depth-first.ts';
 import { Expander } from './expander.ts';
 import { expanderOf, shortestPath, type PathEnds } from './path-finder.ts';
 import type { Step } from './step.ts';
 
-/** All paths with the fewest edges: the last step of each. */
+/** Yields the last step of every path with the fewest edges. */
 export async function* allShortestPaths(ends: PathEnds): AsyncGenerator<Step, void> {
   const shortest = await shortestPath(ends);
   if (shortest !== undefined) yield* boundedPaths(ends, shortest.depth, shortest.depth);
 }
 
 /**
- * All paths of `min` to `max` edges that meet no vertex twice. The surroundings of the target are known
- * up to half of the way, so that the walk from the start turns back where it cannot arrive in time.
+ * Yields all simple paths of `min` to `max` edges. Distances to the target are computed up to half the path length, so
+ * that the forward search can prune paths that cannot reach the target within `max`.
  */
 export async function* boundedPaths(
   ends: PathEnds,
@@ -20,7 +20,7 @@ export async function* boundedPaths(
   max: number,
 ): AsyncGenerator<Step, void> {
   const { start, target, graph, forward } = ends;
-  const near = new Ball(expanderOf(ends, 'backward', undefined, false));
+  const near = new SearchFrontier(expanderOf(ends, 'backward', undefined, false));
   try {
     await near.begin(target);
     for (let radius = 0; radius < max / 2 && near.edgeSize > 0; radius++) await near.grow();

@@ -1,9 +1,9 @@
 import type { Children, Expander } from './expander.ts';
-import { canGoOn, type Step } from './step.ts';
+import { canContinue, type Step } from './step.ts';
 
 const togetherMax = 256;
 
-/** All steps of one depth come before those of the next. */
+/** Breadth-first traversal: yields all steps of one depth before the next depth. */
 export async function* breadthFirst(
   starts: readonly Step[],
   expander: Expander,
@@ -15,7 +15,7 @@ export async function* breadthFirst(
     let together = 1;
     while (level.length > 0) {
       const following: Step[] = [];
-      const open = level.filter(canGoOn);
+      const open = level.filter(canContinue);
       for (let at = 0; at < open.length;) {
         const parents = open.slice(at, at + together);
         at += together;
@@ -23,7 +23,7 @@ export async function* breadthFirst(
         for (const first of await expander.expand(parents)) {
           for (let children: Children | undefined = first; children !== undefined;) {
             yield children.steps;
-            const kept = children.steps.filter(canGoOn);
+            const kept = children.steps.filter(canContinue);
             if (kept.length > 0) {
               for (const step of kept) following.push(step);
               held.push(children);

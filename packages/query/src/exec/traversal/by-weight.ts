@@ -1,12 +1,12 @@
 import type { Children, Expander } from './expander.ts';
 import { Heap } from './heap.ts';
-import { canGoOn, type Step } from './step.ts';
+import { canContinue, type Step } from './step.ts';
 
 const togetherMax = 64;
 
 /**
- * Steps by rising weight of the way to them. With `isGlobal` each vertex comes once, by its lightest
- * way: Dijkstra's algorithm. The edges of the next few steps in line are read together.
+ * Yields steps in order of increasing path weight. With `isGlobal`, each vertex is visited once by its lightest path
+ * (Dijkstra's algorithm). The edges of the next few queued steps are read in one batch.
  */
 export async function* byWeight(
   starts: readonly Step[],
@@ -23,12 +23,12 @@ export async function* byWeight(
     for (let step = waiting.pop(); step !== undefined; step = waiting.pop()) {
       if (isGlobal && !expander.meets(step.vertex)) continue;
       ready.push(step);
-      if (!canGoOn(step)) continue;
+      if (!canContinue(step)) continue;
       if (!known.has(step)) {
         yield ready;
         ready = [];
         const others = waiting.near(together - 1);
-        const steps = [step, ...others.filter((each) => canGoOn(each) && !known.has(each))];
+        const steps = [step, ...others.filter((each) => canContinue(each) && !known.has(each))];
         together = Math.min(together * 2, togetherMax);
         const found = await expander.expand(steps);
         found.forEach((children, i) => known.set(steps[i]!, children));

@@ -1,7 +1,7 @@
-import type { GraphReads } from '../../query-engine.ts';
+import type { GraphReads } from '../../contract/query-engine.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';
 
-/** Counts what is read, for PROFILE. */
+/** Counts vertex and edge reads for PROFILE. */
 export class CountedNeighbours implements Neighbours {
   readonly #neighbours: Neighbours;
   readonly #reads: GraphReads;

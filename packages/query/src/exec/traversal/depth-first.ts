@@ -1,14 +1,14 @@
 import type { Children, Expander } from './expander.ts';
-import { canGoOn, type Step } from './step.ts';
+import { canContinue, type Step } from './step.ts';
 
-/** Steps at one depth below one parent, and how far the walk came with them. */
+/** A stack frame: the children of one step, and the traversal's position among them. */
 interface Frame {
   readonly steps: readonly Step[];
-  /** Number of steps given so far. */
+  /** The number of steps yielded so far. */
   at: number;
-  /** What follows those steps whose edges were read together with an earlier one's. */
+  /** Prefetched children of the steps in this frame. */
   readonly children: Map<Step, Children>;
-  /** How many steps are read together next time. */
+  /** The number of steps to prefetch in the next read. */
   ahead: number;
   /** Undefined for the starts. */
   readonly from: Children | undefined;
@@ -17,8 +17,8 @@ interface Frame {
 const aheadMax = 64;
 
 /**
- * Each step is followed by all that is reached through it, then by its next sibling. Siblings are read
- * together, more of them each time: a walk that ends early has read at most twice what it gave.
+ * Depth-first traversal in preorder. Siblings are prefetched in growing batches, so a traversal that stops early has
+ * read at most twice as much as it yielded.
  */
 export async function* depthFirst(
   starts: readonly Step[],
@@ -43,9 +43,9 @@ export async function* depthFirst(
       }
       frame.at++;
       ready.push(step);
-      if (!canGoOn(step)) continue;
+      if (!canContinue(step)) continue;
       if (!frame.children.has(step)) {
-        // What is known is given away before more is read.
+        // Yield the available steps before reading more.
         yield ready;
         ready = [];
       }
@@ -70,7 +70,7 @@ async function childrenOf(step: Step, frame: Frame, expander: Expander): Promise
     const together = [step];
     for (let i = frame.at; i < frame.steps.length && together.length < frame.ahead; i++) {
       const sibling = frame.steps[i]!;
-      if (canGoOn(sibling)) together.push(sibling);
+      if (canContinue(sibling)) together.push(sibling);
     }
     frame.ahead = Math.min(frame.ahead * 2, aheadMax);
     const found = await expander.expand(together);

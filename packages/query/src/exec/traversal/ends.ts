@@ -6,8 +6,8 @@ import type { Run } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 
 /**
- * The vertices at which walks begin or end, given by `_id`, URN or document. Undefined where there is
- * no such vertex; a value that names none raises a warning as well.
+ * Reads the start or target vertices, given by `_id`, URN or document. An entry is undefined if the vertex does not
+ * exist. An invalid identifier also raises a warning.
  */
 export function readEnds(
   values: readonly Value[],
@@ -28,7 +28,7 @@ function idOf(value: Value, run: Run): string | undefined {
   if (typeof id === 'string' && (id.includes('/') || id.startsWith('urn:'))) return id;
   run.context.warn(
     'AQL_INVALID_ARGUMENT',
-    'Start and target of a traversal are an _id ("collection/key"), a URN or a document; given was something else.',
+    'The start and target of a traversal must be an _id ("collection/key"), a URN or a document.',
   );
   return undefined;
 }
@@ -41,11 +41,11 @@ export function depthsOf(min: Value, max: Value): { readonly min: number; readon
 
 function depthOf(value: Value): number {
   if (isNumber(value) && value >= 0) return Math.trunc(Number(value));
-  throw wrongDepth(isNumber(value) ? String(value) : 'something that is no number');
+  throw wrongDepth(isNumber(value) ? String(value) : 'a non-numeric value');
 }
 
 function wrongDepth(given: string): Error {
   return themisError('AQL_INVALID_ARGUMENT', {
-    message: `The depth of a traversal is a number that is not negative, or a range like 1..3; it was given ${given}.`,
+    message: `The traversal depth must be a non-negative number or a range such as 1..3, but was given ${given}.`,
   });
 }

@@ -1,12 +1,12 @@
 import type { Uuid } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
-import { findEntity, type EntityPlace } from '../entity-id.ts';
+import { findEntity, type EntityLocation } from '../entity-id.ts';
 import { fetchRecords } from '../fetch-records.ts';
 import type { Run } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
 import type { Step } from './step.ts';
 
-/** Reads the documents of vertices and edges, for many steps at once and each once. */
+/** Reads vertex and edge documents in batches, without duplicate reads. */
 export class EntityReader {
   readonly #catalog: Catalog;
   readonly #run: Run;
@@ -32,7 +32,7 @@ export class EntityReader {
     });
   }
 
-  /** Sets `record` of the edges that lack it; undefined ones are those of starts. */
+  /** Loads `record` for the edges that lack it. Start steps have no edge, so entries may be undefined. */
   async edges(all: readonly (Edge | undefined)[]): Promise<void> {
     const missing = new Map<CollectionInfo, Map<Uuid, Edge[]>>();
     for (const edge of all) {
@@ -53,8 +53,8 @@ export class EntityReader {
     }
   }
 
-  /** Undefined when the id names no collection there is. */
-  place(id: string): EntityPlace | undefined {
+  /** Undefined if the id does not name an existing collection. */
+  place(id: string): EntityLocation | undefined {
     const place = findEntity(id, this.#catalog, this.#run.context.namespace);
     return place === undefined || 'unknown' in place ? undefined : place;
   }

@@ -1,8 +1,8 @@
-import type { Evaluate } from '../../expression/contract.ts';
-import { truthy } from '../../expression/convert.ts';
+import type { Evaluate } from '../../runtime/contract.ts';
+import { truthy } from '../../runtime/convert.ts';
 import type { GraphPlan, TraversalNode } from '../../plan/graph/graph-node.ts';
 import { mapRows } from '../map-rows.ts';
-import { recordBytes } from '../materialise.ts';
+import { recordBytes } from '../materialize.ts';
 import type { Run } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';
@@ -12,22 +12,22 @@ import type { StepTests } from './step-tests.ts';
 import { nextStep, stepBytes, type Step } from './step.ts';
 import { weightOf } from './weights.ts';
 
-/** Steps that go on from one step, with the page of edges after theirs. */
+/** The children of one step, and a continuation for the next page of edges. */
 export interface Children {
   readonly steps: readonly Step[];
   readonly next: (() => Promise<Children>) | undefined;
-  /** Charged to the run until whoever holds them gives them up with `release`. */
+  /** Bytes that stay charged to the run until the holder calls `release`. */
   readonly bytes: number;
 }
 
-export interface ExpanderParts {
+export interface ExpanderDeps {
   readonly graph: GraphPlan;
   readonly uniqueVertices: TraversalNode['uniqueVertices'];
   readonly uniqueEdges: TraversalNode['uniqueEdges'];
   readonly isWeighted: boolean;
   /** PRUNE, with the registers its condition reads. */
   readonly prune?: { readonly condition: Evaluate; readonly fields: StepFields } | undefined;
-  /** Steps it refuses are not taken. */
+  /** A predicate that can reject steps. */
   readonly mayStep?: ((step: Step) => boolean) | undefined;
 }
 
@@ -38,35 +38,35 @@ export interface ExpanderTools {
   readonly run: Run;
 }
 
-/** Takes walks one edge further, many at once. */
+/** Extends a batch of paths by one edge. */
 export class Expander {
-  readonly #parts: ExpanderParts;
+  readonly #deps: ExpanderDeps;
   readonly #neighbours: Neighbours;
   readonly #reader: EntityReader;
   readonly #tests: StepTests;
   readonly #run: Run;
-  /** Vertices met by this walk, with `uniqueVertices: "global"`. */
-  #met = new Set<string>();
+  /** The visited vertices, for `uniqueVertices: "global"`. */
+  #visited = new Set<string>();
   #metBytes = 0;
 
-  constructor(parts: ExpanderParts, tools: ExpanderTools) {
-    this.#parts = parts;
+  constructor(deps: ExpanderDeps, tools: ExpanderTools) {
+    this.#deps = deps;
     this.#neighbours = tools.neighbours;
     this.#reader = tools.reader;
     this.#tests = tools.tests;
     this.#run = tools.run;
   }
 
-  /** Starts that fulfil the conditions on a path's first vertex. */
+  /** Returns the start steps that satisfy the conditions on a path's first vertex. */
   async begin(starts: readonly Step[]): Promise<readonly Step[]> {
-    // By weight a vertex is met when the lightest way to it is known: see `meets`.
-    this.#met = new Set(this.#parts.isWeighted ? [] : starts.map(({ vertex }) => vertex));
+    // In weighted order, a vertex is only marked as visited once its lightest path is known (see `meets`).
+    this.#visited = new Set(this.#deps.isWeighted ? [] : starts.map(({ vertex }) => vertex));
     const steps = await this.#tests.passable(starts);
     await this.#prune(steps);
     return steps;
   }
 
-  /** For each step those that follow it, in the order of `steps`. */
+  /** Returns the children of each step, in the order of `steps`. */
   async expand(steps: readonly Step[]): Promise<readonly Children[]> {
     if (this.#run.checkpoint()) await this.#run.pause();
     const pages = await this.#neighbours.read(steps.map(({ vertex }) => vertex));
@@ -77,7 +77,7 @@ export class Expander {
     this.#run.memory.release(children.bytes);
   }
 
-  /** The walk is over. */
+  /** Called when the traversal has finished. */
   end(): void {
     this.#run.memory.release(this.#metBytes);
     this.#metBytes = 0;
@@ -88,14 +88,14 @@ export class Expander {
     pages: readonly EdgePage[],
   ): Promise<readonly Children[]> {
     const candidates = await this.#candidates(parents, pages);
-    const { uniqueVertices, isWeighted, mayStep, prune } = this.#parts;
+    const { uniqueVertices, isWeighted, mayStep, prune } = this.#deps;
     const isGlobal = uniqueVertices === 'global' && !isWeighted;
-    // Without conditions, meeting the vertices drops all that has to go.
+    // Without conditions, the visited check is the only filter that is needed.
     const kept =
       isGlobal && this.#tests.isEmpty && mayStep === undefined
         ? candidates
         : await this.#allowed(candidates);
-    if (isGlobal) this.#meet(kept);
+    if (isGlobal) this.#markVisited(kept);
     if (prune !== undefined) await this.#prune(joined(kept));
     return kept.map((steps, i): Children => {
       const { next } = pages[i]!;
@@ -111,16 +111,16 @@ export class Expander {
 
   async #allowed(candidates: readonly Step[][]): Promise<Step[][]> {
     const allowed = await this.#tests.passable(await this.#unique(joined(candidates)));
-    // Those that are allowed keep their order.
+    // The remaining steps keep their order.
     let at = 0;
     return candidates.map((steps) => steps.filter((step) => step === allowed[at] && ++at > 0));
   }
 
   async #candidates(parents: readonly Step[], pages: readonly EdgePage[]): Promise<Step[][]> {
-    const { weight, vertexCollections } = this.#parts.graph;
+    const { weight, vertexCollections } = this.#deps.graph;
     const isVisited = (target: string): boolean =>
       vertexCollections === undefined || vertexCollections.includes(collectionOf(target));
-    if (this.#parts.isWeighted && weight.attribute !== undefined) {
+    if (this.#deps.isWeighted && weight.attribute !== undefined) {
       const edges = pages.flatMap((page) => page.edges);
       await this.#reader.edges(edges.filter((edge) => edge.weight === undefined));
     }
@@ -129,14 +129,14 @@ export class Expander {
         nextStep(
           parent,
           edge,
-          this.#parts.isWeighted ? weightOf(edge, parent.vertex, weight) : weight.otherwise,
+          this.#deps.isWeighted ? weightOf(edge, parent.vertex, weight) : weight.otherwise,
         ),
       ),
     );
   }
 
   async #unique(steps: readonly Step[]): Promise<readonly Step[]> {
-    const { mayStep } = this.#parts;
+    const { mayStep } = this.#deps;
     const kept: Step[] = [];
     let looked = 0;
     for (const step of steps) {
@@ -150,36 +150,36 @@ export class Expander {
     return kept;
   }
 
-  /** Where no vertex comes twice, no edge does. */
+  /** Whether a step violates uniqueness. Unique vertices imply unique edges. */
   #repeats(step: Step): boolean {
-    switch (this.#parts.uniqueVertices) {
+    switch (this.#deps.uniqueVertices) {
       case 'global':
-        return this.#met.has(step.vertex);
+        return this.#visited.has(step.vertex);
       case 'path':
         return repeatsVertex(step);
       case 'none':
-        return this.#parts.uniqueEdges === 'path' && repeatsEdge(step);
+        return this.#deps.uniqueEdges === 'path' && repeatsEdge(step);
     }
   }
 
   /** Keeps the first step to each vertex. */
-  #meet(groups: Step[][]): void {
+  #markVisited(groups: Step[][]): void {
     groups.forEach((steps, i) => {
       groups[i] = steps.filter(({ vertex }) => this.meets(vertex));
     });
   }
 
-  /** True the first time a walk comes to the vertex. */
+  /** Marks a vertex as visited. Returns true on the first visit. */
   meets(vertex: string): boolean {
-    const { size } = this.#met;
-    if (this.#met.add(vertex).size === size) return false;
+    const { size } = this.#visited;
+    if (this.#visited.add(vertex).size === size) return false;
     this.#metBytes += metBytes;
     this.#run.memory.charge(metBytes);
     return true;
   }
 
   async #prune(steps: readonly Step[]): Promise<void> {
-    const { prune } = this.#parts;
+    const { prune } = this.#deps;
     if (prune === undefined) return;
     await prune.fields.read(steps, this.#reader);
     const values = await mapRows(steps, this.#run, (step, context) => {
@@ -194,7 +194,7 @@ export class Expander {
   }
 }
 
-/** Steps of paths looked at between two looks at the clock. */
+/** The number of path steps to examine between two checkpoints. */
 const looksMax = 50_000;
 const metBytes = 100;
 

@@ -1,11 +1,11 @@
 interface Entry<Item> {
   readonly item: Item;
   readonly weight: number;
-  /** Rises with every item entered. */
+  /** The insertion sequence number, which breaks ties. */
   readonly number: number;
 }
 
-/** A binary heap: gives items back by rising weight, those of equal weight in the order they came. */
+/** A binary min-heap by weight. Items of equal weight are returned in insertion order. */
 export class Heap<Item extends { readonly weight: number }> {
   readonly #entries: Entry<Item>[] = [];
   #entered = 0;
@@ -14,7 +14,7 @@ export class Heap<Item extends { readonly weight: number }> {
     return this.#entries.length;
   }
 
-  /** Some of the items that will come soon. */
+  /** Returns some items near the top of the heap, for prefetching. */
   near(count: number): Item[] {
     return this.#entries.slice(0, count).map(({ item }) => item);
   }

@@ -22,7 +22,7 @@ export class IndexNeighbours implements Neighbours {
   readonly #run: Run;
   readonly #open = new Set<AsyncGenerator<Edge[], void>>();
 
-  /** `known` has what each attribute may be, each value once. */
+  /** `known` has the distinct permitted values of each attribute. */
   constructor(
     edges: readonly EdgePlan[],
     known: ReadonlyMap<KnownAttribute, readonly Value[]>,
@@ -55,13 +55,13 @@ export class IndexNeighbours implements Neighbours {
     await Promise.all(left.map((stream) => stream.return()));
   }
 
-  /** Adjacency lists know nothing but the two ends. */
+  /** Adjacency lists only store the two endpoints of an edge. */
   async #listsOf(side: EdgeSide, vertices: readonly string[]): Promise<EdgeLists> {
     if (side.index.paths.length > 1 || side.weightInEntry !== undefined) return [];
     return this.#run.transaction.edges(side.collection, { end: side.near, vertices });
   }
 
-  /** A page of the edges in the lists of all sides, from a position on. */
+  /** Returns a page of edges from the concatenated adjacency lists, starting at `from`. */
   #listedPage(vertex: string, lists: readonly EdgeList[], from: number): EdgePage {
     const edges: Edge[] = [];
     const to = from + pageEdges;
@@ -133,7 +133,7 @@ export class IndexNeighbours implements Neighbours {
   }
 }
 
-/** Most walks never ask for the uuid of most edges, so it is decoded on demand. */
+/** Traversals rarely need an edge's uuid, so it is decoded on demand. */
 class IndexedEdge implements Edge {
   readonly collection: CollectionInfo;
   readonly target: string;

@@ -1,19 +1,19 @@
 import { Heap } from './heap.ts';
 import { sameEdge, type Edge } from './neighbours.ts';
 import { shortestPath, type PathEnds } from './path-finder.ts';
-import { wayTo, type Step } from './step.ts';
+import { pathTo, type Step } from './step.ts';
 
 interface Candidate {
   readonly last: Step;
   readonly weight: number;
-  /** Position from which on the path differs from the one it was made from. */
+  /** The position at which this path deviates from its parent path. */
   readonly deviation: number;
 }
 
 /**
- * Paths without repeated vertices by rising weight, the last step of each. Yen's algorithm with Lawler's
- * refinement: each path found is left at every later vertex for the best way on that no path found so
- * far took. Work is done when the next path is asked for.
+ * Yields the last step of each simple path, in order of increasing weight. This is Yen's algorithm with Lawler's
+ * refinement: each found path spawns a candidate at every vertex from its deviation point on, using an edge that no
+ * found path with the same prefix took. Paths are computed lazily.
  */
 export async function* kShortestPaths(ends: PathEnds): AsyncGenerator<Step, void> {
   const found: (readonly Step[])[] = [];
@@ -22,7 +22,7 @@ export async function* kShortestPaths(ends: PathEnds): AsyncGenerator<Step, void
   if (first !== undefined) candidates.push({ last: first, weight: first.weight, deviation: 0 });
   for (let path = candidates.pop(); path !== undefined; path = candidates.pop()) {
     yield path.last;
-    const way = wayTo(path.last);
+    const way = pathTo(path.last);
     found.push(way);
     for (let at = path.deviation; at < way.length - 1; at++) {
       const last = await deviate(way, at, found, ends);
@@ -31,7 +31,7 @@ export async function* kShortestPaths(ends: PathEnds): AsyncGenerator<Step, void
   }
 }
 
-/** The best path that shares the way up to position `at` and goes on by another edge. */
+/** Finds the best path that shares the prefix up to position `at` and then takes a different edge. */
 function deviate(
   way: readonly Step[],
   at: number,

@@ -3,7 +3,7 @@ import { TestDatabase } from '../../testing/test-database.ts';
 
 const friends = 4000;
 
-/** Somebody whom everybody knows: what a query does not need of those edges is not read. */
+/** Creates a supernode. A query must read only those of its edges that it needs. */
 async function withHub(body: (database: TestDatabase) => Promise<void>): Promise<void> {
   const people = Array.from({ length: friends }, (_, i) => ({ _key: `p${i}` }));
   const edges = people.map(({ _key }, i) => ({
@@ -26,7 +26,7 @@ test.each([
     'FOR v IN 1..3 OUTBOUND "people/hub" knows OPTIONS { order: "bfs", uniqueVertices: "global" } LIMIT 3 RETURN v',
     1000,
   ],
-  // The other end has one edge: the search goes on there.
+  // The target has only one edge, so the search expands from that side.
   ['FOR v IN OUTBOUND SHORTEST_PATH "people/hub" TO "people/p7" knows RETURN v', friends],
 ])('%s reads a page of edges', async (text, entriesMax) => {
   await withHub(async (database) => {

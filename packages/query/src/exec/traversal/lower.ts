@@ -1,5 +1,5 @@
 import { assert } from '@themisdb/base';
-import type { Evaluate } from '../../expression/contract.ts';
+import type { Evaluate } from '../../runtime/contract.ts';
 import type {
   GraphOutput,
   GraphPlan,
@@ -83,7 +83,7 @@ function lowerPrune(
   return { fields, condition: lowering.compile(node.prune.condition) };
 }
 
-/** Every variable has a register, which stays null where nothing of it is used. */
+/** Every variable gets a register, which stays null if the variable is unused. */
 function fieldsOf(
   node: TraversalNode | PathSearchNode,
   used: GraphOutput,

@@ -1,5 +1,5 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { Evaluate } from '../../expression/contract.ts';
+import type { Evaluate } from '../../runtime/contract.ts';
 import { unique } from '../../functions/array-set.ts';
 import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
 import type { Row, Run } from '../operator.ts';
@@ -11,11 +11,11 @@ import { ScanNeighbours } from './scan-neighbours.ts';
 export interface EdgeParts {
   /** The plan node on whose behalf edges are read. */
   readonly nodeId: number;
-  /** Values of the attributes that the plan of the edges knows. */
+  /** Computes the values of the edge plan's known attributes. */
   readonly known: ReadonlyMap<KnownAttribute, Evaluate>;
 }
 
-/** `row` is one with the parameters of the query. */
+/** `row` must contain the query's parameters. */
 export async function neighboursOf(
   edges: readonly EdgePlan[],
   parts: EdgeParts,

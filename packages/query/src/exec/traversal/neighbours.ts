@@ -9,29 +9,27 @@ export interface Edge {
   readonly uuid: Uuid;
   /** `_id` of the vertex at the other end. */
   readonly target: string;
-  /** Value of the weight attribute, where the index tells it. */
+  /** The value of the weight attribute, if the index covers it. */
   readonly weight: Value | undefined;
-  /** Read only when something of the edge is looked at: see `EntityReader`. */
+  /** Loaded only if the query uses the edge's attributes (see `EntityReader`). */
   record: StoredRecord | undefined;
 }
 
-/** Some edges of one vertex. */
+/** A page of one vertex's edges. */
 export interface EdgePage {
   readonly edges: readonly Edge[];
-  /** Undefined after the last page. A page that is not asked for is not read. */
+  /** Reads the next page on demand. Undefined after the last page. */
   readonly next: (() => Promise<EdgePage>) | undefined;
 }
 
 /**
- * Finds the neighbours of vertices. A whole frontier of vertices is asked for at once, so that whoever answers (the
- * store, with one call to each shard) reads for all of them together.
+ * Reads the edges of vertices. It takes a whole frontier at once, so that the store needs only one call per shard.
  *
- * - `read` gives the first page of each vertex, in the order of `vertices`; a vertex without edges, or
- *   one that does not exist, has an empty page.
- * - Pages hold about `pageEdges` edges at most: a vertex with a million of them is read as far as the
- *   walk goes on.
- * - The order of the edges of one vertex is the same in every run and on every replica.
- * - `close` gives up pages that were begun; whoever walks calls it in `finally`.
+ * - `read` returns the first page of each vertex, in the order of `vertices`. A vertex that has no edges or does not
+ *   exist gets an empty page.
+ * - A page has at most about `pageEdges` edges, so a supernode is only read as far as the traversal needs.
+ * - The edges of a vertex have the same order in every run and on every replica.
+ * - `close` releases unfinished pages. Callers must call it in `finally`.
  */
 export interface Neighbours {
   read(vertices: readonly string[]): Promise<readonly EdgePage[]>;

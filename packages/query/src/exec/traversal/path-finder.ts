@@ -1,20 +1,20 @@
 import type { GraphPlan } from '../../plan/graph/graph-node.ts';
-import { Ball } from './ball.ts';
+import { SearchFrontier } from './ball.ts';
 import { byWeight } from './by-weight.ts';
-import { Expander, type ExpanderParts, type ExpanderTools } from './expander.ts';
+import { Expander, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { nextStep, type Step } from './step.ts';
 
-/** Both ends of a search, and how to walk from each towards the other. */
+/** The two endpoints of a path search, and an expander for each direction. */
 export interface PathEnds {
   readonly start: Step;
   readonly target: Step;
   readonly graph: GraphPlan;
   readonly forward: ExpanderTools;
-  /** Edges are followed the other way round. */
+  /** Follows edges in reverse. */
   readonly backward: ExpanderTools;
 }
 
-type MayStep = ExpanderParts['mayStep'];
+type MayStep = ExpanderDeps['mayStep'];
 
 /** The last step of a path with the fewest edges, or with the least weight where edges have one. */
 export function shortestPath(ends: PathEnds, mayStep?: MayStep): Promise<Step | undefined> {
@@ -33,12 +33,12 @@ async function lightest(ends: PathEnds, mayStep: MayStep): Promise<Step | undefi
   return undefined;
 }
 
-/** Breadth first from both ends, always on the side that has less to do. */
+/** Bidirectional breadth-first search that always expands the smaller frontier. */
 async function fewestEdges(ends: PathEnds, mayStep: MayStep): Promise<Step | undefined> {
   const { start, target } = ends;
   if (start.vertex === target.vertex) return start;
-  const there = new Ball(expanderOf(ends, 'forward', mayStep, false));
-  const back = new Ball(expanderOf(ends, 'backward', mayStep, false));
+  const there = new SearchFrontier(expanderOf(ends, 'forward', mayStep, false));
+  const back = new SearchFrontier(expanderOf(ends, 'backward', mayStep, false));
   try {
     await there.begin(start);
     await back.begin(target);
@@ -55,7 +55,7 @@ async function fewestEdges(ends: PathEnds, mayStep: MayStep): Promise<Step | und
   }
 }
 
-/** The way to a vertex, and from there the way back from it to the target. */
+/** Joins the forward path to a vertex with the backward path from the target to that vertex. */
 function joined(there: Step, back: Step, { weight }: GraphPlan): Step {
   let path = there;
   for (let at = back; at.edge !== undefined; at = at.parent!) {

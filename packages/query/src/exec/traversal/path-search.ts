@@ -1,5 +1,5 @@
 import type { Catalog, StoredRecord } from '@themisdb/storage';
-import type { Evaluate } from '../../expression/contract.ts';
+import type { Evaluate } from '../../runtime/contract.ts';
 import type { EdgePlan, GraphPlan, PathSearchNode } from '../../plan/graph/graph-node.ts';
 import { mapRows } from '../map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
@@ -8,14 +8,14 @@ import { depthsOf, readEnds } from './ends.ts';
 import { EntityReader } from './entity-reader.ts';
 import type { ExpanderTools } from './expander.ts';
 import { kShortestPaths } from './k-shortest-paths.ts';
-import { KnownNeighbours } from './known-neighbours.ts';
+import { CachedNeighbours } from './cached-neighbours.ts';
 import { neighboursOf, type EdgeParts } from './neighbours-of.ts';
 import { shortestPath, type PathEnds } from './path-finder.ts';
 import type { StepFields } from './step-fields.ts';
 import { StepTests, type StepTestCode } from './step-tests.ts';
-import { startStep, wayTo, type Step } from './step.ts';
+import { startStep, pathTo, type Step } from './step.ts';
 
-export interface PathSearchParts extends EdgeParts {
+export interface PathSearchDeps extends EdgeParts {
   readonly kind: PathSearchNode['kind'];
   readonly start: Evaluate;
   readonly target: Evaluate;
@@ -28,22 +28,22 @@ export interface PathSearchParts extends EdgeParts {
 }
 
 /** FOR over the vertices of a shortest path, or over several paths between two vertices. */
-export function makePathSearch(parts: PathSearchParts): Operator {
+export function makePathSearch(deps: PathSearchDeps): Operator {
   return {
-    nodeId: parts.nodeId,
-    open: (input, run, origin) => searchRows(input, parts, run, origin.row),
+    nodeId: deps.nodeId,
+    open: (input, run, origin) => searchRows(input, deps, run, origin.row),
   };
 }
 
-async function* searchRows(input: Batches, parts: PathSearchParts, run: Run, first: Row): Batches {
-  const reader = new EntityReader(parts.catalog, run);
-  const tests = new StepTests(parts.tests, reader, run);
-  const { edges } = parts.graph;
+async function* searchRows(input: Batches, deps: PathSearchDeps, run: Run, first: Row): Batches {
+  const reader = new EntityReader(deps.catalog, run);
+  const tests = new StepTests(deps.tests, reader, run);
+  const { edges } = deps.graph;
   const toolsOf = async (plans: readonly EdgePlan[]): Promise<ExpanderTools> => {
-    const neighbours = await neighboursOf(plans, parts, first, run);
-    // It searches anew for every path.
-    const isRepeated = parts.kind === 'K_SHORTEST_PATHS';
-    const known = isRepeated ? new KnownNeighbours(neighbours, run) : neighbours;
+    const neighbours = await neighboursOf(plans, deps, first, run);
+    // Yen's algorithm runs new searches for every path.
+    const isRepeated = deps.kind === 'K_SHORTEST_PATHS';
+    const known = isRepeated ? new CachedNeighbours(neighbours, run) : neighbours;
     return { neighbours: known, reader, tests, run };
   };
   const forward = await toolsOf(edges);
@@ -52,13 +52,13 @@ async function* searchRows(input: Batches, parts: PathSearchParts, run: Run, fir
     for await (const batch of input) {
       const endsAt = async (code: Evaluate): Promise<(StoredRecord | undefined)[]> =>
         readEnds(await mapRows(batch, run, code), reader, run);
-      const starts = await endsAt(parts.start);
-      const targets = await endsAt(parts.target);
+      const starts = await endsAt(deps.start);
+      const targets = await endsAt(deps.target);
       for (const [i, outer] of batch.entries()) {
         const [start, target] = [starts[i], targets[i]];
         if (start === undefined || target === undefined) continue;
-        const ends = endsOf(outer, start, target, parts);
-        yield* rowsOf({ ...ends, forward, backward }, outer, parts, run);
+        const ends = endsOf(outer, start, target, deps);
+        yield* rowsOf({ ...ends, forward, backward }, outer, deps, run);
       }
     }
   } finally {
@@ -75,18 +75,18 @@ function endsOf(
   outer: Row,
   start: StoredRecord,
   target: StoredRecord,
-  { graph }: PathSearchParts,
+  { graph }: PathSearchDeps,
 ): Pick<PathEnds, 'start' | 'target' | 'graph'> {
   const origin = { outer, scratch: outer.slice(), min: 0, max: Infinity };
   const last = startStep(origin, target);
   return { graph, target: last, start: startStep({ ...origin, target: last.vertex }, start) };
 }
 
-async function* rowsOf(ends: PathEnds, outer: Row, parts: PathSearchParts, run: Run): Batches {
-  const { output } = parts;
+async function* rowsOf(ends: PathEnds, outer: Row, deps: PathSearchDeps, run: Run): Batches {
+  const { output } = deps;
   const { reader } = ends.forward;
-  for await (const last of pathsOf(ends, outer, parts, run)) {
-    const steps = parts.kind === 'SHORTEST_PATH' ? wayTo(last) : [last];
+  for await (const last of pathsOf(ends, outer, deps, run)) {
+    const steps = deps.kind === 'SHORTEST_PATH' ? pathTo(last) : [last];
     await output.read(steps, reader);
     const rows = steps.map((step): Row => {
       const row = outer.slice();
@@ -102,7 +102,7 @@ async function* rowsOf(ends: PathEnds, outer: Row, parts: PathSearchParts, run: 
 async function* pathsOf(
   ends: PathEnds,
   outer: Row,
-  { kind, min, max }: PathSearchParts,
+  { kind, min, max }: PathSearchDeps,
   run: Run,
 ): AsyncGenerator<Step, void> {
   switch (kind) {

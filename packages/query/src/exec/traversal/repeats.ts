@@ -1,14 +1,14 @@
 import { sameEdge } from './neighbours.ts';
-import type { Step, Stretch } from './step.ts';
+import type { Step, PathSegment } from './step.ts';
 
 const stretchSteps = 64;
 
-/** Whether the way to a step came through its vertex before. */
+/** Whether the step's vertex occurs earlier on its path. */
 export function repeatsVertex(step: Step): boolean {
   return repeats(step, vertexOf, (at) => at.vertex === step.vertex);
 }
 
-/** Whether the way to a step took its edge before. */
+/** Whether the step's edge occurs earlier on its path. */
 export function repeatsEdge(step: Step): boolean {
   // Comparing the ends first saves decoding most uuids.
   const { vertex, edge } = step;
@@ -22,7 +22,7 @@ export function repeatsEdge(step: Step): boolean {
   );
 }
 
-/** All questions about the steps of one walk use the same `nameOf`. */
+/** All calls for one traversal must use the same `nameOf`. */
 function repeats(
   step: Step,
   nameOf: (step: Step) => string,
@@ -43,7 +43,7 @@ function repeats(
   return false;
 }
 
-function stretchTo(last: Step, nameOf: (step: Step) => string): Stretch {
+function stretchTo(last: Step, nameOf: (step: Step) => string): PathSegment {
   const names = new Set<string>();
   let at = last;
   for (let i = 0; i < stretchSteps; i++) {
@@ -57,7 +57,7 @@ function vertexOf(step: Step): string {
   return step.vertex;
 }
 
-/** Edges of two collections may share it. */
+/** Returns a name for the step's edge. Edges in different collections may have the same name. */
 function edgeOf(step: Step): string {
   return step.edge!.uuid;
 }

@@ -1,13 +1,13 @@
 import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
 import { edgeSides, type EdgeSide } from '../../plan/graph/edge-access.ts';
 import type { EdgePlan } from '../../plan/graph/graph-node.ts';
-import { recordBytes } from '../materialise.ts';
+import { recordBytes } from '../materialize.ts';
 import type { Run } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
 
 /**
- * For reads of an earlier moment, which have no index entries: the edge collections are read once into
- * tables by vertex. Gives the same edges in the same order as the indexes do.
+ * Reads edges for `asOf` queries, which cannot use indexes. It scans the edge collections once into tables by vertex,
+ * and returns the same edges in the same order as the indexes would.
  */
 export class ScanNeighbours implements Neighbours {
   readonly #sides: readonly EdgeSide[];

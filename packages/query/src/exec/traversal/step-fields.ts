@@ -2,7 +2,7 @@ import { fromDouble, makeObject, type Value } from '@themisdb/base';
 import { depthPart, type PathPart } from '../../plan/graph/graph-node.ts';
 import type { Row } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
-import { wayTo, type Step } from './step.ts';
+import { pathTo, type Step } from './step.ts';
 
 export interface StepRegisters {
   readonly vertex: number | undefined;
@@ -10,7 +10,7 @@ export interface StepRegisters {
   readonly path: { readonly register: number; readonly parts: readonly PathPart[] } | undefined;
 }
 
-/** Puts what is used of a step (vertex, edge, parts of the path) into registers. */
+/** Writes the used parts of a step (vertex, edge, path attributes) to registers. */
 export class StepFields {
   readonly #registers: StepRegisters;
 
@@ -39,7 +39,7 @@ export class StepFields {
   }
 }
 
-/** The steps and all before them, each once. */
+/** The steps and all their ancestors, without duplicates. */
 function newSteps(steps: readonly Step[]): Step[] {
   const found = new Set<Step>();
   for (const step of steps) {
@@ -59,7 +59,7 @@ export function edgeOf(step: Step): Value {
 
 export function pathOf(step: Step, parts: readonly PathPart[]): Value {
   const path = makeObject();
-  const way = parts.some(isList) ? wayTo(step) : [];
+  const way = parts.some(isList) ? pathTo(step) : [];
   for (const part of parts) {
     if (part === 'vertices') path[part] = way.map(vertexOf);
     else if (part === 'edges') path[part] = way.slice(1).map(edgeOf);

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { EvaluationContext } from '../../expression/contract.ts';
+import type { EvaluationContext } from '../../runtime/contract.ts';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
 import type { Run } from '../operator.ts';
@@ -16,7 +16,7 @@ export interface StepTestCode {
   readonly test: Test;
 }
 
-/** Tries the conditions on parts of paths while a walk goes on. */
+/** Evaluates pushed-down path conditions during a traversal. */
 export class StepTests {
   readonly #tests: readonly StepTestCode[];
   readonly #reader: EntityReader;
@@ -32,7 +32,7 @@ export class StepTests {
     return this.#tests.length === 0;
   }
 
-  /** The steps that paths may lead through, as far as their last edge and vertex decide. */
+  /** Returns the steps whose last edge and vertex allow a path to continue through them. */
   async passable(steps: readonly Step[]): Promise<readonly Step[]> {
     return this.#keep(steps, (test, step) => {
       const place = placeOf(test, step);
@@ -49,7 +49,7 @@ export class StepTests {
     return this.#keep(whole, ({ at }) => at === 'last');
   }
 
-  /** Edges first: where they decide, no vertex is read. */
+  /** Tests edges first, so that no vertex is read for a rejected edge. */
   async #keep(
     steps: readonly Step[],
     applies: (test: StepTestCode, step: Step) => boolean,
@@ -84,7 +84,7 @@ export class StepTests {
   }
 }
 
-/** Conditions on positions the path does not reach see null there. */
+/** Conditions on positions beyond the end of the path are evaluated with null. */
 function holdsWithoutPart(
   tests: readonly StepTestCode[],
   step: Step,

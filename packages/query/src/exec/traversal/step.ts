@@ -3,42 +3,42 @@ import type { StoredRecord } from '@themisdb/storage';
 import type { Row } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
 
-/** What all steps of one walk share: one walk for each outer row. */
+/** The state shared by all steps of one traversal. There is one traversal per outer row. */
 export interface Origin {
   readonly outer: Row;
-  /** A copy of it in which conditions find the edge or vertex they are tried on. */
+  /** A copy of the outer row, in which conditions find the edge or vertex under test. */
   readonly scratch: Row;
   readonly min: number;
   readonly max: number;
-  /** Where a search for paths ends: nothing is followed from there. */
+  /** The target of a path search, which is not expanded. */
   readonly target?: string | undefined;
 }
 
-/** A vertex a walk came to, with the way there: steps form a tree by `parent`. */
+/** A vertex reached by a traversal, with its path. Steps form a tree through `parent`. */
 export interface Step {
   readonly origin: Origin;
   readonly parent: Step | undefined;
-  /** By which it was reached; undefined at the start. */
+  /** The edge that led to this vertex. Undefined at the start. */
   readonly edge: Edge | undefined;
   /** `_id` of the vertex. */
   readonly vertex: string;
-  /** Edges from the start. */
+  /** The number of edges from the start. */
   readonly depth: number;
-  /** Sum of their weights. */
+  /** The total weight of those edges. */
   readonly weight: number;
   /** Null when the vertex does not exist, undefined until it was read: see `EntityReader`. */
   record: StoredRecord | null | undefined;
-  /** Value of the PRUNE condition; a walk goes no further where it is truthy. */
+  /** The value of the PRUNE condition. The step is not expanded if it is truthy. */
   prune: Value;
   isPruned: boolean;
-  /** Set at some steps of long ways: see `repeatsEdge`. */
-  stretch: Stretch | undefined;
+  /** Set at intervals on long paths, to speed up uniqueness checks (see `repeatsEdge`). */
+  stretch: PathSegment | undefined;
 }
 
-/** A part of a way, `stretchSteps` long: names it does not hold need not be looked for in its steps. */
-export interface Stretch {
+/** Summarizes `stretchSteps` steps of a path, so that a uniqueness check can skip a segment that lacks a name. */
+export interface PathSegment {
   readonly names: ReadonlySet<string>;
-  /** The last step in front of it. */
+  /** The last step before the segment. */
   readonly before: Step;
 }
 
@@ -66,13 +66,13 @@ export function nextStep(parent: Step, edge: Edge, weight: number): Step {
   };
 }
 
-export function canGoOn(step: Step): boolean {
+export function canContinue(step: Step): boolean {
   const { max, target } = step.origin;
   return !step.isPruned && step.depth < max && step.vertex !== target;
 }
 
 /** The steps from the start to this one. */
-export function wayTo(step: Step): Step[] {
+export function pathTo(step: Step): Step[] {
   const way: Step[] = [];
   for (let at: Step | undefined = step; at !== undefined; at = at.parent) way.push(at);
   return way.reverse();

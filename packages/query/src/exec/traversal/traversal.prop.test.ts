@@ -10,8 +10,8 @@ import {
 import { TestDatabase } from '../../testing/test-database.ts';
 
 /**
- * Traversals of random graphs give the paths that plain recursion finds: with the edge indexes and
- * without any (a read of an earlier moment), with filters tried in the walk and after it.
+ * Traversals of random graphs return the same paths as plain recursion: with edge indexes and without them (an `asOf`
+ * read), and with filters evaluated during and after the traversal.
  */
 const graphsPerSeed = 6;
 const queriesPerGraph = 8;

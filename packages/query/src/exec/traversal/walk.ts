@@ -1,5 +1,5 @@
 import type { Catalog } from '@themisdb/storage';
-import type { Evaluate } from '../../expression/contract.ts';
+import type { Evaluate } from '../../runtime/contract.ts';
 import type { TraversalNode } from '../../plan/graph/graph-node.ts';
 import { mapRows } from '../map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
@@ -8,13 +8,13 @@ import { byWeight } from './by-weight.ts';
 import { depthFirst } from './depth-first.ts';
 import { depthsOf, readEnds } from './ends.ts';
 import { EntityReader } from './entity-reader.ts';
-import { Expander, type ExpanderParts } from './expander.ts';
+import { Expander, type ExpanderDeps } from './expander.ts';
 import { neighboursOf, type EdgeParts } from './neighbours-of.ts';
 import type { StepFields } from './step-fields.ts';
 import { StepTests, type StepTestCode } from './step-tests.ts';
 import { startStep, type Step } from './step.ts';
 
-export interface WalkParts extends ExpanderParts, EdgeParts {
+export interface WalkDeps extends ExpanderDeps, EdgeParts {
   readonly start: Evaluate;
   readonly min: Evaluate;
   readonly max: Evaluate;
@@ -27,24 +27,24 @@ export interface WalkParts extends ExpanderParts, EdgeParts {
 }
 
 /** FOR over the vertices reached from a start: one row for each path. */
-export function makeWalk(parts: WalkParts): Operator {
+export function makeWalk(deps: WalkDeps): Operator {
   return {
-    nodeId: parts.nodeId,
-    open: (input, run, origin) => walkRows(input, parts, run, origin.row),
+    nodeId: deps.nodeId,
+    open: (input, run, origin) => walkRows(input, deps, run, origin.row),
   };
 }
 
-async function* walkRows(input: Batches, parts: WalkParts, run: Run, first: Row): Batches {
-  const neighbours = await neighboursOf(parts.graph.edges, parts, first, run);
-  const reader = new EntityReader(parts.catalog, run);
-  const tests = new StepTests(parts.tests, reader, run);
+async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): Batches {
+  const neighbours = await neighboursOf(deps.graph.edges, deps, first, run);
+  const reader = new EntityReader(deps.catalog, run);
+  const tests = new StepTests(deps.tests, reader, run);
   const tools = { neighbours, reader, tests, run };
   try {
     for await (const batch of input) {
-      const starts = await startsOf(batch, parts, reader, run);
-      for (const group of groupsOf(starts, parts)) {
-        const walk = open(group, parts, new Expander(parts, tools));
-        yield* rowsOf(walk, parts, tests, reader, run);
+      const starts = await startsOf(batch, deps, reader, run);
+      for (const group of groupsOf(starts, deps)) {
+        const walk = open(group, deps, new Expander(deps, tools));
+        yield* rowsOf(walk, deps, tests, reader, run);
       }
     }
   } finally {
@@ -52,14 +52,14 @@ async function* walkRows(input: Batches, parts: WalkParts, run: Run, first: Row)
   }
 }
 
-/** Depth first all starts of a batch are siblings, read together; the other orders are per start. */
-function groupsOf(starts: readonly Step[], { order }: WalkParts): readonly (readonly Step[])[] {
+/** Depth-first order treats all starts of a batch as siblings and reads them together. Other orders run per start. */
+function groupsOf(starts: readonly Step[], { order }: WalkDeps): readonly (readonly Step[])[] {
   return order === 'dfs' ? [starts] : starts.map((start) => [start]);
 }
 
 function open(
   starts: readonly Step[],
-  { order, uniqueVertices }: WalkParts,
+  { order, uniqueVertices }: WalkDeps,
   expander: Expander,
 ): AsyncGenerator<readonly Step[], void> {
   if (order === 'dfs') return depthFirst(starts, expander);
@@ -67,12 +67,12 @@ function open(
   return byWeight(starts, expander, uniqueVertices === 'global');
 }
 
-// Batches grow: a following LIMIT may need few rows only.
+// Batches start small and grow, because a following LIMIT may need only a few rows.
 const firstBatchRows = 1;
 
 async function* rowsOf(
   walk: AsyncGenerator<readonly Step[], void>,
-  parts: WalkParts,
+  deps: WalkDeps,
   tests: StepTests,
   reader: EntityReader,
   run: Run,
@@ -82,8 +82,8 @@ async function* rowsOf(
   const flush = async (): Promise<Batch> => {
     const steps = await tests.endings(waiting);
     waiting = [];
-    await parts.output.read(steps, reader);
-    return steps.map((step) => rowOf(step, parts));
+    await deps.output.read(steps, reader);
+    return steps.map((step) => rowOf(step, deps));
   };
   for await (const steps of walk) {
     for (const step of steps) {
@@ -100,23 +100,23 @@ async function* rowsOf(
   if (rows.length > 0) yield rows;
 }
 
-function rowOf(step: Step, { output, pruneValue }: WalkParts): Row {
+function rowOf(step: Step, { output, pruneValue }: WalkDeps): Row {
   const row = step.origin.outer.slice();
   output.fill(step, row);
   if (pruneValue !== undefined) row[pruneValue] = step.prune;
   return row;
 }
 
-/** The first step of each row's walk. A start that does not exist has none, and needs no warning. */
+/** Creates the first step of each row's traversal. A missing start vertex is skipped without a warning. */
 async function startsOf(
   batch: Batch,
-  parts: WalkParts,
+  deps: WalkDeps,
   reader: EntityReader,
   run: Run,
 ): Promise<readonly Step[]> {
   const asked = await mapRows(batch, run, (row, context) => ({
-    start: parts.start(row, context),
-    depths: depthsOf(parts.min(row, context), parts.max(row, context)),
+    start: deps.start(row, context),
+    depths: depthsOf(deps.min(row, context), deps.max(row, context)),
   }));
   const starts = await readEnds(
     asked.map(({ start }) => start),

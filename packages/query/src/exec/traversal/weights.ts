@@ -4,8 +4,9 @@ import type { WeightPlan } from '../../plan/graph/graph-node.ts';
 import type { Edge } from './neighbours.ts';
 
 /**
- * The weight of an edge whose record was read, unless the index told it. AQL_INVALID_ARGUMENT when it is negative: then no order
- * of paths could be given before all of them were known.
+ * Returns an edge's weight from its index entry or its record.
+ *
+ * @throws AQL_INVALID_ARGUMENT for a negative weight, because paths could then not be produced in order.
  */
 export function weightOf(edge: Edge, from: string, { attribute, otherwise }: WeightPlan): number {
   if (attribute === undefined) return otherwise;

@@ -4,19 +4,19 @@ import { sameSteps } from '../attribute-access.ts';
 import { coveredBy, type Covered } from '../covering.ts';
 import type { EdgePlan, KnownAttribute } from './graph-node.ts';
 
-/** One way edges are followed: those whose `near` end is the vertex, towards their `far` end. */
+/** One direction of following edges: from the `near` endpoint to the `far` endpoint. */
 export interface EdgeSide {
   readonly collection: CollectionInfo;
   readonly near: '_from' | '_to';
   readonly far: '_from' | '_to';
-  /** Edges from a vertex to itself were given by the other side already. */
+  /** Skips self-loops, which the opposite side has already returned. */
   readonly skipLoops: boolean;
   readonly index: IndexInfo;
-  /** What is known of the fields of the index after the near end, in their order. */
+  /** Known values for the index fields after the near endpoint, in field order. */
   readonly known: readonly KnownAttribute[];
-  /** Where entries of the index hold the far end; undefined when the edge must be read for it. */
+  /** The location of the far endpoint in an index entry. Undefined if it must be read from the edge. */
   readonly farInEntry: Covered | undefined;
-  /** The same of the weight. */
+  /** The location of the weight in an index entry. */
   readonly weightInEntry: Covered | undefined;
 }
 
@@ -31,8 +31,8 @@ export function edgeSides(edge: EdgePlan): EdgeSide[] {
 type End = EdgeSide['near'];
 
 /**
- * By the index that begins with the near end and goes on with the most attributes that are known; of equal
- * ones by one that also holds the far end, and the weight.
+ * Chooses the index that starts with the near endpoint and continues with the most known attributes. Ties go to an
+ * index that also covers the far endpoint and the weight.
  */
 function sideOf({ collection, known, weight }: EdgePlan, near: End, far: End): EdgeSide {
   const choices = collection.indexes
@@ -52,7 +52,7 @@ function sideOf({ collection, known, weight }: EdgePlan, near: End, far: End): E
   return { collection, near, far, skipLoops: false, ...best };
 }
 
-/** What is known of the fields after the first, up to the first of which nothing is. */
+/** The longest run of known fields after the index's first field. */
 function knownFields(index: IndexInfo, known: readonly KnownAttribute[]): KnownAttribute[] {
   const fields: KnownAttribute[] = [];
   for (const { steps } of index.paths.slice(1)) {
@@ -63,7 +63,7 @@ function knownFields(index: IndexInfo, known: readonly KnownAttribute[]): KnownA
   return fields;
 }
 
-/** It begins with the attribute and has exactly one entry for every edge. */
+/** Whether an index starts with the attribute and has exactly one entry per edge. */
 function isUsable(index: IndexInfo, attribute: string): boolean {
   const [first] = index.paths;
   return (

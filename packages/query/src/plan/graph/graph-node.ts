@@ -1,12 +1,13 @@
-import type { Direction, Expression, PathKind } from '@themisdb/aql';
+import type { Direction, PathKind } from '@themisdb/aql';
 import type { CollectionInfo } from '@themisdb/storage';
+import type { Expression } from '../expression.ts';
 
-/** What a traversal or a path search walks over. */
+/** The graph that a traversal or path search operates on. */
 export interface GraphPlan {
   /** The name in `GRAPH name`; undefined for a list of edge collections. */
   readonly name: string | undefined;
   readonly edges: readonly EdgePlan[];
-  /** Only vertices of these collections are visited, the start excepted; undefined: all. */
+  /** Restricts the visited vertices, except the start, to these collections. Undefined allows all. */
   readonly vertexCollections: readonly string[] | undefined;
   readonly weight: WeightPlan;
 }
@@ -15,18 +16,18 @@ export interface EdgePlan {
   readonly collection: CollectionInfo;
   readonly direction: Direction;
   /**
-   * What conditions say of every edge, where it is the same for all rows. An index on `_from` or `_to` and
-   * such attributes leads to fewer edges; the conditions are tried all the same.
+   * Attribute values that every edge must have, independent of the row. A vertex-centric index (on `_from` or `_to` and
+   * these attributes) uses them to read fewer edges. The conditions are still rechecked.
    */
   readonly known: readonly KnownAttribute[];
-  /** Attribute whose value every step asks for. */
+  /** The weight attribute, which every step reads. */
   readonly weight: string | undefined;
 }
 
 export interface KnownAttribute {
   readonly steps: readonly string[];
   readonly value: Expression;
-  /** `value` is an array, and the attribute one of its elements. */
+  /** Whether `value` is an array of permitted values. */
   readonly many: boolean;
 }
 
@@ -38,14 +39,14 @@ export interface WeightPlan {
 }
 
 /**
- * A condition on one part of a path, tried while walking: a path on which it fails at one place is not
- * followed. `condition` sees the edge or vertex as variable `element`, and the outer variables.
+ * A condition on one part of a path, evaluated during the traversal. A path that fails it is not expanded. `condition`
+ * can use the outer variables, and the edge or vertex as the variable `element`.
  */
 export interface StepTest {
   readonly part: 'edge' | 'vertex';
   /**
-   * Where on the path: a position counted from 0, `every` one, or the `last`. Where a path has no such
-   * position the element is null; the last edge of a path without edges is null as well.
+   * The position on the path: a zero-based index, `every` or `last`. The element is null if the path has no such
+   * position, as for the last edge of a path without edges.
    */
   readonly at: number | 'every' | 'last';
   /** With `every`: a path without edges fails, as `[] ALL == 1` is false. */
@@ -79,7 +80,7 @@ export interface PrunePlan {
   readonly variable: string | undefined;
 }
 
-/** What later nodes use of the variables; the rest is not made. */
+/** The parts of the variables that later nodes use. Other parts are not built. */
 export interface GraphOutput {
   readonly vertex: boolean;
   readonly edge: boolean;
@@ -89,7 +90,7 @@ export interface GraphOutput {
 /** Attributes of a path. `weights` holds the sum up to each vertex, `weight` the whole sum. */
 export type PathPart = 'vertices' | 'edges' | 'weights' | 'weight' | typeof depthPart;
 
-/** Number of edges, where only that is used; no query can name it. */
+/** An internal path attribute for the number of edges. Queries cannot name it. */
 export const depthPart = '#depth';
 
 /** The attributes the paths of a node have. */
@@ -100,18 +101,18 @@ export function pathPartsOf(node: TraversalNode | PathSearchNode): readonly Path
   return isWeighted ? ['vertices', 'edges', weight] : ['vertices', 'edges'];
 }
 
-/** `FOR v, e IN OUTBOUND SHORTEST_PATH start TO target …` and its kin, which give whole paths. */
+/** `FOR v, e IN OUTBOUND SHORTEST_PATH start TO target …`, and the path searches that return whole paths. */
 export interface PathSearchNode {
   readonly type: 'path-search';
   readonly id: number;
   readonly kind: PathKind;
   readonly start: Expression;
   readonly target: Expression;
-  /** For K_PATHS: the least number of edges in a path. */
+  /** For K_PATHS: the minimum number of edges in a path. */
   readonly min: Expression;
   readonly max: Expression;
   readonly graph: GraphPlan;
-  /** On every edge. */
+  /** Conditions on every edge. */
   readonly tests: readonly StepTest[];
   /** SHORTEST_PATH gives the vertices one by one, each with the edge that leads to it. */
   readonly vertex: string | undefined;

@@ -1,4 +1,4 @@
-import type { Expression } from '@themisdb/aql';
+import type { Expression } from '../expression.ts';
 import type { Pipeline } from '../node.ts';
 import { Usage } from '../usage.ts';
 import {
@@ -10,7 +10,7 @@ import {
   type TraversalNode,
 } from './graph-node.ts';
 
-/** What some expressions, and the nodes of a pipeline, use of the variables of a traversal or search. */
+/** Determines which parts of a traversal's or path search's variables the given expressions and nodes use. */
 export function partsUsed(
   node: TraversalNode | PathSearchNode,
   expressions: readonly Expression[],

@@ -1,16 +1,16 @@
-import type { Expression, FunctionCall, ObjectLiteral, Span } from '@themisdb/aql';
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/storage';
+import type { Expression, FunctionCall, ObjectLiteral, Span } from '../expression.ts';
 import { valueToExpression } from '../../expression/index.ts';
 
-/** `FOR variable IN collection`, as BM25() and FULLTEXT() need to know it. */
+/** The information about `FOR variable IN collection` that BM25() and FULLTEXT() need. */
 export interface Loop {
   readonly collection: CollectionInfo;
-  /** What its SEARCH looks for; undefined without one. */
+  /** The terms of its SEARCH clause. Undefined if it has none. */
   readonly searched: readonly SearchTerm[] | undefined;
 }
 
-/** What a search looks for in one attribute. */
+/** A search pattern for one attribute. */
 export interface SearchTerm {
   /** The attribute of the loop's variable. */
   readonly text: Expression;
@@ -33,7 +33,7 @@ export function list(span: Span, elements: readonly Expression[]): Expression {
   return { type: 'Array', span, elements };
 }
 
-/** `{name: value, …}` without what is undefined. */
+/** Builds an object literal, omitting undefined values. */
 export function patternExpression(
   span: Span,
   parts: Readonly<Record<string, Expression | undefined>>,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { anyone } from '@themisdb/database';
+import { unrestricted } from '@themisdb/database';
 import { utf8Decode, utf8Encode } from '@themisdb/base';
 import { decodeHead, encodeHead, splitBody, type RequestHead } from './forward-codec.ts';
 import { Handover } from './handover.ts';
@@ -7,7 +7,7 @@ import { Handover } from './handover.ts';
 const piece = (text: string): Uint8Array => utf8Encode(text);
 
 describe('a handover', () => {
-  test('lets the giver wait for the reader, and ends', async () => {
+  test('makes the writer wait for the reader, and ends', async () => {
     const handover = new Handover(() => {});
     const events: string[] = [];
     const giving = (async () => {
@@ -25,7 +25,7 @@ describe('a handover', () => {
     expect(events.indexOf('b taken')).toBeGreaterThan(events.indexOf('read a'));
   });
 
-  test('tells the giver that the reader left, and the reader of an error', async () => {
+  test('notifies the writer when the reader leaves, and the reader of an error', async () => {
     let left = 0;
     const handover = new Handover(() => left++);
     const given = handover.give(piece('a'));
@@ -41,13 +41,13 @@ describe('a handover', () => {
   });
 });
 
-describe('what travels', () => {
+describe('forwarded messages', () => {
   test('a head with its body, small or large', async () => {
     const head: RequestHead = {
       method: 'PUT',
       url: '/ü?a=b',
       headers: { accept: 'x' },
-      principal: anyone,
+      principal: unrestricted,
       address: '127.0.0.1',
     };
     for (const length of [0, 10, 64 * 1024, 64 * 1024 + 1, 1_000_000]) {
@@ -59,7 +59,7 @@ describe('what travels', () => {
       for await (const chunk of chunks) parts.push(chunk);
       expect(Buffer.concat(parts).equals(body)).toBe(true);
     }
-    expect(() => decodeHead(new Uint8Array([9, 0, 0, 0, 1]))).toThrow(/cut short/);
-    expect(() => decodeHead(new Uint8Array(2))).toThrow(/cut short/);
+    expect(() => decodeHead(new Uint8Array([9, 0, 0, 0, 1]))).toThrow(/truncated/);
+    expect(() => decodeHead(new Uint8Array(2))).toThrow(/truncated/);
   });
 });

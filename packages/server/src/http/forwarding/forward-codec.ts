@@ -7,13 +7,13 @@ export interface RequestHead {
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
-  /** The sender of the request. The HTTP thread leaves finding it out to the store thread. */
+  /** The sender of the request. Undefined if the receiving node still has to authenticate it. */
   readonly principal: Principal | undefined;
   /** Network address of the client. */
   readonly address: string;
 }
 
-export interface AnswerHead {
+export interface ResponseHead {
   readonly status: number;
   /** Header names and values, alternating. */
   readonly head: readonly string[];
@@ -22,7 +22,7 @@ export interface AnswerHead {
 }
 
 /** `[length u32][JSON][first bytes of the body]`: a small message is one frame. */
-export function encodeHead(head: RequestHead | AnswerHead, body: Uint8Array): Uint8Array {
+export function encodeHead(head: RequestHead | ResponseHead, body: Uint8Array): Uint8Array {
   const json = Buffer.from(JSON.stringify(head));
   const out = Buffer.allocUnsafe(4 + json.length + body.length);
   out.writeUInt32LE(json.length);
@@ -31,13 +31,13 @@ export function encodeHead(head: RequestHead | AnswerHead, body: Uint8Array): Ui
   return out;
 }
 
-export function decodeHead<Head extends RequestHead | AnswerHead>(
+export function decodeHead<Head extends RequestHead | ResponseHead>(
   bytes: Uint8Array,
 ): { readonly head: Head; readonly body: Uint8Array } {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = view.length < 4 ? Infinity : 4 + view.readUInt32LE();
   if (end > view.length) {
-    throw themisError('PROTOCOL_ERROR', { message: 'a forwarded message is cut short' });
+    throw themisError('PROTOCOL_ERROR', { message: 'a forwarded message is truncated' });
   }
   const head = JSON.parse(view.toString('utf8', 4, end)) as Head;
   return { head, body: view.subarray(end) };

@@ -1,7 +1,7 @@
 import { request, type ClientRequest } from 'node:http';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
-import { readAnswer, type TestAnswer } from '../../testing/test-server.ts';
+import { readResponse, type TestResponse } from '../../testing/test-server.ts';
 
 /** Long enough for a commit on a busy machine. */
 const requestTimeoutMs = 1500;
@@ -19,33 +19,33 @@ beforeEach(async () => {
 afterEach(() => cluster.stop());
 
 /** An import whose body is still being sent. */
-function beginImport(node: TestNode): { outgoing: ClientRequest; answer: Promise<TestAnswer> } {
+function beginImport(node: TestNode): { outgoing: ClientRequest; response: Promise<TestResponse> } {
   const outgoing = request(`${node.url}/collections/c/import`, {
     method: 'POST',
     headers: { 'content-type': 'application/x-ndjson' },
     agent: false,
   });
-  const answer = new Promise<TestAnswer>((resolve, reject) => {
-    outgoing.on('response', (message) => resolve(readAnswer(message)));
+  const response = new Promise<TestResponse>((resolve, reject) => {
+    outgoing.on('response', (message) => resolve(readResponse(message)));
     outgoing.on('error', reject);
   });
   outgoing.write('{"n":1}\n');
-  return { outgoing, answer };
+  return { outgoing, response };
 }
 
 test('an import through a follower may take longer than a request', async () => {
-  const { outgoing, answer } = beginImport(follower);
-  // Beyond the time of a request, and the second thought it is given on the way.
+  const { outgoing, response } = beginImport(follower);
+  // Exceeds the request timeout plus the grace period for forwarding.
   for (let n = 0; n < 5; n++) {
     await sleep(0.6 * requestTimeoutMs);
     outgoing.write('{"n":2}\n');
   }
   outgoing.end();
-  expect((await answer).json).toMatchObject({ created: 6 });
+  expect((await response).json).toMatchObject({ created: 6 });
 });
 
-test('an import that fails after the time of a request tells what of it is there', async () => {
-  const { outgoing, answer } = beginImport(leader);
+test('an import that fails after the request timeout reports what was committed', async () => {
+  const { outgoing, response } = beginImport(leader);
   outgoing.write('{"n":1}\n'.repeat(9000));
   const count = async (): Promise<unknown> =>
     (await leader.send('GET', '/collections/c?count=exact')).json.count;
@@ -53,19 +53,19 @@ test('an import that fails after the time of a request tells what of it is there
   await sleep(1.5 * requestTimeoutMs);
   await leader.send('DELETE', '/collections/c');
   outgoing.end('{"n":1}\n'.repeat(9000));
-  expect((await answer).json).toMatchObject({
+  expect((await response).json).toMatchObject({
     retryable: false,
     error: { code: 'COLLECTION_NOT_FOUND', details: { committed: { line: 8000, created: 8000 } } },
   });
 });
 
 test('a stop waits for the requests of other nodes no longer than for those of clients', async () => {
-  const { outgoing, answer } = beginImport(follower);
+  const { outgoing, response } = beginImport(follower);
   const isUnderWay = async (): Promise<boolean> =>
     /themis_http_requests_in_flight [2-9]/.test((await leader.send('GET', '/metrics')).text);
   while (!(await isUnderWay())) await sleep(5);
   await cluster.stopNode(leader);
-  const { status } = await answer;
+  const { status } = await response;
   outgoing.destroy();
   expect(status).toBe(503);
 });

@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
-import { errorCatalogue } from '@themisdb/protocol';
+import { errorCatalog } from '@themisdb/protocol';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { startTestServer, type TestAnswer, type TestServer } from '../../testing/test-server.ts';
+import { startTestServer, type TestResponse, type TestServer } from '../../testing/test-server.ts';
 
-// Bad input, one by one: each gets one typed error below 500, changes nothing, and the server goes on.
+// Each bad input must get one typed error below 500, change nothing, and leave the server running.
 
 let server: TestServer;
 let before: string;
@@ -46,19 +46,19 @@ async function state(): Promise<string> {
     .join('\n');
 }
 
-function expectRefusal(answer: TestAnswer, code: string): void {
-  expect([answer.status, answer.code]).toEqual([
-    errorCatalogue[code as keyof typeof errorCatalogue].status,
+function expectRefusal(response: TestResponse, code: string): void {
+  expect([response.status, response.code]).toEqual([
+    errorCatalog[code as keyof typeof errorCatalog].status,
     code,
   ]);
-  expect(answer.status).toBeLessThan(500);
-  expect(answer.headers['content-type']).toBe('application/problem+json');
-  expect(answer.json).toMatchObject({
+  expect(response.status).toBeLessThan(500);
+  expect(response.headers['content-type']).toBe('application/problem+json');
+  expect(response.json).toMatchObject({
     type: `urn:themis:error:${code}`,
-    status: answer.status,
+    status: response.status,
     retryable: expect.any(Boolean),
-    request_id: answer.headers['x-request-id'],
-    error: { code, message: answer.json.detail },
+    request_id: response.headers['x-request-id'],
+    error: { code, message: response.json.detail },
   });
 }
 
@@ -126,7 +126,7 @@ describe('names', () => {
 });
 
 describe('bodies', () => {
-  const put = (body: string | Uint8Array, headers = {}): Promise<TestAnswer> =>
+  const put = (body: string | Uint8Array, headers = {}): Promise<TestResponse> =>
     server.send('PUT', `/entity/${good}`, { body, headers });
 
   test.each<[string, string | Uint8Array, string]>([
@@ -209,7 +209,7 @@ describe('bodies', () => {
     ]);
   });
 
-  test('faults tell where', async () => {
+  test('errors report the position', async () => {
     const { json } = await put('{\n  "a": 1,\n  "b" 2\n}');
     expect(json.error.position).toEqual({ line: 3, column: 7, offset: 18 });
   });
@@ -220,8 +220,8 @@ describe('bodies', () => {
   });
 
   test('__proto__ is data and nothing else', async () => {
-    const answer = await server.aql('RETURN @p', {});
-    expectRefusal(answer, 'AQL_BIND_MISSING');
+    const response = await server.aql('RETURN @p', {});
+    expectRefusal(response, 'AQL_BIND_MISSING');
     const query = '{"query":"RETURN 1","__proto__":{"params":{}}}';
     expectRefusal(await server.send('POST', '/query/aql', { body: query }), 'UNKNOWN_FIELD');
     const bound = '{"query":"RETURN @p","params":{"p":{"__proto__":{"x":1}}}}';
@@ -230,14 +230,14 @@ describe('bodies', () => {
     expect(({} as { x?: number }).x).toBeUndefined();
   });
 
-  test('16 MiB and one byte, told or not, and the connection is sane afterwards', async () => {
+  test('16 MiB and one byte, with or without Content-Length, and the connection stays usable', async () => {
     const body = Buffer.alloc(16 * 1024 * 1024 + 1, 0x20);
     const told = await put(body);
     expectRefusal(told, 'BODY_TOO_LARGE');
     expectRefusal(await put(body, { 'transfer-encoding': 'chunked' }), 'BODY_TOO_LARGE');
     const head = `PUT /entity/${good} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n`;
     const next = 'GET /livez HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
-    const text = await exchangeRaw(Buffer.concat([Buffer.from(head), body, Buffer.from(next)]));
+    const text = await sendRaw(Buffer.concat([Buffer.from(head), body, Buffer.from(next)]));
     expect(text).toMatch(/^HTTP\/1\.1 413 /);
     expect(text).toContain('BODY_TOO_LARGE');
     expect(text).toMatch(/HTTP\/1\.1 200 OK[^]*"status":"ok"/);
@@ -254,16 +254,18 @@ describe('bodies', () => {
   });
 
   test('JSON where NDJSON is wanted', async () => {
-    const answer = await server.send('POST', '/collections/users/import', { body: '{"_key":"x"}' });
-    expectRefusal(answer, 'UNSUPPORTED_MEDIA_TYPE');
+    const response = await server.send('POST', '/collections/users/import', {
+      body: '{"_key":"x"}',
+    });
+    expectRefusal(response, 'UNSUPPORTED_MEDIA_TYPE');
   });
 
-  test('a format nobody can answer in', async () => {
-    const answer = await server.send('POST', '/query/aql', {
+  test('an unsupported Accept format', async () => {
+    const response = await server.send('POST', '/query/aql', {
       json: { query: 'RETURN 1' },
       headers: { accept: 'text/csv' },
     });
-    expectRefusal(answer, 'NOT_ACCEPTABLE');
+    expectRefusal(response, 'NOT_ACCEPTABLE');
   });
 });
 
@@ -377,11 +379,11 @@ describe('fields', () => {
     ['POST', '/transaction/begin', { timeout: 5 }, 'UNKNOWN_FIELD', 'did you mean timeout_ms?'],
     ['POST', '/transaction/commit', {}, 'INVALID_FIELD', 'X-Themis-Transaction'],
   ])('%s %s %j is %s', async (method, path, json, code, text) => {
-    const answer = await server.send(method, path, { json });
+    const response = await server.send(method, path, { json });
     // What is understood but not served is the one refusal that is not the caller's fault.
-    if (code === 'NOT_IMPLEMENTED') expect([answer.status, answer.code]).toEqual([501, code]);
-    else expectRefusal(answer, code);
-    expect(answer.json.detail).toContain(text);
+    if (code === 'NOT_IMPLEMENTED') expect([response.status, response.code]).toEqual([501, code]);
+    else expectRefusal(response, code);
+    expect(response.json.detail).toContain(text);
   });
 
   test.each([
@@ -404,15 +406,15 @@ describe('fields', () => {
     ['if-match', 'no-quotes'],
     ['if-none-match', '"unclosed'],
   ])('header %s: %s', async (name, value) => {
-    const answer = await server.send('PUT', '/entity/users%2Fnew', {
+    const response = await server.send('PUT', '/entity/users%2Fnew', {
       json: {},
       headers: { [name]: value },
     });
-    expectRefusal(answer, 'BAD_REQUEST');
+    expectRefusal(response, 'BAD_REQUEST');
   });
 });
 
-describe('what the data forbids', () => {
+describe('constraint violations', () => {
   test('unique violation', async () => {
     const json = { mail: 'ada@example.org' };
     expectRefusal(await server.send('PUT', `/entity/${good}`, { json }), 'UNIQUE_VIOLATION');
@@ -427,15 +429,15 @@ describe('what the data forbids', () => {
     const headers = { 'if-match': '"0123456789abcdef"' };
     for (const method of ['PUT', 'PATCH', 'DELETE']) {
       const json = method === 'DELETE' ? {} : { json: { age: 1 } };
-      const answer = await server.send(method, '/entity/users%2Fada', { headers, ...json });
-      expectRefusal(answer, 'PRECONDITION_FAILED');
+      const response = await server.send(method, '/entity/users%2Fada', { headers, ...json });
+      expectRefusal(response, 'PRECONDITION_FAILED');
     }
   });
 
   test('schema violation', async () => {
-    const answer = await server.send('PUT', `/entity/${good}`, { json: { age: 'old' } });
-    expectRefusal(answer, 'SCHEMA_VIOLATION');
-    expect(answer.text).not.toContain('old');
+    const response = await server.send('PUT', `/entity/${good}`, { json: { age: 'old' } });
+    expectRefusal(response, 'SCHEMA_VIOLATION');
+    expect(response.text).not.toContain('old');
     expectRefusal(await server.aql('INSERT { age: "x" } INTO users'), 'SCHEMA_VIOLATION');
   });
 
@@ -485,13 +487,13 @@ describe('AQL', () => {
   test.each(['RETURN 1e400', 'RETURN 18446744073709551617'])(
     'a number that cannot be held exactly comes with a warning: %s',
     async (query) => {
-      const answer = await server.aql(query);
-      expect(answer.status).toBe(200);
-      expect(answer.json).toMatchObject({ warnings: [{ code: 'AQL_NUMBER_OUT_OF_RANGE' }] });
+      const response = await server.aql(query);
+      expect(response.status).toBe(200);
+      expect(response.json).toMatchObject({ warnings: [{ code: 'AQL_NUMBER_OUT_OF_RANGE' }] });
     },
   );
 
-  test('faults tell line and column', async () => {
+  test('errors report line and column', async () => {
     const { json } = await server.aql('FOR u IN users\n  FILTR u.age > 1\n  RETURN u');
     expect(json.error.position).toMatchObject({ line: 2, column: 3 });
     expect(json.detail).toContain('did you mean FILTER?');
@@ -532,8 +534,8 @@ describe('AQL', () => {
   });
 
   test('a query that runs away in rows', async () => {
-    const answer = await server.aql('FOR i IN 1..1000000 RETURN i', {}, { maxRows: 500 });
-    expectRefusal(answer, 'QUERY_ROWS');
+    const response = await server.aql('FOR i IN 1..1000000 RETURN i', {}, { maxRows: 500 });
+    expectRefusal(response, 'QUERY_ROWS');
   });
 
   test.each<[string, object]>([
@@ -542,12 +544,12 @@ describe('AQL', () => {
   ])('results longer than a text can be, as %s', async (_, headers) => {
     const s = 'REPEAT("x", 16777216)';
     const json = { query: `LET a = [${s}] LET b = [a, a, a, a, a, a] RETURN [b, b, b, b, b, b]` };
-    const answer = await server.send('POST', '/query/aql', { json, headers: { ...headers } });
-    // The query may reach its limit of memory before the answer reaches the length of a text.
-    const [code] = /LIMIT_EXCEEDED|QUERY_MEMORY/.exec(answer.text) ?? [];
+    const response = await server.send('POST', '/query/aql', { json, headers: { ...headers } });
+    // The query may hit its memory limit before the response exceeds the maximum string length.
+    const [code] = /LIMIT_EXCEEDED|QUERY_MEMORY/.exec(response.text) ?? [];
     expect(code).toBeDefined();
     const refused = code === 'QUERY_MEMORY' ? 413 : 400;
-    expect(answer.status).toBe('accept' in headers ? 200 : refused);
+    expect(response.status).toBe('accept' in headers ? 200 : refused);
   });
 
   test.each(['[1]', '[RAND()]'])('a value put into itself sixty times, from %s', async (first) => {
@@ -563,7 +565,7 @@ describe('AQL', () => {
 });
 
 describe('cursors and clients', () => {
-  // That they expire is tested in query.test.ts, where time is the test's own.
+  // Expiry is tested in query.test.ts, which controls the clock.
   test('a cursor that was read to its end, closed, or never was', async () => {
     expectRefusal(await server.send('GET', '/cursor/nothing'), 'CURSOR_NOT_FOUND');
     const { json } = await server.aql('FOR i IN 1..9 RETURN i', {}, { batchSize: 2 });
@@ -574,7 +576,7 @@ describe('cursors and clients', () => {
     expectRefusal(await server.send('GET', `/cursor/${short.cursor}`), 'CURSOR_NOT_FOUND');
   });
 
-  test('a client gone in the middle of an answer', async () => {
+  test('a client that disconnects during the response', async () => {
     const message = await server.open('POST', '/query/aql', {
       json: { query: 'FOR i IN 1..10000000 RETURN CONCAT("row number ", i)' },
       headers: { accept: 'application/x-ndjson' },
@@ -584,9 +586,9 @@ describe('cursors and clients', () => {
     expect((await server.aql('RETURN 1')).json.results).toEqual([1]);
   });
 
-  test('a client gone in the middle of a body', async () => {
+  test('a client that disconnects during the request body', async () => {
     const head = `PUT /entity/${good} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 100\r\n\r\n{"a":`;
-    expect(await exchangeRaw(Buffer.from(head), true)).toBe('');
+    expect(await sendRaw(Buffer.from(head), true)).toBe('');
   });
 
   test.each([
@@ -606,19 +608,19 @@ describe('cursors and clients', () => {
       `GET /livez HTTP/1.1\r\nhost: localhost\r\nx: ${'y'.repeat(100_000)}\r\n\r\n`,
     ],
   ])('%s', async (_, text) => {
-    expect(await exchangeRaw(Buffer.from(text))).toMatch(/^HTTP\/1\.1 4\d\d /);
+    expect(await sendRaw(Buffer.from(text))).toMatch(/^HTTP\/1\.1 4\d\d /);
   });
 });
 
 test.each(['abc', '-1', '0', '1.5', '1e99', ''])('X-Request-Timeout: %j', async (timeout) => {
   const headers = { 'x-request-timeout': timeout };
-  const answer = await server.send('GET', '/collections', { headers });
-  expectRefusal(answer, 'BAD_REQUEST');
-  expect(answer.json.detail).toContain('X-Request-Timeout must be a whole number');
+  const response = await server.send('GET', '/collections', { headers });
+  expectRefusal(response, 'BAD_REQUEST');
+  expect(response.json.detail).toContain('X-Request-Timeout must be a whole number');
 });
 
 /** Sends bytes and reads until the server closes, or for `leave` closes at once. */
-function exchangeRaw(bytes: Uint8Array, leave = false): Promise<string> {
+function sendRaw(bytes: Uint8Array, leave = false): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     const socket = connect(server.running.port, '127.0.0.1');

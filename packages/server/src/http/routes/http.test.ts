@@ -1,9 +1,9 @@
 import { request as httpRequest } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
-import { MetricsRegistry } from '../observing/metrics-registry.ts';
-import { HostGuard } from '../wire/host-guard.ts';
-import { negotiate } from '../wire/media-type.ts';
+import { MetricsRegistry } from '../../telemetry/metrics-registry.ts';
+import { HostGuard } from '../transport/host-guard.ts';
+import { negotiate } from '../transport/media-type.ts';
 import { Router } from '../routing/router.ts';
 
 let server: TestServer;
@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 describe('routing', () => {
-  test('what is not there', async () => {
+  test('unknown routes', async () => {
     for (const path of ['/nothing', '/entity', '/entity/', '/collections/a/b/c', '//livez']) {
       const { status, code } = await server.send('GET', path);
       expect([status, code], path).toEqual([404, 'ROUTE_NOT_FOUND']);
@@ -28,7 +28,7 @@ describe('routing', () => {
     expect((await server.send('TRACE', '/livez')).status).toBe(405);
   });
 
-  test('no page of another origin is let in', async () => {
+  test('requests from other origins are rejected', async () => {
     const { headers } = await server.send('GET', '/livez');
     expect(Object.keys(headers).some((name) => name.startsWith('access-control'))).toBe(false);
   });
@@ -48,7 +48,7 @@ describe('routing', () => {
   });
 });
 
-describe('who may ask', () => {
+describe('the host guard', () => {
   test.each([
     ['localhost', 200],
     ['LOCALHOST:1234', 200],
@@ -74,9 +74,9 @@ describe('who may ask', () => {
     ['https://evil.example', 'localhost', 403],
     ['null', 'localhost', 403],
   ])('origin %s at host %s gets %i', async (origin, host, status) => {
-    const answer = await server.send('GET', '/livez', { headers: { origin, host } });
-    expect(answer.status).toBe(status);
-    if (status === 403) expect(answer.code).toBe('HOST_NOT_ALLOWED');
+    const response = await server.send('GET', '/livez', { headers: { origin, host } });
+    expect(response.status).toBe(status);
+    if (status === 403) expect(response.code).toBe('HOST_NOT_ALLOWED');
   });
 
   test('no host at all is refused', () => {
@@ -85,7 +85,7 @@ describe('who may ask', () => {
 });
 
 describe('request ids', () => {
-  test('come back when they are sane, else are made', async () => {
+  test('are echoed if valid, and generated otherwise', async () => {
     const given = await server.send('GET', '/livez', {
       headers: { 'x-request-id': 'trace-1.2:3' },
     });
@@ -99,7 +99,7 @@ describe('request ids', () => {
 });
 
 describe('expect: 100-continue', () => {
-  test('a body that is too large is not even asked for', async () => {
+  test('a body that is too large gets no 100 Continue', async () => {
     const status = await new Promise<number>((resolve, reject) => {
       const outgoing = httpRequest(`${server.url}/query/aql`, {
         method: 'POST',
@@ -120,7 +120,7 @@ describe('expect: 100-continue', () => {
     expect(status).toBe(413);
   });
 
-  test('a body of good size is', async () => {
+  test('a body within the limit gets 100 Continue', async () => {
     const body = '{"query":"RETURN 1"}';
     const text = await new Promise<string>((resolve, reject) => {
       const outgoing = httpRequest(`${server.url}/query/aql`, {
@@ -151,10 +151,10 @@ test('formats are chosen by weight and specificity', () => {
   expect(chosen('application/*;q=0.5, application/x-ndjson')).toBe('application/x-ndjson');
   expect(chosen('application/json;q=0.1, */*')).toBe('application/x-ndjson');
   expect(chosen('text/html, application/json')).toBe('application/json');
-  expect(() => chosen('application/json;q=0, text/html')).toThrow(/can answer application\/json/);
+  expect(() => chosen('application/json;q=0, text/html')).toThrow(/can produce application\/json/);
 });
 
-test('metrics count what was answered', async () => {
+test('metrics count responses', async () => {
   await server.send('GET', '/livez');
   await server.send('GET', '/entity/nowhere%2F1');
   const { text, headers } = await server.send('GET', '/metrics');

@@ -1,39 +1,39 @@
 import type { Route } from '../routing/route.ts';
-import { accessRoutes } from './access.ts';
-import { adminRoutes } from './admin.ts';
-import { rebalanceRoutes } from './rebalance.ts';
-import { auditRoutes } from './audit.ts';
-import { verifyRoutes } from './verify.ts';
-import { auditSearchRoutes } from './audit-search.ts';
-import { backupRoutes } from './backup.ts';
-import { batchRoutes } from './batch.ts';
-import { certificateListRoutes } from './certificate-list.ts';
-import { changefeedRoutes } from './changefeed.ts';
-import { collectionRoutes } from './collections.ts';
-import { encryptionRoutes } from './encryption.ts';
-import { entityListRoutes } from './entity-list.ts';
-import { entityRoutes } from './entity.ts';
-import { graphWalkRoutes } from './graph-walks.ts';
-import { graphRoutes } from './graphs.ts';
-import { growthRoutes } from './growth.ts';
-import { jobRoutes } from './jobs.ts';
-import { healthRoutes } from './health.ts';
-import { hybridRoutes } from './hybrid.ts';
-import { importRoutes } from './import.ts';
-import { loginRoutes } from './login.ts';
-import { orderRoutes } from './orders.ts';
-import { metricsHistoryRoutes } from './metrics-history.ts';
-import { permissionRoutes } from './permissions.ts';
-import { queryRoutes } from './query.ts';
-import { revocationRoutes } from './revocations.ts';
-import { roleRoutes } from './roles.ts';
-import { seriesRoutes } from './series.ts';
-import { shardKeyRoutes } from './shard-key.ts';
-import { transactionRoutes } from './transaction.ts';
-import { analyzerRoutes } from './analyzers.ts';
-import { fulltextRoutes } from './fulltext.ts';
-import { vectorRoutes } from './vector.ts';
-import { welcomeRoutes } from './welcome.ts';
+import { userRoutes } from './auth/users.ts';
+import { clusterRoutes } from './admin/cluster.ts';
+import { rebalanceRoutes } from './admin/rebalance.ts';
+import { auditRoutes } from './admin/audit.ts';
+import { verifyRoutes } from './admin/verify.ts';
+import { auditSearchRoutes } from './admin/audit-search.ts';
+import { backupRoutes } from './admin/backup.ts';
+import { batchRoutes } from './data/batch.ts';
+import { certificateListRoutes } from './auth/certificate-list.ts';
+import { changefeedRoutes } from './data/changefeed.ts';
+import { collectionRoutes } from './data/collections.ts';
+import { encryptionRoutes } from './admin/encryption.ts';
+import { entityListRoutes } from './data/entity-list.ts';
+import { entityRoutes } from './data/entity.ts';
+import { traversalRoutes } from './query/traversal.ts';
+import { graphRoutes } from './data/graphs.ts';
+import { scalingRoutes } from './admin/scaling.ts';
+import { jobRoutes } from './admin/jobs.ts';
+import { healthRoutes } from './admin/health.ts';
+import { hybridRoutes } from './query/hybrid.ts';
+import { importRoutes } from './data/import.ts';
+import { loginRoutes } from './auth/login.ts';
+import { signedRequestRoutes } from './admin/signed-requests.ts';
+import { metricsHistoryRoutes } from './admin/metrics-history.ts';
+import { permissionRoutes } from './auth/permissions.ts';
+import { queryRoutes } from './query/query.ts';
+import { revocationRoutes } from './auth/revocations.ts';
+import { roleRoutes } from './auth/roles.ts';
+import { seriesRoutes } from './data/series.ts';
+import { shardKeyRoutes } from './query/shard-key.ts';
+import { transactionRoutes } from './data/transaction.ts';
+import { analyzerRoutes } from './data/analyzers.ts';
+import { fulltextRoutes } from './query/fulltext.ts';
+import { vectorRoutes } from './query/vector.ts';
+import { welcomeRoutes } from './admin/welcome.ts';
 
 /** The route table, from which documentation, validation, permissions and handlers are taken. */
 export const routes: readonly Route[] = [
@@ -44,7 +44,7 @@ export const routes: readonly Route[] = [
   ...shardKeyRoutes,
   ...collectionRoutes,
   ...graphRoutes,
-  ...graphWalkRoutes,
+  ...traversalRoutes,
   ...fulltextRoutes,
   ...analyzerRoutes,
   ...vectorRoutes,
@@ -55,16 +55,16 @@ export const routes: readonly Route[] = [
   ...changefeedRoutes,
   ...loginRoutes,
   ...permissionRoutes,
-  ...accessRoutes,
+  ...userRoutes,
   ...certificateListRoutes,
   ...roleRoutes,
   ...revocationRoutes,
-  ...adminRoutes,
-  ...growthRoutes,
+  ...clusterRoutes,
+  ...scalingRoutes,
   ...rebalanceRoutes,
   ...jobRoutes,
   ...auditRoutes,
-  ...orderRoutes,
+  ...signedRequestRoutes,
   ...auditSearchRoutes,
   ...encryptionRoutes,
   ...verifyRoutes,

@@ -1,40 +1,46 @@
+import type { AuditEvent, AuditDetails } from '@themisdb/auth';
 import { isThemisError, type Value } from '@themisdb/base';
 import { nameOf } from '@themisdb/database';
 import type { Problem } from '@themisdb/protocol';
-import type { AuditEvent, AuditFacts } from '../../audit/audit-log.ts';
-import type { Answer } from '../wire/answer.ts';
-import type { Exchange } from './exchange.ts';
+import type { HttpResponse } from '../transport/response.ts';
+import type { RequestContext } from './request-context.ts';
 
-/** The fields of bodies that say what a change is about. Passwords and the like are not among them. */
-const toldFields =
+/**
+ * The body fields that are copied to the audit log. Secrets such as passwords must never be listed here.
+ */
+const auditedFields =
   'name namespace user grants permissions type id by from to first last shard_id address serial_number reason'.split(
     ' ',
   );
 
 /**
- * Carries out a change of rights, keys or the cluster once the audit log has it on disk. A change that
- * fails has a second entry.
+ * Runs a change to permissions, keys or the cluster after its audit entry is durable. If the change
+ * fails, a second
+ * entry records the failure.
  */
 export async function audited(
-  exchange: Exchange,
+  ctx: RequestContext,
   event: AuditEvent,
-  { body, run }: { readonly body: unknown; readonly run: () => Promise<Answer> | Answer },
-): Promise<Answer> {
-  const { audit } = exchange.services;
-  // Strangers can change nothing, and must not be able to fill the disk by trying.
-  if (exchange.principal.type === 'stranger') return run();
-  const facts = { ...factsOf(exchange), ...told(body) };
-  await exchange.wait(audit.record(event, facts));
+  {
+    body,
+    run,
+  }: { readonly body: unknown; readonly run: () => Promise<HttpResponse> | HttpResponse },
+): Promise<HttpResponse> {
+  const { audit } = ctx.services;
+  // Anonymous callers cannot change anything, and their attempts must not fill the disk.
+  if (ctx.principal.type === 'anonymous') return run();
+  const facts = { ...factsOf(ctx), ...changeFacts(body) };
+  await ctx.wait(audit.record(event, facts));
   try {
     return await run();
   } catch (error) {
     const code = isThemisError(error) ? error.code : 'INTERNAL';
-    await audit.record('REQUEST_FAILED', { request_id: exchange.requestId, code });
+    await audit.record('REQUEST_FAILED', { request_id: ctx.requestId, code });
     throw error;
   }
 }
 
-/** Refusals of input whose status does not tell. */
+/** Error codes that count as rejected input although their HTTP status does not say so. */
 const ruleCodes = new Set([
   'FOREIGN_KEY_VIOLATION',
   'HOST_NOT_ALLOWED',
@@ -43,35 +49,38 @@ const ruleCodes = new Set([
   'UNIQUE_VIOLATION',
 ]);
 
-/** Counts a request that was refused for its sender, its content or its rate. The message may quote data, and stays out. */
+/**
+ * Counts a denied, invalid or rate-limited request in the audit log. The message is omitted, because it
+ * may quote data.
+ */
 export function countRefused(
-  { principal, carrier, method, services }: Exchange,
+  { principal, transport, method, services }: RequestContext,
   { status, error: { code } }: Problem,
 ): void {
   const { audit, access } = services;
-  const facts = { who: nameOf(principal), address: carrier.address, method };
+  const facts = { who: nameOf(principal), address: transport.address, method };
   if (code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED')
     return audit.count('ACCESS_DENIED', facts);
-  if (access.book.isOpen) return;
+  if (access.snapshot.isOpen) return;
   if (status === 429) audit.count('RATE_LIMITED', facts);
   else if ([400, 405, 413, 415].includes(status) || ruleCodes.has(code))
     audit.count('INPUT_REFUSED', { ...facts, code });
 }
 
-function factsOf({ principal, carrier, method, path, requestId }: Exchange): AuditFacts {
+function factsOf({ principal, transport, method, path, requestId }: RequestContext): AuditDetails {
   return {
     who: nameOf(principal),
     ...('certificate' in principal ? { certificate: principal.certificate } : {}),
-    address: carrier.address,
+    address: transport.address,
     request: `${method} ${path}`,
     request_id: requestId,
   };
 }
 
-function told(body: unknown): AuditFacts {
+function changeFacts(body: unknown): AuditDetails {
   if (typeof body !== 'object' || body === null) return {};
   const change = Object.entries(body as Readonly<Record<string, Value>>).filter(([field]) =>
-    toldFields.includes(field),
+    auditedFields.includes(field),
   );
   return change.length === 0 ? {} : { change: Object.fromEntries(change) };
 }

@@ -1,33 +1,36 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
-import type { ShardMapAnswer } from '@themisdb/protocol';
+import type { ShardMapResponse } from '@themisdb/protocol';
 import { shardName, tokenText, type ShardMap } from '@themisdb/sharding';
 import type { Services } from './services.ts';
 
-interface Made {
+interface CachedMap {
   readonly map: ShardMap;
   readonly leaders: readonly (string | undefined)[];
-  readonly answer: ShardMapAnswer;
+  readonly response: ShardMapResponse;
 }
 
-/** Every answer carries the version, so the map is made again only when a range or a leader has changed. */
-const lastMade = new WeakMap<Services['cluster'], Made>();
+/** Every response carries the map's version, so the map is cached until a range or a leader changes. */
+const cachedMaps = new WeakMap<Services['cluster'], CachedMap>();
 
-/** The shard map as clients get it. Its version is a checksum, so nodes that know the same name the same one. */
-export function clientMap({ cluster, data: { shardMap: map } }: Services): ShardMapAnswer {
+/**
+ * The shard map for clients. Its version is a checksum of the content, so nodes with the same map report
+ * the same version.
+ */
+export function clientMap({ cluster, data: { shardMap: map } }: Services): ShardMapResponse {
   const leaderOf = (shard: number): string | undefined => {
     const leader = cluster.shards.get(shard)?.leader;
     return leader === undefined ? undefined : cluster.nodes.urlOf(leader);
   };
-  const last = lastMade.get(cluster);
+  const last = cachedMaps.get(cluster);
   if (last?.map === map && map.shards.every((shard, n) => leaderOf(shard) === last.leaders[n])) {
-    return last.answer;
+    return last.response;
   }
   const ranges = map.ranges.map(({ start, shard }) => ({
     first: tokenText(start),
     shard_id: shardName(shard),
     leader_url: leaderOf(shard),
   }));
-  const answer = { version: crc32c(utf8Encode(JSON.stringify(ranges))).toString(16), ranges };
-  lastMade.set(cluster, { map, leaders: map.shards.map(leaderOf), answer });
-  return answer;
+  const response = { version: crc32c(utf8Encode(JSON.stringify(ranges))).toString(16), ranges };
+  cachedMaps.set(cluster, { map, leaders: map.shards.map(leaderOf), response });
+  return response;
 }

@@ -1,7 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import type { ReadMode } from '@themisdb/replication';
 import { tryTimestamp } from '@themisdb/storage';
-import type { Exchange } from './exchange.ts';
+import type { RequestContext } from './request-context.ts';
 
 const strong: ReadMode = { type: 'strong' };
 const strongOnly: Freshness = [strong];
@@ -9,22 +9,24 @@ const boundedDefaultMs = 5000;
 const boundedMax = 86_400_000;
 
 export const consistencyLevels =
-  'strong, bounded, bounded=<milliseconds>, eventual, at-least=<X-Themis-Token>';
+  'strong, bounded, bounded=<milliseconds>, eventual, at-least=<X-Themis-Commit-Token>';
 
-/** The conditions a read waits for, all of them. An empty list waits for nothing. */
+/** The conditions that must all hold before a read runs. An empty list means no wait. */
 export type Freshness = readonly ReadMode[];
 
 /**
- * The freshness a request asks for: the header X-Themis-Consistency or, in its place, the option
- * `consistency`, and in addition the commit in X-Themis-Token. The default is `strong`, which sees every
- * commit. Throws BAD_REQUEST or INVALID_FIELD with the allowed values.
+ * Determines how fresh a read must be. The level comes from the body option `consistency` or else from
+ * X-Themis-Consistency; X-Themis-Commit-Token adds a lower bound. The default is `strong`, which sees
+ * every commit.
+ *
+ * @throws BAD_REQUEST for an invalid header, INVALID_FIELD for an invalid body option.
  */
 export function freshnessOf(
-  exchange: Pick<Exchange, 'header'>,
+  ctx: Pick<RequestContext, 'header'>,
   inBody: string | undefined,
 ): Freshness {
-  const text = inBody ?? exchange.header('x-themis-consistency');
-  const token = tokenIn(exchange.header('x-themis-token'));
+  const text = inBody ?? ctx.header('x-themis-consistency');
+  const token = tokenIn(ctx.header('x-themis-commit-token'));
   if (text === undefined) return token === undefined ? strongOnly : [token];
   const level = levelOf(text, inBody === undefined ? 'header' : 'body');
   if (level.type === 'strong') return strongOnly;
@@ -37,8 +39,8 @@ function tokenIn(text: string | undefined): ReadMode | undefined {
   const timestamp = /^[0-9a-f]{16}$/.test(text) ? tryTimestamp(text) : undefined;
   if (timestamp !== undefined) return { type: 'atLeast', timestamp };
   throw themisError('BAD_REQUEST', {
-    message: `X-Themis-Token is ${JSON.stringify(text.slice(0, 100))}; it must be the X-Themis-Token of an earlier answer, 16 hexadecimal digits`,
-    details: { header: 'X-Themis-Token' },
+    message: `X-Themis-Commit-Token is ${JSON.stringify(text.slice(0, 100))}; it must be the X-Themis-Commit-Token of an earlier response, 16 hexadecimal digits`,
+    details: { header: 'X-Themis-Commit-Token' },
   });
 }
 

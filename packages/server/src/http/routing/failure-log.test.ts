@@ -23,10 +23,10 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 beforeEach(() => void lines.splice(0));
 
-test('a defect is logged under the id the client was given', async () => {
-  const answer = await client.send('PUT', '/entity/c/x', { json: {} });
-  expect(answer.code).toBe('INTERNAL');
-  expect(lines).toEqual([{ level: 'error', requestId: answer.json.request_id }]);
+test('a bug is logged with the request id that the client received', async () => {
+  const response = await client.send('PUT', '/entity/c/x', { json: {} });
+  expect(response.code).toBe('INTERNAL');
+  expect(lines).toEqual([{ level: 'error', requestId: response.json.request_id }]);
 });
 
 test.each([

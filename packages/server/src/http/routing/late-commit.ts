@@ -1,14 +1,14 @@
 import type { TimerHandle, Timers } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-/** Extra time after the deadline, in which work that can be cancelled ends with an error of its own. */
+/** Extra time after the deadline, so that cancellable work can fail with its own, more precise error. */
 const graceMs = 100;
 
 /**
- * Lets a request end in time although its commit does not. A commit can hang for any length of time when
+ * Ends a request at its deadline even if its commit is still pending. A commit can hang indefinitely when
  * there is no quorum or the disk does not accept writes.
  */
-export class LateCommit {
+export class CommitTimeout {
   readonly #timers: Timers;
   #isAwaited = false;
   #timer: TimerHandle | undefined;
@@ -21,25 +21,25 @@ export class LateCommit {
   }
 
   /**
-   * Called before a commit. Throws UNKNOWN_OUTCOME if the request was already given up. `describe` turns
-   * the error with which it is given up into the one the request ends with.
+   * Starts the timer. Call it before each commit.
+   *
+   * @param describe Adds the progress made so far to the timeout error.
+   * @throws UNKNOWN_OUTCOME if the request has already been abandoned.
    */
   begin(remainingMs: number, describe?: Describe): void {
     if (this.#givenUp !== undefined) throw this.#givenUp;
     if (describe !== undefined) this.#describe = describe;
     this.#timer?.cancel();
-    this.#timer = this.#timers.after(remainingMs + graceMs, () => this.giveUp(tooLate()));
+    this.#timer = this.#timers.after(remainingMs + graceMs, () => this.giveUp(commitTimedOut()));
     this.#isAwaited = true;
   }
 
-  /**
-   * Stops the clock until the next commit begins. The server can still give the request up when it stops.
-   */
-  rest(): void {
+  /** Stops the timer until the next commit begins. A shutdown can still abandon the request. */
+  pause(): void {
     this.#timer?.cancel();
   }
 
-  /** Has no effect unless a commit is waited for. */
+  /** Fails the request with `error`. Has no effect unless a commit is pending. */
   giveUp(error: Error): void {
     if (!this.#isAwaited) return;
     this.#givenUp ??= this.#describe(error);
@@ -64,17 +64,17 @@ export class LateCommit {
   }
 }
 
-/** Adds to an error what is known to have been done. */
+/** Adds to an error the progress that is known to be committed. */
 export type Describe = (error: Error) => Error;
 
-/** The error for a commit that the stopping server no longer waits for. */
-export function stoppedMeanwhile(): Error {
+/** The error for a commit that was still pending when the server shut down. */
+export function stoppedDuringCommit(): Error {
   return themisError('UNKNOWN_OUTCOME', {
     message: 'the commit had begun but did not finish before the server stopped',
   });
 }
 
-export function tooLate(): Error {
+export function commitTimedOut(): Error {
   return themisError('UNKNOWN_OUTCOME', {
     message:
       'the commit had begun but did not finish within the time limit of the request (X-Request-Timeout or the server limit)',

@@ -1,22 +1,22 @@
+import { limitToRouter, UserTraffic } from '@themisdb/auth';
 import { hasCode, ShortLivedMap, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
-import type { Decide } from '@themisdb/database';
+import type { Authorizer } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
-import { through } from '../../access/router-limits.ts';
-import { UserTraffic } from '../../access/user-traffic.ts';
-import { sendStream, sendWhole, type Answer } from '../wire/answer.ts';
-import type { Carrier } from '../wire/carrier.ts';
+import { sendStream, sendWhole, type HttpResponse } from '../transport/response.ts';
+import type { RequestTransport } from '../transport/request-transport.ts';
 import { countRefused } from './audited.ts';
 import { clientMap } from './client-map.ts';
-import { Exchange } from './exchange.ts';
-import type { HostGuard } from '../wire/host-guard.ts';
-import { problemType } from '../wire/media-type.ts';
-import type { RouteMetrics } from '../observing/metrics.ts';
-import { problemText } from '../wire/problem.ts';
+import { RequestContext } from './request-context.ts';
+import type { HostGuard } from '../transport/host-guard.ts';
+import { problemType } from '../transport/media-type.ts';
+import type { RouteMetrics } from '../../telemetry/metrics.ts';
+import { problemText } from '../transport/problem.ts';
 import type { Route } from './route.ts';
 import { Router, type Found } from './router.ts';
 import type { Services } from './services.ts';
 import { runRoute } from './run-route.ts';
+import { credentialOf } from '../transport/credential.ts';
 
 export interface ListenerOptions {
   readonly services: Services;
@@ -29,18 +29,21 @@ export interface ListenerOptions {
 interface Target {
   readonly route: Route;
   readonly metrics: RouteMetrics;
-  /** Whether its latency tells how much users suffer from a move. */
+  /** Whether the route's latency is used to throttle range moves. */
   readonly isInteractive: boolean;
 }
 
 const noWatch = (): void => undefined;
 
-/** Time for the client to receive the answer before the process exits because of a broken invariant. */
-const lastWordMs = 1000;
+/**
+ * Time for the client to receive the response before the process exits because of an invariant
+ * violation.
+ */
+const exitDelayMs = 1000;
 
 /**
- * Dispatches requests to their routes and sends the answers. It uses Node's own request and response
- * objects rather than a framework: for point reads on one core this gave 38,000 to 53,000 answers a
+ * Dispatches requests to their routes and sends the responses. It uses Node's own request and response
+ * objects rather than a framework: for point reads on one core this gave 38,000 to 53,000 responses per
  * second, against 17,000 with Hono's adapter.
  */
 export class Listener {
@@ -52,7 +55,7 @@ export class Listener {
   readonly #idPrefix: string;
   #ids = 0;
   #idlers: (() => void)[] = [];
-  readonly #underWay = new ShortLivedMap<number, Exchange>();
+  readonly #inFlight = new ShortLivedMap<number, RequestContext>();
 
   constructor({ services, routes, guard, idPrefix }: ListenerOptions) {
     this.#services = services;
@@ -68,83 +71,87 @@ export class Listener {
     this.#unrouted = services.metrics.forRoute('*', 'none');
   }
 
-  /** Never rejects. */
-  async handle(carrier: Carrier): Promise<void> {
+  /** Serves one request, from routing to the end of the response. Never rejects. */
+  async handle(transport: RequestTransport): Promise<void> {
     const { metrics, env } = this.#services;
     const number = this.#ids++;
-    const exchange = new Exchange(this.#services, carrier, this.#requestId(carrier, number));
-    const startedMs = exchange.arrivedMs;
+    const ctx = new RequestContext(this.#services, transport, this.#requestId(transport, number));
+    const startedMs = ctx.arrivedMs;
     metrics.inFlight++;
-    this.#underWay.set(number, exchange);
-    const endWatch = this.#cutWithServer(carrier);
+    this.#inFlight.set(number, ctx);
+    const endWatch = this.#interruptOnStop(transport);
     let target: Target | undefined;
     let status: number;
     try {
-      const { headers, forwardedBy } = carrier;
+      const { headers, forwardedBy } = transport;
       if (forwardedBy === undefined)
-        this.#guard.check(headers.host, headers.origin, carrier.isRouted);
-      const found = this.#router.find(exchange.method, exchange.path);
-      if (found.type !== 'route') throw notRouted(found, exchange);
+        this.#guard.check(headers.host, headers.origin, transport.isRouted);
+      const found = this.#router.find(ctx.method, ctx.path);
+      if (found.type !== 'route') throw notRouted(found, ctx);
       target = found.target;
-      exchange.takesStream = target.route.body?.kind === 'stream';
-      exchange.takesKey = target.route.headers?.includes('Idempotency-Key') === true;
+      ctx.takesStream = target.route.body?.kind === 'stream';
+      ctx.takesKey = target.route.headers?.includes('Idempotency-Key') === true;
       this.#checkServing(target.route);
-      const principal = carrier.principal ?? this.#services.access.identify(carrier);
-      exchange.principal = principal instanceof Promise ? await principal : principal;
-      if (carrier.via !== undefined) exchange.principal = through(carrier.via, exchange.principal);
-      if (forwardedBy === undefined && 'name' in exchange.principal)
-        this.#traffic.admit(exchange.principal, carrier.address, startedMs);
+      const principal =
+        transport.principal ?? this.#services.authenticator.authenticate(credentialOf(transport));
+      ctx.principal = principal instanceof Promise ? await principal : principal;
+      if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
+      if (forwardedBy === undefined && 'name' in ctx.principal)
+        this.#traffic.admit(ctx.principal, transport.address, startedMs);
       // Validates the header even for routes that never look at the deadline.
-      if (headers['x-request-timeout'] !== undefined) exchange.remainingMs();
-      const answer = await runRoute(target.route, exchange, found);
-      // A write that was done before the right was taken away is answered as done.
-      if (exchange.denied !== undefined && answer.isProven !== true) {
-        await answer.stream?.[Symbol.asyncIterator]().return?.();
-        throw exchange.denied;
+      if (headers['x-request-timeout'] !== undefined) ctx.remainingMs();
+      const response = await runRoute(target.route, ctx, found);
+      // A write that committed before the permission was revoked is still reported as successful.
+      if (ctx.denied !== undefined && response.isLeadershipConfirmed !== true) {
+        await response.stream?.[Symbol.asyncIterator]().return?.();
+        throw ctx.denied;
       }
-      status = await this.#send(exchange, answer);
+      status = await this.#send(ctx, response);
     } catch (error) {
-      status = await this.#fail(exchange, error);
+      status = await this.#fail(ctx, error);
     }
-    exchange.end();
-    this.#underWay.delete(number);
+    ctx.end();
+    this.#inFlight.delete(number);
     endWatch();
-    if (exchange.broken !== undefined) await this.#giveUp(exchange, exchange.broken);
+    if (ctx.broken !== undefined) await this.#reportBrokenInvariant(ctx, ctx.broken);
     if (--metrics.inFlight === 0) for (const wake of this.#idlers.splice(0)) wake();
     const endedMs = env.clock.monotonicMs();
-    (target?.metrics ?? this.#unrouted).answered(status, endedMs - startedMs);
+    (target?.metrics ?? this.#unrouted).recordResponse(status, endedMs - startedMs);
     if (target?.isInteractive === true) this.#services.sharded?.latencies.note(startedMs, endedMs);
   }
 
-  /** Ends the requests that their principals may no longer make. */
-  endDenied(decide: Decide): void {
-    for (const exchange of this.#underWay.values()) exchange.endIfDenied(decide);
+  /** Cancels the running requests whose principals have lost the required permission. */
+  endDenied(decide: Authorizer): void {
+    for (const ctx of this.#inFlight.values()) ctx.endIfDenied(decide);
   }
 
-  /** Ends the requests that wait for a commit, because the server stops. */
+  /** Fails the requests that are waiting for a commit. Called during shutdown. */
   giveUpCommits(): void {
-    for (const exchange of this.#underWay.values()) exchange.giveUpCommit();
+    for (const ctx of this.#inFlight.values()) ctx.giveUpCommit();
   }
 
-  #cutWithServer(carrier: Carrier): () => void {
-    if (carrier.cutShort === undefined) return noWatch;
+  #interruptOnStop(transport: RequestTransport): () => void {
+    if (transport.interrupt === undefined) return noWatch;
     const { stopNow } = this.#services;
-    const cut = (): void => carrier.cutShort!(stopNow.reason as Error);
+    const cut = (): void => transport.interrupt!(stopNow.reason as Error);
     stopNow.addEventListener('abort', cut, { once: true });
     if (stopNow.aborted) cut();
     return () => stopNow.removeEventListener('abort', cut);
   }
 
   /**
-   * Gives the client a moment to receive the answer, then reports the broken invariant, which ends the
-   * process.
+   * Waits briefly for the client to receive the response, then reports the invariant violation, which
+   * ends the process.
    */
-  async #giveUp({ carrier, requestId }: Exchange, error: InvariantError): Promise<void> {
+  async #reportBrokenInvariant(
+    { transport, requestId }: RequestContext,
+    error: InvariantError,
+  ): Promise<void> {
     const { env, onBrokenInvariant } = this.#services;
     await new Promise<void>((resolve) => {
-      if (carrier.isSent || carrier.isGone) return resolve();
-      const timer = env.timers.after(lastWordMs, resolve);
-      carrier.onClose(() => {
+      if (transport.isSent || transport.isDisconnected) return resolve();
+      const timer = env.timers.after(exitDelayMs, resolve);
+      transport.onClose(() => {
         timer.cancel();
         resolve();
       });
@@ -162,7 +169,7 @@ export class Listener {
     await new Promise<void>((resolve) => this.#idlers.push(resolve));
   }
 
-  #requestId({ headers }: Carrier, number: number): string {
+  #requestId({ headers }: RequestTransport, number: number): string {
     const given = headers['x-request-id'];
     if (typeof given === 'string' && /^[\w.:-]{1,128}$/.test(given)) return given;
     return this.#idPrefix + number.toString(36);
@@ -173,47 +180,47 @@ export class Listener {
     throw refusedOnArrival();
   }
 
-  async #send(exchange: Exchange, answer: Answer): Promise<number> {
-    const { carrier } = exchange;
-    if (carrier.isGone) {
-      await answer.stream?.[Symbol.asyncIterator]().return?.();
-      return answer.status;
+  async #send(ctx: RequestContext, response: HttpResponse): Promise<number> {
+    const { transport } = ctx;
+    if (transport.isDisconnected) {
+      await response.stream?.[Symbol.asyncIterator]().return?.();
+      return response.status;
     }
     const { env, config, stopping, cluster, access } = this.#services;
-    const isDirect = carrier.forwardedBy === undefined && carrier.isRouted !== true;
-    const isLetIn = exchange.principal.type !== 'stranger' || access.book.isOpen;
+    const isDirect = transport.forwardedBy === undefined && transport.isRouted !== true;
+    const isAdmitted = ctx.principal.type !== 'anonymous' || access.snapshot.isOpen;
     const options = {
-      requestId: exchange.requestId,
-      closeConnection: stopping.aborted || carrier.isMuchLeft(config.limits.bodyBytesMax),
-      leaderUrl: isDirect && isLetIn ? cluster.leaderUrl : undefined,
+      requestId: ctx.requestId,
+      closeConnection: stopping.aborted || transport.hasLargeUnreadBody(config.limits.bodyBytesMax),
+      leaderUrl: isDirect && isAdmitted ? cluster.leaderUrl : undefined,
       shardMap: isDirect && cluster.shards.size > 1 ? clientMap(this.#services).version : undefined,
     };
-    if (answer.stream === undefined) sendWhole(carrier, answer, options);
+    if (response.stream === undefined) sendWhole(transport, response, options);
     else {
       const stallMs = config.limits.receiveTimeoutMs;
       const after = env.timers.after.bind(env.timers);
-      await sendStream(carrier, answer, { ...options, stallMs, after });
+      await sendStream(transport, response, { ...options, stallMs, after });
     }
-    return answer.status;
+    return response.status;
   }
 
-  async #fail(exchange: Exchange, error: unknown): Promise<number> {
-    const problem = exchange.problemOf(error);
+  async #fail(ctx: RequestContext, error: unknown): Promise<number> {
+    const problem = ctx.problemOf(error);
     const { status } = problem;
-    this.#watchForDamage(error);
-    countRefused(exchange, problem);
-    if (exchange.carrier.hasBegun) {
-      exchange.carrier.abort();
+    this.#quarantineIfCorrupt(error);
+    countRefused(ctx, problem);
+    if (ctx.transport.headersSent) {
+      ctx.transport.abort();
       return status;
     }
     const headers: Record<string, string> = {};
-    if (exchange.readToken !== undefined) headers['x-themis-token'] = exchange.readToken;
+    if (ctx.readToken !== undefined) headers['x-themis-commit-token'] = ctx.readToken;
     if (problem.retry_after_ms !== undefined) {
       headers['retry-after'] = String(Math.ceil(problem.retry_after_ms / 1000));
     }
     if (hasCode(error, 'UNAUTHENTICATED')) {
-      // Browsers ask for a user name and a password at Basic. The console has a form of its own.
-      const isConsole = exchange.header('sec-fetch-site') === 'same-origin';
+      // A Basic challenge makes browsers show a login dialog, but the console has its own form.
+      const isConsole = ctx.header('sec-fetch-site') === 'same-origin';
       headers['www-authenticate'] = isConsole
         ? 'Bearer realm="ThemisDB"'
         : 'Basic realm="ThemisDB", charset="UTF-8"';
@@ -222,28 +229,25 @@ export class Listener {
       headers['allow'] = (error.details['allowed'] as string[]).join(', ');
     }
     const body = problemText(problem) + '\n';
-    return this.#send(exchange, { status, contentType: problemType, body, headers });
+    return this.#send(ctx, { status, contentType: problemType, body, headers });
   }
 
-  /**
-   * Data damaged on this node is intact on its peers: the replica stops, and the state is fetched from
-   * one of them.
-   */
-  #watchForDamage(error: unknown): void {
+  /** Quarantines a replica that has read corrupt data, so that it fetches an intact copy from a peer. */
+  #quarantineIfCorrupt(error: unknown): void {
     const { replica } = this.#services.data;
     if (!replica.isAlone && hasCode(error, 'DATA_CORRUPT')) replica.quarantine(error);
   }
 }
 
-function notRouted(found: Exclude<Found<Target>, { type: 'route' }>, exchange: Exchange): Error {
-  const path = JSON.stringify(exchange.path.slice(0, 200));
+function notRouted(found: Exclude<Found<Target>, { type: 'route' }>, ctx: RequestContext): Error {
+  const path = JSON.stringify(ctx.path.slice(0, 200));
   if (found.type === 'no-route') {
     return themisError('ROUTE_NOT_FOUND', {
       message: `there is no route ${path}; GET /openapi.json lists all routes`,
     });
   }
   return themisError('METHOD_NOT_ALLOWED', {
-    message: `${path} does not support ${exchange.method}; allowed: ${found.allowed.join(', ')}`,
+    message: `${path} does not support ${ctx.method}; allowed: ${found.allowed.join(', ')}`,
     details: { allowed: found.allowed },
   });
 }

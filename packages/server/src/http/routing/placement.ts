@@ -1,14 +1,16 @@
 /**
- * Where in a cluster a request runs:
+ * The node on which a request runs:
  *
- * - `here`: on the node that received it.
- * - `fresh`: also there, once the node's data is as fresh as X-Themis-Consistency asks for. `consistency`
+ * - `here`: the node that received it.
+ * - `fresh`: the node that received it, once its data is as fresh as X-Themis-Consistency requires.
+ * `consistency`
  *   overrides the header.
- * - `leader`: on the leader, to which it is forwarded. During an election it waits.
- * - `manager`: on the leader of shard 1, however many shards there are, and whether the others can be read or not.
- * - `anywhere`: what `fresh` and `leader` become where the database has several shards: this node reads and writes
- *   them itself.
- * - `owner`: on the node that holds the given transaction or cursor.
+ * - `leader`: the leader, to which the request is forwarded. During an election, the request waits.
+ * - `manager`: the leader of shard 1, whether or not the other shards are available.
+ * - `anywhere`: replaces `fresh` and `leader` in a database with several shards. The receiving node
+ * coordinates the
+ *   reads and writes.
+ * - `owner`: the node that holds the given transaction or cursor.
  */
 export type Placement =
   | { readonly type: 'here' }
@@ -20,7 +22,7 @@ export type Placement =
       readonly type: 'owner';
       readonly of: 'transaction' | 'cursor';
       readonly id: string;
-      /** Whether the request commits, so that its outcome is unknown if the answer is lost. */
+      /** Whether the request commits, so that its outcome is unknown if the response is lost. */
       readonly commits?: boolean;
     };
 

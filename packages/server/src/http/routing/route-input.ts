@@ -1,8 +1,8 @@
 import { andThen, type Awaitable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { z } from 'zod';
-import { jsonType } from '../wire/media-type.ts';
-import type { Exchange } from './exchange.ts';
+import { jsonType } from '../transport/media-type.ts';
+import type { RequestContext } from './request-context.ts';
 import type { BodySpec, Route, RouteInput } from './route.ts';
 import { validate, validateQuery } from './validate.ts';
 
@@ -23,19 +23,17 @@ const jsonTypes = [jsonType] as const;
  */
 export function readInput(
   route: Route,
-  exchange: Exchange,
+  ctx: RequestContext,
   { names, values }: PathValues,
 ): Input | Promise<Input> {
   const params = decodeParams(names, values);
   const query =
-    route.query === undefined
-      ? refuseQuery(exchange.search)
-      : validateQuery(route.query, exchange.search);
+    route.query === undefined ? refuseQuery(ctx.search) : validateQuery(route.query, ctx.search);
   const { body: spec } = route;
   if (spec === undefined || spec.kind === 'stream') {
     return { params, query, body: undefined } as unknown as Input;
   }
-  return andThen(readBody(spec, exchange), (body) => ({ params, query, body }) as unknown as Input);
+  return andThen(readBody(spec, ctx), (body) => ({ params, query, body }) as unknown as Input);
 }
 
 function decodeParams(
@@ -68,17 +66,15 @@ function refuseQuery(search: string): object {
   });
 }
 
-function readBody(spec: BodySpec<z.ZodType>, exchange: Exchange): Awaitable<unknown> {
-  if (spec.isOptional === true && !hasBody(exchange)) return validate(spec.schema, nothing, 'body');
-  const parsed = andThen(exchange.readBody(spec.mediaTypes ?? jsonTypes), (body) =>
-    exchange.parse(body),
-  );
+function readBody(spec: BodySpec<z.ZodType>, ctx: RequestContext): Awaitable<unknown> {
+  if (spec.isOptional === true && !hasBody(ctx)) return validate(spec.schema, nothing, 'body');
+  const parsed = andThen(ctx.readBody(spec.mediaTypes ?? jsonTypes), (body) => ctx.parse(body));
   return spec.kind === 'value'
     ? parsed
     : andThen(parsed, (value) => validate(spec.schema, value, 'body'));
 }
 
-function hasBody(exchange: Exchange): boolean {
-  const length = exchange.header('content-length');
-  return length === undefined ? exchange.header('transfer-encoding') !== undefined : length !== '0';
+function hasBody(ctx: RequestContext): boolean {
+  const length = ctx.header('content-length');
+  return length === undefined ? ctx.header('transfer-encoding') !== undefined : length !== '0';
 }

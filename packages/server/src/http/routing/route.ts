@@ -1,12 +1,12 @@
+import type { AuditEvent } from '@themisdb/auth';
 import type { Permission } from '@themisdb/database';
 import type { Capability, ErrorCode } from '@themisdb/protocol';
 import type { z } from 'zod';
-import type { AuditEvent } from '../../audit/audit-log.ts';
-import type { Answer } from '../wire/answer.ts';
-import type { Exchange } from './exchange.ts';
+import type { HttpResponse } from '../transport/response.ts';
+import type { RequestContext } from './request-context.ts';
 import type { Placement } from './placement.ts';
 
-export interface AnswerSpec {
+export interface ResponseSpec {
   readonly description: string;
   readonly schema?: z.ZodType;
   /** Default `application/json`. */
@@ -34,12 +34,13 @@ export interface Route<
   /** Request headers the route uses, besides those common to all routes. */
   readonly headers?: readonly string[];
   readonly body?: BodySpec<Body>;
-  readonly answers: Readonly<Record<number, AnswerSpec>>;
-  /** What the audit log says of each request, before it is carried out. */
+  readonly responses: Readonly<Record<number, ResponseSpec>>;
+  /** The audit event that is recorded before each request is executed. */
   readonly audit?: AuditEvent;
   /**
-   * What the operator who signs the request must be capable of; default `rebalance`. On a secured server, all
-   * that changes something with the permission `server:manage` has to be signed.
+   * The capabilities that the signing operator needs; default `rebalance`. On a secured server, every
+   * non-GET route
+   * with the permission `server:manage` requires a signature.
    */
   capabilities?(body: z.output<Body>): readonly Capability[];
   /** Error codes that a correct client can get, besides those common to all routes. */
@@ -51,16 +52,16 @@ export interface Route<
    * the route runs on the node that holds the transaction.
    */
   readonly runs: Placement | Runs<z.output<Query>, z.output<Body>>;
-  /** Set where the route names its entities: if one of several shards has them all, it alone is asked. */
+  /** Set if the request names its entities. If they are all on one shard, only that shard is contacted. */
   readonly concerns?: 'entity';
   handle(
-    exchange: Exchange,
+    ctx: RequestContext,
     input: RouteInput<z.output<Query>, z.output<Body>>,
-  ): Promise<Answer> | Answer;
+  ): Promise<HttpResponse> | HttpResponse;
 }
 
 export type Runs<Query, Body> = (
-  exchange: Exchange,
+  ctx: RequestContext,
   input: RouteInput<Query, Body>,
 ) => Placement | Promise<Placement>;
 

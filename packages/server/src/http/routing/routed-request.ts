@@ -1,50 +1,51 @@
 import type { ClusterRequest, Forwarded } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
-import { forward } from '../forwarding/forward.ts';
-import type { Answer } from '../wire/answer.ts';
-import type { Exchange } from './exchange.ts';
+import { forwardRequest } from './forward-request.ts';
+import type { HttpResponse } from '../transport/response.ts';
+import type { RequestContext } from './request-context.ts';
 
 /**
- * An exchange as the cluster sees it. This is a class because V8 keeps the getters of an object literal, and with them the
- * whole request, until its next full collection.
+ * Adapts a `RequestContext` to the cluster's request routing. It is a class because V8 retains the
+ * getters of an object
+ * literal, and with them the whole request, until the next full garbage collection.
  */
-export class RoutedRequest implements ClusterRequest<Answer> {
+export class RoutedRequest implements ClusterRequest<HttpResponse> {
   readonly forwardedBy: number | undefined;
   readonly isKeyed: boolean;
-  readonly run: () => Promise<Answer>;
-  readonly #exchange: Exchange;
+  readonly run: () => Promise<HttpResponse>;
+  readonly #ctx: RequestContext;
 
-  constructor(exchange: Exchange, run: () => Promise<Answer>) {
-    this.forwardedBy = exchange.carrier.forwardedBy;
-    this.isKeyed = exchange.isKeyed;
+  constructor(ctx: RequestContext, run: () => Promise<HttpResponse>) {
+    this.forwardedBy = ctx.transport.forwardedBy;
+    this.isKeyed = ctx.isKeyed;
     this.run = run;
-    this.#exchange = exchange;
+    this.#ctx = ctx;
   }
 
   get isRepeatable(): boolean {
-    return this.#exchange.isRepeatable;
+    return this.#ctx.isRepeatable;
   }
 
   get isClientGone(): boolean {
-    return this.#exchange.isClientGone;
+    return this.#ctx.isClientGone;
   }
 
   get signal(): AbortSignal {
-    return this.#exchange.signal;
+    return this.#ctx.signal;
   }
 
   get presence(): AbortSignal {
-    return this.#exchange.presence;
+    return this.#ctx.presence;
   }
 
   remainingMs(): number {
-    return this.#exchange.remainingMs();
+    return this.#ctx.remainingMs();
   }
 
-  async forward(node: number): Promise<Forwarded<Answer>> {
-    const { nodes } = this.#exchange.services.cluster;
+  async forward(node: number): Promise<Forwarded<HttpResponse>> {
+    const { nodes } = this.#ctx.services.cluster;
     const peer = nodes.peerOf(node);
-    if (peer !== undefined) return forward(peer, this.#exchange);
+    if (peer !== undefined) return forwardRequest(peer, this.#ctx);
     throw themisError('NO_LEADER', {
       message: `node ${node} is not among cluster.peers of node ${nodes.nodeId}`,
     });

@@ -29,7 +29,7 @@ test.each<[string, string | undefined, readonly string[]]>([
   else expect(found).toMatchObject({ type: 'route', target, values });
 });
 
-test('a path that is there for other methods says which', () => {
+test('a path that exists for other methods lists them', () => {
   expect(router.find('PATCH', '/entity/a/b')).toEqual({
     type: 'no-method',
     allowed: ['GET', 'PUT'],

@@ -2,16 +2,16 @@ import { andThen, hasCode, type Awaitable } from '@themisdb/base';
 import { revealsState, tokenAhead } from '@themisdb/cluster';
 import { mustBeAllowed } from '@themisdb/database';
 import { formatTimestamp } from '@themisdb/storage';
-import type { Answer } from '../wire/answer.ts';
-import { replayedAnswer } from '../wire/written-answer.ts';
+import type { HttpResponse } from '../transport/response.ts';
+import { replayedResponse } from '../transport/write-response.ts';
 import { freshnessOf } from './consistency.ts';
 import { audited } from './audited.ts';
-import type { Exchange } from './exchange.ts';
+import type { RequestContext } from './request-context.ts';
 import type { Placement } from './placement.ts';
 import type { Route, RouteInput } from './route.ts';
 import { readInput, type PathValues } from './route-input.ts';
 import { RoutedRequest } from './routed-request.ts';
-import { isOrder, mustBeSigned } from './signed.ts';
+import { requiresSignature, mustBeSigned } from './signed.ts';
 
 type Input = RouteInput<never, never>;
 
@@ -21,93 +21,93 @@ type Input = RouteInput<never, never>;
  */
 export async function runRoute(
   route: Route,
-  exchange: Exchange,
+  ctx: RequestContext,
   path: PathValues,
-): Promise<Answer> {
-  const { cluster, isAllowed } = exchange.services;
+): Promise<HttpResponse> {
+  const { cluster, isAllowed } = ctx.services;
   const { permission } = route;
   try {
-    mustBeAllowed(exchange, permission, isAllowed);
+    mustBeAllowed(ctx, permission, isAllowed);
   } catch (error) {
-    if (exchange.carrier.forwardedBy === undefined) throw error;
-    // The node that forwarded the request has allowed it, so it may know of a newer user, login or right.
-    await exchange.services.access.catchUp();
-    mustBeAllowed(exchange, permission, isAllowed);
+    if (ctx.transport.forwardedBy === undefined) throw error;
+    // The forwarding node allowed the request, so it may have newer users, logins or grants than this node.
+    await ctx.services.access.catchUp();
+    mustBeAllowed(ctx, permission, isAllowed);
   }
-  exchange.permission = permission;
-  if (exchange.principal.type === 'user' && route.isAlwaysServed !== true) {
-    exchange.services.access.mustBeCurrent();
+  ctx.permission = permission;
+  if (ctx.principal.type === 'user' && route.isAlwaysServed !== true) {
+    ctx.services.access.mustBeCurrent();
   }
   let input: Awaitable<Input> | undefined;
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
-    andThen((input ??= readInput(route, exchange, path)), use);
-  const carryOut = (): Awaitable<Answer> =>
-    withInput((given) => runHandler(route, exchange, given));
-  const runs = transactionOf(route, exchange) ?? route.runs;
+    andThen((input ??= readInput(route, ctx, path)), use);
+  const execute = (): Awaitable<HttpResponse> =>
+    withInput((given) => runHandler(route, ctx, given));
+  const runs = transactionOf(route, ctx) ?? route.runs;
   const placing =
-    typeof runs === 'function' ? withInput((given) => runs(exchange, given as never)) : runs;
+    typeof runs === 'function' ? withInput((given) => runs(ctx, given as never)) : runs;
   let placement = placing instanceof Promise ? await placing : placing;
-  if (exchange.services.sharded !== undefined)
-    placement = await atCommonMoment(exchange, placement);
+  if (ctx.services.sharded !== undefined) placement = await awaitCommitToken(ctx, placement);
   switch (placement.type) {
     case 'here':
-      return carryOut();
+      return execute();
     case 'fresh': {
-      const modes = freshnessOf(exchange, placement.consistency);
-      const waiting = cluster.requests.awaitFresh(exchange, modes);
+      const modes = freshnessOf(ctx, placement.consistency);
+      const waiting = cluster.requests.awaitFresh(ctx, modes);
       if (waiting !== undefined) await waiting;
-      return await withReadToken(exchange, carryOut);
+      return await withReadToken(ctx, execute);
     }
     case 'anywhere':
       return cluster.requests.anywhere(
-        new RoutedRequest(exchange, async () => {
-          // A route of one entity asks its shard alone.
+        new RoutedRequest(ctx, async () => {
+          // A route that names its entities refreshes only their shard.
           if (route.concerns !== 'entity') {
-            const { store } = exchange.services.database;
-            await store.refresh({ sinceMs: exchange.arrivedMs });
+            const { store } = ctx.services.database;
+            await store.refresh({ sinceMs: ctx.arrivedMs });
           }
-          return withReadToken(exchange, carryOut);
+          return withReadToken(ctx, execute);
         }),
       );
     case 'manager':
     case 'leader':
       return await cluster.requests.atLeader(
-        new RoutedRequest(exchange, () => withReadToken(exchange, carryOut)),
+        new RoutedRequest(ctx, () => withReadToken(ctx, execute)),
       );
     case 'owner':
-      return cluster.requests.atOwner(new RoutedRequest(exchange, async () => carryOut()), {
+      return cluster.requests.atOwner(new RoutedRequest(ctx, async () => execute()), {
         ...placement,
-        findAnswer: (otherwise) => findAnswer(exchange, otherwise),
-        fence: () => fence(exchange),
+        findStoredResponse: (otherwise) => findResponse(ctx, otherwise),
+        fence: () => fence(ctx),
       });
   }
 }
 
-function runHandler(route: Route, exchange: Exchange, input: Input): Awaitable<Answer> {
-  // The right may have been taken away while the body arrived.
-  if (exchange.denied !== undefined) throw exchange.denied;
+function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<HttpResponse> {
+  // The permission may have been revoked while the body was being received.
+  if (ctx.denied !== undefined) throw ctx.denied;
   const { body } = input;
-  const run = (): Awaitable<Answer> => route.handle(exchange, input as never);
-  const signed = isOrder(route) ? mustBeSigned(route, exchange, body) : undefined;
+  const run = (): Awaitable<HttpResponse> => route.handle(ctx, input as never);
+  const signed = requiresSignature(route) ? mustBeSigned(route, ctx, body) : undefined;
   return andThen(signed, () =>
-    exchange.inTime(
-      route.audit === undefined ? run() : audited(exchange, route.audit, { body, run }),
+    ctx.withCommitTimeout(
+      route.audit === undefined ? run() : audited(ctx, route.audit, { body, run }),
     ),
   );
 }
 
 /**
- * With several shards, every node asks their leaders for a moment at which all can be read. That is as fresh as any
- * level of consistency asks for.
+ * Adapts the placement to a database with several shards, after waiting for any commit token in the
+ * request. Such a
+ * database gets a read timestamp from the shard leaders, which satisfies every consistency level.
  */
-async function atCommonMoment(exchange: Exchange, placement: Placement): Promise<Placement> {
+async function awaitCommitToken(ctx: RequestContext, placement: Placement): Promise<Placement> {
   if (placement.type !== 'fresh' && placement.type !== 'leader') return placement;
-  exchange.services.cluster.mustNotBeRemoved();
+  ctx.services.cluster.mustNotBeRemoved();
   const consistency = placement.type === 'fresh' ? placement.consistency : undefined;
-  const tokens = freshnessOf(exchange, consistency).flatMap((mode) =>
+  const tokens = freshnessOf(ctx, consistency).flatMap((mode) =>
     mode.type === 'atLeast' ? [mode.timestamp] : [],
   );
-  const { store } = exchange.services.database;
+  const { store } = ctx.services.database;
   for (const asOf of tokens) {
     try {
       await store.refresh({ asOf });
@@ -119,50 +119,53 @@ async function atCommonMoment(exchange: Exchange, placement: Placement): Promise
 }
 
 /** A request with an open transaction runs on the node that holds it. */
-function transactionOf(route: Route, { transactionId }: Exchange): Placement | undefined {
+function transactionOf(route: Route, { transactionId }: RequestContext): Placement | undefined {
   if (transactionId === undefined) return undefined;
   if (route.headers?.includes('X-Themis-Transaction') !== true) return undefined;
-  // These routes can name the transaction in the body, and decide for themselves.
+  // These routes accept the transaction id in the body, and choose their own placement.
   if (route.path.startsWith('/transaction/')) return undefined;
   return { type: 'owner', of: 'transaction', id: transactionId };
 }
 
 /**
- * Adds the read token, the last commit this node has seen, to the answer and to errors that depend on the
- * state.
+ * Attaches the latest commit that this node has seen, as a commit token, to the response and to errors
+ * that depend on the data.
  */
-async function withReadToken(exchange: Exchange, run: () => Awaitable<Answer>): Promise<Answer> {
-  let answer: Answer;
+async function withReadToken(
+  ctx: RequestContext,
+  run: () => Awaitable<HttpResponse>,
+): Promise<HttpResponse> {
+  let response: HttpResponse;
   try {
-    answer = await run();
+    response = await run();
   } catch (error) {
-    if (revealsState(error)) exchange.readToken = readToken(exchange);
+    if (revealsState(error)) ctx.readToken = readToken(ctx);
     throw error;
   }
-  if (answer.headers?.['x-themis-token'] !== undefined) return answer;
-  return { ...answer, headers: { ...answer.headers, 'x-themis-token': readToken(exchange) } };
+  if (response.headers?.['x-themis-commit-token'] !== undefined) return response;
+  return { ...response, headers: { ...response.headers, 'x-themis-commit-token': readToken(ctx) } };
 }
 
 let lastRead: { readonly version: bigint; readonly text: string } = { version: -1n, text: '' };
 
-function readToken(exchange: Exchange): string {
-  const version = exchange.services.database.store.lastCommit;
+function readToken(ctx: RequestContext): string {
+  const version = ctx.services.database.store.lastCommit;
   if (version !== lastRead.version) lastRead = { version, text: formatTimestamp(version) };
   return lastRead.text;
 }
 
-function findAnswer(exchange: Exchange, otherwise: Error): Promise<Answer> {
-  return exchange.services.database.idempotency.once<Answer>(
-    exchange,
+function findResponse(ctx: RequestContext, otherwise: Error): Promise<HttpResponse> {
+  return ctx.services.database.idempotency.once<HttpResponse>(
+    ctx,
     async (key) => {
       await key!.find();
       throw otherwise;
     },
-    replayedAnswer,
+    replayedResponse,
   );
 }
 
-function fence(exchange: Exchange): Promise<Answer> {
-  const { idempotency } = exchange.services.database;
-  return exchange.wait(idempotency.once<Answer>(exchange, (key) => key!.fence(), replayedAnswer));
+function fence(ctx: RequestContext): Promise<HttpResponse> {
+  const { idempotency } = ctx.services.database;
+  return ctx.wait(idempotency.once<HttpResponse>(ctx, (key) => key!.fence(), replayedResponse));
 }

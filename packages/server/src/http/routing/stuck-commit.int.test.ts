@@ -6,13 +6,13 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { makeFakeTime, type FakeTime } from '../../testing/fake-time.ts';
 import { StuckDisk } from '../../testing/stuck-disk.ts';
 import {
-  readAnswer,
+  readResponse,
   startTestServer,
-  type TestAnswer,
+  type TestResponse,
   type TestServer,
 } from '../../testing/test-server.ts';
 
-// A whole node on RocksDB and a real log, whose disk does not say that anything is durable.
+// A whole node on RocksDB and a real log, on a disk whose syncs hang.
 
 let data: string;
 let time: FakeTime;
@@ -33,11 +33,11 @@ afterEach(async () => {
 });
 
 const headers = { 'x-request-timeout': '1000' };
-const put = (key: string, n: number, more = {}): Promise<TestAnswer> =>
+const put = (key: string, n: number, more = {}): Promise<TestResponse> =>
   server.send('PUT', `/entity/c%2F${key}`, { json: { n }, headers: { ...headers, ...more } });
 
-/** Until so many requests are under way besides the one that asks. */
-async function underWay(count: number): Promise<void> {
+/** Waits until `count` requests are in flight besides the metrics request. */
+async function inFlight(count: number): Promise<void> {
   const line = `themis_http_requests_in_flight ${count + 1}\n`;
   await until(async () => (await server.send('GET', '/metrics')).text.includes(line));
   await pause();
@@ -52,9 +52,9 @@ function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 20));
 }
 
-/** Lets the time of those requests go by. */
-async function codesOf(asked: readonly Promise<TestAnswer>[]): Promise<unknown[]> {
-  await underWay(asked.length);
+/** Advances time until the requests finish, and returns their error codes. */
+async function codesOf(asked: readonly Promise<TestResponse>[]): Promise<unknown[]> {
+  await inFlight(asked.length);
   return (await whileTimePasses(Promise.all(asked))).map(({ code }) => code);
 }
 
@@ -71,7 +71,7 @@ async function whileTimePasses<Result>(work: Promise<Result>): Promise<Result> {
   return ended;
 }
 
-test('who waits for another commit ends in his time, and has done nothing', async () => {
+test('a request that waits for another commit times out without any effect', async () => {
   disk.stick();
   const held = disk.held();
   const first = put('a', 1);
@@ -82,7 +82,7 @@ test('who waits for another commit ends in his time, and has done nothing', asyn
   expect((await server.send('GET', '/entity/c%2Fa')).json.n).toBe(1);
 });
 
-test('a repetition under the key of a commit that does not end is unknown, and may be repeated', async () => {
+test('a retry with the key of a stuck commit has an unknown outcome and is retryable', async () => {
   disk.stick();
   const keyed = { 'idempotency-key': 'k' };
   const held = disk.held();
@@ -96,7 +96,7 @@ test('a repetition under the key of a commit that does not end is unknown, and m
   expect([third.status, third.headers['idempotency-replayed']]).toEqual([201, 'true']);
 });
 
-test('changes of the catalog and imports end in their time', async () => {
+test('catalog changes and imports time out', async () => {
   disk.stick();
   const json = { fields: ['n'] };
   const lines = { 'content-type': 'application/x-ndjson', ...headers };
@@ -109,7 +109,7 @@ test('changes of the catalog and imports end in their time', async () => {
   expect(await codesOf(asked)).toEqual(Array(asked.length).fill('UNKNOWN_OUTCOME'));
 });
 
-test('what the audit log cannot tell of ends in its time, and is not done', async () => {
+test('a change whose audit entry cannot be written times out without any effect', async () => {
   await put('a', 1);
   disk.stick();
   const asked = [
@@ -121,7 +121,7 @@ test('what the audit log cannot tell of ends in its time, and is not done', asyn
   expect((await put('a', 2)).status).toBe(200);
 });
 
-test('an import has as long as a request for each commit, and no limit as a whole', async () => {
+test('an import has a timeout per commit, but none overall', async () => {
   disk.stick();
   const type = { 'content-type': 'application/x-ndjson' };
   const body = '{"n":1}\n';
@@ -129,7 +129,7 @@ test('an import has as long as a request for each commit, and no limit as a whol
   const importing = server.send('POST', '/collections/c/import', { body, headers: type });
   await held;
   time.advance(299_000);
-  await underWay(1);
+  await inFlight(1);
   time.advance(2_000);
   expect((await importing).code).toBe('UNKNOWN_OUTCOME');
 });
@@ -142,15 +142,15 @@ const committed = {
 /** An import whose client has sent enough for a first commit, which is done, and pauses. */
 async function pausedImport(more = {}): Promise<{
   readonly outgoing: ClientRequest;
-  readonly answer: Promise<TestAnswer>;
+  readonly response: Promise<TestResponse>;
 }> {
   const outgoing = request(`${server.url}/collections/c/import`, {
     method: 'POST',
     headers: { 'content-type': 'application/x-ndjson', ...more },
     agent: false,
   });
-  const answer = new Promise<TestAnswer>((resolve, reject) => {
-    outgoing.on('response', (message) => resolve(readAnswer(message)));
+  const response = new Promise<TestResponse>((resolve, reject) => {
+    outgoing.on('response', (message) => resolve(readResponse(message)));
     outgoing.on('error', reject);
   });
   outgoing.write('{"n":1}\n'.repeat(9000));
@@ -159,38 +159,38 @@ async function pausedImport(more = {}): Promise<{
     return (await server.send('GET', '/collections/c?count=exact')).json.count === 8000;
   });
   await pause();
-  return { outgoing, answer };
+  return { outgoing, response };
 }
 
-test('an import waits for its client as long as that pauses, unless it set a time', async () => {
-  const { outgoing, answer } = await pausedImport();
+test('an import waits for a paused client indefinitely, unless the client set a timeout', async () => {
+  const { outgoing, response } = await pausedImport();
   time.advance(1_000_000);
   outgoing.end('{"n":1}\n');
-  expect((await answer).json).toMatchObject({ created: 9001 });
+  expect((await response).json).toMatchObject({ created: 9001 });
 });
 
-test('an import ends in the time its client has set, also when that pauses', async () => {
-  const { answer } = await pausedImport({ 'x-request-timeout': '400000' });
+test('an import ends at the timeout of the client, even while the client pauses', async () => {
+  const { response } = await pausedImport({ 'x-request-timeout': '400000' });
   time.advance(399_000);
-  await underWay(1);
+  await inFlight(1);
   time.advance(2_000);
-  expect((await answer).json.error).toMatchObject(committed);
+  expect((await response).json.error).toMatchObject(committed);
 });
 
-test('an import whose commit does not end tells what was committed before', async () => {
-  const { outgoing, answer } = await pausedImport();
+test('an import with a stuck commit reports what was committed before', async () => {
+  const { outgoing, response } = await pausedImport();
   disk.stick();
   const held = disk.held();
   outgoing.end('{"n":1}\n');
   await held;
   time.advance(301_000);
-  expect((await answer).json.error).toMatchObject(committed);
+  expect((await response).json.error).toMatchObject(committed);
 });
 
 test('a transaction whose commit does not end is unknown until it does', async () => {
   const { json } = await server.send('POST', '/transaction/begin');
   const inIt = { 'x-themis-transaction': json.id as string };
-  const post = (what: string, more = {}): Promise<TestAnswer> =>
+  const post = (what: string, more = {}): Promise<TestResponse> =>
     server.send('POST', `/transaction/${what}`, { headers: { ...headers, ...inIt, ...more } });
   const state = async (): Promise<unknown> =>
     (await server.send('GET', `/transaction/${json.id}`)).json.state;
@@ -212,7 +212,7 @@ test('a transaction whose commit does not end is unknown until it does', async (
   expect((await post('commit')).code).toBe('TRANSACTION_ENDED');
 });
 
-test('a stop does not wait for the time of a request whose commit does not end', async () => {
+test('a shutdown does not wait for the deadline of a request with a stuck commit', async () => {
   disk.stick();
   const held = disk.held();
   const cut = server.send('PUT', '/entity/c%2Fa', { json: {} }).catch(() => undefined);
@@ -223,7 +223,7 @@ test('a stop does not wait for the time of a request whose commit does not end',
   await cut;
 });
 
-test('a stop that takes long ends well when the disk goes on', async () => {
+test('a slow shutdown succeeds once the disk resumes', async () => {
   disk.stick();
   const held = disk.held();
   const cut = server.send('PUT', '/entity/c%2Fa', { json: {} }).catch(() => undefined);

@@ -16,11 +16,11 @@ export function validate<Schema extends z.ZodType>(
 ): z.output<Schema> {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
-  throw fault(schema, deepest(mostTelling(result.error.issues)), where);
+  throw fault(schema, deepest(mostHelpful(result.error.issues)), where);
 }
 
 /** A misspelt name also makes the correct one missing; the unknown name is the more helpful message. */
-function mostTelling(issues: readonly Issue[]): Issue {
+function mostHelpful(issues: readonly Issue[]): Issue {
   return issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]!;
 }
 
@@ -46,7 +46,7 @@ export function validateQuery<Schema extends z.ZodObject>(
   return validate(schema, given, 'query');
 }
 
-/** What each schema makes of a request without parameters. */
+/** Caches each schema's result for an empty query string. */
 const defaults = new WeakMap<z.ZodObject, unknown>();
 
 type Shape = Readonly<Record<string, z.ZodType | undefined>>;

@@ -1,12 +1,12 @@
 import type { Transaction } from './transaction.ts';
 
 /**
- * What can go wrong, by the names of Adya (1999) and Elle. Those that end in `-realtime` are cycles
- * that hold together by the order of time only: allowed unless isolation is strict.
+ * Isolation anomalies, named as by Adya (1999) and Elle. Those ending in `-realtime` are cycles that
+ * need a real-time edge, and only strict serializability forbids them.
  */
 export const anomalies = {
-  'duplicate-append': 'the workload appended a value twice, nothing can be said',
-  'unwritten-read': 'a read saw a value that nobody appended',
+  'duplicate-append': 'the workload appended a value twice, so the history cannot be checked',
+  'unwritten-read': 'a read saw a value that no transaction appended',
   'duplicate-value': 'a read saw a value twice, which was appended once',
   internal: 'a transaction contradicts its own earlier steps',
   G1a: 'aborted read: a read saw the append of a transaction that failed',
@@ -29,15 +29,15 @@ export type AnomalyName = keyof typeof anomalies;
 
 export interface Anomaly {
   readonly name: AnomalyName;
-  /** A heading and the facts, a line each. */
+  /** A heading followed by one line per fact. */
   readonly text: string;
   readonly transactions: readonly Transaction[];
 }
 
 /**
  * - `snapshot`: snapshot isolation (generalized: a snapshot may be old). Write skew is allowed.
- * - `serializable`: as if one after the other, in whichever order.
- * - `strict-serializable`: as if one after the other, in an order that agrees with real time.
+ * - `serializable`: equivalent to some serial order.
+ * - `strict-serializable`: equivalent to a serial order that agrees with real time.
  */
 export type IsolationLevel = 'snapshot' | 'serializable' | 'strict-serializable';
 

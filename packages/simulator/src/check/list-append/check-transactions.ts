@@ -1,4 +1,4 @@
-import { counted } from '../history.ts';
+import { counted } from '../history/history.ts';
 import { isAllowed, type Anomaly, type AnomalyName, type IsolationLevel } from './anomaly.ts';
 import { Appends, committedTransactions } from './committed.ts';
 import { findCycles } from './cycles.ts';
@@ -9,8 +9,8 @@ import type { Transaction } from './transaction.ts';
 import { findLostUpdates, inferVersions } from './versions.ts';
 
 /**
- * - `valid`: nothing that the level forbids was found; `allowed` names what was seen and is allowed.
- * - `violation`: `anomalies` are not allowed at the level, the worst first.
+ * - `valid`: no forbidden anomaly was found. `allowed` lists the anomalies found that the level permits.
+ * - `violation`: `anomalies` lists the forbidden anomalies, worst first.
  */
 export type TransactionVerdict =
   | { readonly type: 'valid'; readonly allowed: readonly AnomalyName[]; readonly text: string }
@@ -20,10 +20,10 @@ export type TransactionVerdict =
 const PRINTED_MAX = 3;
 
 /**
- * Whether a history of transactions over lists is one that the isolation level allows (Elle). Every
- * anomaly reported is one, whatever was not recorded. Serializability, strict or not, is decided
- * exactly on complete histories with unique values: without an anomaly there is a serial order that
- * explains all reads of committed transactions.
+ * Checks a history of list-append transactions against an isolation level, as Elle does. There are no
+ * false positives, even if the history is incomplete. For a complete history with unique values the
+ * serializability check is exact: if no anomaly is found, a serial order explains all reads of committed
+ * transactions.
  */
 export function checkTransactions(
   transactions: readonly Transaction[],

@@ -1,17 +1,17 @@
 import { isPrefix, type ListValue, type Transaction } from './transaction.ts';
 
-/** The transaction that appended a value, and as which of its appends to that key. */
+/** Identifies the transaction and step that appended a value. */
 export interface Append {
   readonly transaction: Transaction;
   readonly key: string;
   readonly value: ListValue;
-  /** Which step of the transaction it is. */
+  /** The index of the step within the transaction. */
   readonly step: number;
   /** Whether the transaction appended to the key again later. */
   readonly isIntermediate: boolean;
 }
 
-/** All appends of a history, by key and value; and those values that were appended twice. */
+/** Indexes all appends of a history by key and value, and records values that were appended twice. */
 export class Appends {
   readonly duplicates: Append[] = [];
   readonly #byKey = new Map<string, Map<ListValue, Append>>();

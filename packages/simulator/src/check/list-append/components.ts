@@ -1,6 +1,6 @@
 /**
- * Strongly connected components of more than one node (Tarjan, 1972), with a stack of its own. There
- * must be no edges from a node to itself.
+ * Returns the strongly connected components with more than one node (Tarjan, 1972, without recursion).
+ * The graph must have no self-loops.
  */
 export function cyclicComponents(successors: readonly (readonly number[])[]): number[][] {
   const size = successors.length;

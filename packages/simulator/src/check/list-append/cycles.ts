@@ -30,9 +30,9 @@ const stages: readonly Stage[] = [
 ];
 
 /**
- * The cycles of the graph: for each strongly connected part one short cycle of the worst kind in it.
- * `known` are pairs of transactions whose cycle was reported already. Whether a kind of cycle exists
- * is decided exactly; which one is shown is a matter of luck in large components.
+ * Returns one short cycle of the worst kind for each strongly connected component. `known` lists pairs
+ * of transactions whose cycle was already reported. Whether a kind of cycle exists is decided exactly,
+ * but in a large component the example is not necessarily the shortest.
  */
 export function findCycles(
   transactions: readonly Transaction[],
@@ -86,9 +86,10 @@ function makeGraph(count: number, edges: readonly Edge[]): Graph {
 }
 
 /**
- * Each transaction twice: as it is reached by any other edge, and (plus `count`) as it is reached by
- * `rw`, from where no `rw` goes on. Its cycles are the walks in which no `rw` follows another: what
- * snapshot isolation forbids (Cerone and Gotsman, "Analysing snapshot isolation", PODC 2016).
+ * Builds a graph with two nodes per transaction: one reached by an `rw` edge (offset by `count`), which
+ * has no outgoing `rw` edges, and one reached by any other edge. Its cycles are the walks without two
+ * consecutive `rw` edges, which snapshot isolation forbids (Cerone and Gotsman, "Analysing snapshot
+ * isolation", PODC 2016).
  */
 function makeNonadjacentGraph(count: number, edges: readonly Edge[]): Graph {
   const graph = Array.from({ length: 2 * count }, (): Link[] => []);
@@ -114,7 +115,7 @@ function shortestCycle(graph: Graph, component: readonly number[]): Edge[] {
   return best;
 }
 
-/** Breadth first from `start` back to it, within its component. */
+/** Finds a shortest cycle through `start` by breadth-first search within its component. */
 function cycleThrough(graph: Graph, start: number, members: ReadonlySet<number>): Edge[] {
   const cameBy = new Map<number, { from: number; edge: Edge }>();
   const queue = [start];

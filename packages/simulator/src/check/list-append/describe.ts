@@ -1,7 +1,7 @@
 import { anomalies, type Anomaly, type AnomalyName } from './anomaly.ts';
 import { describeTransaction, type Transaction } from './transaction.ts';
 
-/** A heading, the transactions as T1, T2 and so on, and the facts. */
+/** Formats an anomaly as a heading, the transactions (T1, T2 and so on) and the facts. */
 export function makeAnomaly(
   name: AnomalyName,
   transactions: readonly Transaction[],

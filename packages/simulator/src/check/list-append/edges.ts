@@ -3,11 +3,11 @@ import { describeList, type Transaction } from './transaction.ts';
 import type { Versions } from './versions.ts';
 
 /**
- * Why one transaction stands before another (Adya's direct serialization graph):
- * - `ww`: the next append to a list is the other's;
- * - `wr`: the other read a list that ends in its append;
- * - `rw`: it read a list to which the other's append came next (anti-dependency);
- * - `rt`: it had ended before the other began.
+ * A dependency of transaction B on transaction A in Adya's direct serialization graph:
+ * - `ww`: B's append directly follows A's in a list;
+ * - `wr`: B read a list that ends in A's append;
+ * - `rw`: A read a list to which B appended next (anti-dependency);
+ * - `rt`: A ended before B began.
  */
 export interface Edge {
   readonly type: 'ww' | 'wr' | 'rw' | 'rt';
@@ -19,7 +19,7 @@ export interface Edge {
 
 export type NumberOf = (transaction: Transaction) => number;
 
-/** Edges per key beyond which those to lost appends are thinned out. */
+/** The limit, per key, on edges to appends that no read observed. */
 const UNOBSERVED_EDGES_MAX = 1_000_000;
 
 export function* versionEdges(versions: Versions, numberOf: NumberOf): Iterable<Edge> {
@@ -44,7 +44,8 @@ function* everyVersionEdge(versions: Versions, numberOf: NumberOf): Iterable<Edg
     const missed = position < order.length ? [order[position]!] : unobserved;
     const own = missed.find(({ transaction }) => transaction === read.transaction);
     for (const append of missed) {
-      // Appends to a version stand right after it: were another between, this one would be missed.
+      // An append directly follows the version its transaction read, or else it missed an append in
+      // between.
       if (own !== undefined) yield ww(own, append, numberOf);
       const { transaction, value } = append;
       const why = (a: string, b: string): string =>
@@ -63,9 +64,9 @@ function ww(before: Append, after: Append, numberOf: NumberOf): Edge {
 }
 
 /**
- * Appends that no read shows, first those that ended early: they are the ones that reads should have
- * shown. Thousands of them under thousands of reads give no more than a million edges; leaving some
- * out can hide a fault behind the many that such a history has, and makes none up.
+ * Returns the unobserved appends to draw edges to, earliest first, because reads were most likely to see
+ * those. The list is cut to stay within `UNOBSERVED_EDGES_MAX`. Omitting edges can hide one of the many
+ * anomalies in such a history, but cannot cause a false positive.
  */
 function thinned({ order, unobserved, reads }: Versions): readonly Append[] {
   const readers = reads.filter(({ position }) => position === order.length).length;
@@ -76,9 +77,8 @@ function thinned({ order, unobserved, reads }: Versions): readonly Append[] {
 }
 
 /**
- * The order of time, as few edges as give it: none that follows from two others. A transaction is
- * linked from those that had ended when it began, but for those that had ended before one of these
- * began.
+ * Yields the transitive reduction of the real-time order. A transaction gets an edge from each
+ * transaction that ended before it began, unless another such transaction lies between the two.
  */
 export function* realTimeEdges(transactions: readonly Transaction[]): Iterable<Edge> {
   let latest: number[] = [];
@@ -106,7 +106,7 @@ interface TimelineEvent {
   readonly number: number;
 }
 
-/** Calls before returns at the same time: transactions that touch overlap. */
+/** Sorts calls before returns at equal times, so that transactions that touch count as overlapping. */
 function timeline(transactions: readonly Transaction[]): TimelineEvent[] {
   const events = transactions.flatMap(({ call, returned }, number): TimelineEvent[] => [
     { type: 'call', time: call, number },

@@ -8,22 +8,22 @@ import {
   type Transaction,
 } from './transaction.ts';
 
-/** What a transaction saw of others: a list as it was read, without the transaction's own appends. */
+/** A list that a transaction read, without the transaction's own appends. */
 export interface ExternalRead {
   readonly transaction: Transaction;
   readonly key: string;
   readonly values: readonly ListValue[];
 }
 
-/** What a transaction knows of a key. */
+/** The contents of a key that a transaction has observed so far. */
 interface Known {
   external: readonly ListValue[] | undefined;
   readonly own: ListValue[];
 }
 
 /**
- * The external read of each key, and what contradicts itself within the transaction: each read must
- * see what the one before saw and what was appended since, and nothing appended later.
+ * Returns the external read of each key and checks internal consistency: each read must equal the
+ * previous read plus the transaction's appends since then.
  */
 export function externalReads(
   transaction: Transaction,
@@ -44,7 +44,7 @@ export function externalReads(
   );
 }
 
-/** Adds a step to what is known. Returns what is wrong with a read, or undefined. */
+/** Records a step. Returns a description of the problem if it is an inconsistent read. */
 function learn(
   transaction: Transaction,
   { key }: ReadStep,

@@ -1,4 +1,4 @@
-import { formatInterval, type Process, type Scalar } from '../history.ts';
+import { formatInterval, type Process, type Scalar } from '../history/history.ts';
 
 /**
  * A transaction over lists: it appends values to lists and reads whole lists. Values are unique, so
@@ -30,7 +30,7 @@ export interface AppendStep {
 export interface ReadStep {
   readonly type: 'read';
   readonly key: string;
-  /** What it saw, the transaction's own appends included; undefined if the answer never came. */
+  /** The list that was read, including the transaction's own appends. Undefined if no response arrived. */
   readonly values?: readonly ListValue[] | undefined;
 }
 
@@ -48,13 +48,13 @@ function describeStep(step: Step): string {
   return `read ${step.key}${step.values === undefined ? '' : ` ${describeList(step.values)}`}`;
 }
 
-/** `[1 2 3]`; of a long list, the end. */
+/** Formats a list as `[1 2 3]`. Only the end of a long list is shown. */
 export function describeList(values: readonly ListValue[]): string {
   const shown = values.slice(-6).map((value) => JSON.stringify(value));
   return `[${[...(values.length > 6 ? ['...'] : []), ...shown].join(' ')}]`;
 }
 
-/** Whether `whole` begins with `part`. Reads are long: the inner loop of the checker. */
+/** Whether `whole` begins with `part`. This is the checker's hot loop. */
 export function isPrefix(part: readonly ListValue[], whole: readonly ListValue[]): boolean {
   if (part.length > whole.length) return false;
   for (let at = 0; at < part.length; at++) if (part[at] !== whole[at]) return false;

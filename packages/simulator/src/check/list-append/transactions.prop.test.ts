@@ -69,7 +69,7 @@ describe.each([
   });
 });
 
-// At snapshot level, the order of appends that nobody ever read can matter, which the checker takes
+// At snapshot level, the order of appends that were never read can matter, which the checker takes
 // for free: it accepts one in some 20,000 bad histories of nine steps, and none of these.
 describe('on histories of up to six steps', () => {
   test.each(levels)(`it says what the definition of %s says, seed ${SEED}`, (level) => {

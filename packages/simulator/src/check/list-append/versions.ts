@@ -11,13 +11,13 @@ export interface Versions {
   readonly order: readonly Append[];
   /** Committed appends that no read shows. They come after all of `order`, in an unknown order. */
   readonly unobserved: readonly Append[];
-  /** Reads that fit, with the number of appends in `order` that they show. */
+  /** The reads consistent with `order`, each with the length of the prefix that it saw. */
   readonly reads: readonly { readonly read: ExternalRead; readonly position: number }[];
 }
 
 type Report = (anomaly: Anomaly) => void;
 
-/** Infers the version order of a key from its external reads, and reports reads that spoil it. */
+/** Infers the version order of a key from its external reads, and reports reads that contradict it. */
 export function inferVersions(
   key: string,
   reads: readonly ExternalRead[],
@@ -59,7 +59,7 @@ function countPrefixes(values: readonly ListValue[], kept: ReadonlySet<ListValue
   return counts;
 }
 
-/** How many values a list begins with that may all be there: of most lists, all. */
+/** Returns the length of the list's longest prefix of valid values, which is usually the whole list. */
 function countSound(key: string, values: readonly ListValue[], appends: Appends): number {
   const seen = new Set<ListValue>();
   for (const [at, value] of values.entries()) {
@@ -70,7 +70,7 @@ function countSound(key: string, values: readonly ListValue[], appends: Appends)
   return values.length;
 }
 
-/** Values that should not be there, whatever the order. */
+/** Reports values that no order could explain, such as unwritten or aborted ones. */
 function reportBadValues(read: ExternalRead, appends: Appends, report: Report): void {
   const { transaction, key, values } = read;
   const saw = `T1 read ${key} ${describeList(values)}`;
@@ -99,7 +99,7 @@ function reportIntermediate(read: ExternalRead, appends: Appends, report: Report
   report(makeAnomaly('G1b', [transaction, last.transaction], [fact]));
 }
 
-/** Appends of one transaction to one list stand there in the order in which they were done. */
+/** Reports appends of one transaction that appear in a list out of program order. */
 function reportReversed(order: readonly Append[], report: Report): void {
   for (const [at, append] of order.entries()) {
     const before = order[at - 1];
@@ -110,7 +110,7 @@ function reportReversed(order: readonly Append[], report: Report): void {
   }
 }
 
-/** Committed transactions that appended to the version of a key that another appended to as well. */
+/** Finds committed transactions that appended to the same version of a key. */
 export function findLostUpdates({ key, order, reads }: Versions, appends: Appends): Anomaly[] {
   const writers = new Set([...appends.of(key)].map(({ transaction }) => transaction));
   const byPosition = new Map<number, Transaction[]>();

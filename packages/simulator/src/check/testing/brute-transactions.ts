@@ -34,7 +34,7 @@ interface SnapshotState {
   readonly lists: Lists;
   /** The keys that each commit wrote, in order. */
   readonly versions: readonly ReadonlySet<string>[];
-  /** Begun and not ended: what they will write, and how many commits they saw. */
+  /** Open transactions, with their resulting lists and the number of commits in their snapshot. */
   readonly open: readonly { transaction: Transaction; after: Lists; sawCommits: number }[];
 }
 

@@ -1,4 +1,4 @@
-import type { Outcome, Scalar } from '../history.ts';
+import type { Outcome, Scalar } from '../history/history.ts';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from '../register.ts';
 
 /**

@@ -1,8 +1,11 @@
 import type { Prng } from '@themisdb/base';
-import type { Outcome } from '../history.ts';
+import type { Outcome } from '../history/history.ts';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from '../register.ts';
 
-/** Any two to six operations on one register, mostly nonsense, with many equal times. */
+/**
+ * Generates two to six random operations on one register, with many equal times. Most results are not
+ * linearizable.
+ */
 export function randomTinyHistory(prng: Prng): RegisterOperation[] {
   const span = prng.pick([4, 8, 16]);
   return Array.from({ length: prng.between(2, 6) }, (_, process) => {

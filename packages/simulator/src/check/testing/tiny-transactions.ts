@@ -9,8 +9,8 @@ export interface TinyLimits {
 }
 
 /**
- * A few transactions of a few steps, with reads that are likely to fit: most
- * show the beginning of one order of appends for each key, and what the transaction appended itself.
+ * Generates a few short transactions with plausible reads. Most reads return a prefix of one append
+ * order per key, followed by the transaction's own appends.
  */
 export function randomTinyTransactions(
   prng: Prng,

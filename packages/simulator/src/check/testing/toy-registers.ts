@@ -1,12 +1,12 @@
 import type { Prng } from '@themisdb/base';
-import type { Outcome, Scalar } from '../history.ts';
+import type { Outcome, Scalar } from '../history/history.ts';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from '../register.ts';
 
 export interface ToyRegisterOptions {
   readonly processes: number;
   readonly keys: number;
   readonly operations: number;
-  /** Values of writes: all different, or of a handful. */
+  /** Whether written values are unique or drawn from a small set. */
   readonly values: 'unique' | 'few';
   readonly readChance?: number;
   readonly unknownChance: number;
@@ -17,11 +17,11 @@ export interface ToyRegisterOptions {
 export type RegisterFault =
   /** An acknowledged write or compare-and-set that never took effect. */
   | 'lost-write'
-  /** A read of an earlier value than the one that was there when it was called. */
+  /** A read that returns a value already overwritten when it was called. */
   | 'stale-read'
   /** A write that took effect before it was called. */
   | 'early-write'
-  /** A compare-and-set that says the opposite of what it did. */
+  /** A compare-and-set that reports the opposite of what it did. */
   | 'lying-cas'
   /** A write that takes effect a second time, after the next one was acknowledged. */
   | 'double-write';
@@ -42,9 +42,9 @@ interface Effect {
 }
 
 /**
- * A history of a system that is linearizable by construction: each operation takes effect at one
- * moment between its call and its return, those of unknown outcome at any later moment or never.
- * With a fault, the system breaks its word for one operation; undefined if none is fit for it.
+ * Generates a history that is linearizable by construction: each operation takes effect between its call
+ * and its return, or at any later time or never if its outcome is unknown. A fault is injected into one
+ * operation. Returns undefined if no operation suits the fault.
  */
 export function makeRegisterHistory(
   prng: Prng,
@@ -99,7 +99,7 @@ function pickVictim(prng: Prng, plans: readonly Plan[], fault: RegisterFault): P
   return candidates.length === 0 ? undefined : prng.pick(candidates);
 }
 
-/** Moments at which operations take effect, in order. */
+/** Returns the times at which the operations take effect, in order. */
 function effectsOf(
   prng: Prng,
   plans: readonly Plan[],
@@ -166,7 +166,7 @@ function execute(effects: readonly Effect[]): Map<Plan, Executed> {
   return outputs;
 }
 
-/** Faults that lie about the result. False if there is nothing to lie about. */
+/** Falsifies the victim's output. Returns false if the fault does not apply to it. */
 function spoilOutput(outputs: Map<Plan, Executed>, victim: Plan, fault: RegisterFault): boolean {
   const executed = outputs.get(victim);
   if (fault === 'lying-cas' && executed?.output.type === 'cas') {

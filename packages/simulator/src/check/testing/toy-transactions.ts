@@ -4,7 +4,7 @@ import type { ListValue, Step, Transaction } from '../list-append/transaction.ts
 import { VersionedLists } from './versioned-lists.ts';
 
 export interface ToyTransactionOptions {
-  /** What the system promises and, but for a fault, keeps. */
+  /** The isolation level that the system provides, apart from an injected fault. */
   readonly level: IsolationLevel;
   readonly processes: number;
   readonly keys: number;
@@ -39,8 +39,8 @@ interface Plan {
 }
 
 /**
- * A history of a system that keeps its isolation level by construction, and last a transaction that
- * reads all lists. With a fault, it breaks its word for one transaction; undefined if none is fit.
+ * Generates a history that satisfies its isolation level by construction and ends with a read of all
+ * lists. A fault is injected into one transaction. Returns undefined if no transaction suits the fault.
  */
 export function makeTransactionHistory(
   prng: Prng,
@@ -140,7 +140,7 @@ class System {
     return { process, call, returned: plan.returned, outcome, steps, ...pending(ending) };
   }
 
-  /** The moment whose lists are read. */
+  /** Returns the transaction's read timestamp. */
   #readTime({ begin, commit, steps }: Plan): number {
     if (this.#level === 'snapshot') return begin;
     const isReadOnly = steps.every(({ type }) => type === 'read');
@@ -149,7 +149,7 @@ class System {
     return isOld ? commit - this.#prng.float() * 20 : commit;
   }
 
-  /** Whether another wrote after the snapshot what this one writes. */
+  /** Whether another transaction wrote one of this one's keys after its snapshot. */
   #isBeaten({ steps, begin }: Plan): boolean {
     return steps.some(({ type, key }) => type === 'append' && this.#lists.changedAfter(key, begin));
   }

@@ -9,7 +9,7 @@ interface Version {
 export class VersionedLists {
   readonly #versions = new Map<string, Version[]>();
 
-  /** The list at `time`, or as many versions before. */
+  /** Returns the list as of `time`, or `back` versions earlier. */
   at(key: string, time: number, back = 0): readonly ListValue[] {
     const past = this.#of(key).filter((version) => version.time <= time);
     return past.at(-1 - back)?.values ?? [];
@@ -19,7 +19,7 @@ export class VersionedLists {
     return (this.#of(key).at(-1)?.time ?? -Infinity) > time;
   }
 
-  /** Times go up. */
+  /** `time` must increase from call to call. */
   set(key: string, time: number, values: readonly ListValue[]): void {
     this.#versions.set(key, [...this.#of(key), { time, values }]);
   }

@@ -27,10 +27,10 @@ interface BuilderProps {
   readonly onChange: (query: string) => void;
 }
 
-/** A form beside the text of a query; a change to either shows in the other. */
+/** A form that stays in sync with the query text in both directions. */
 export function Builder({ namespace, query, onChange }: BuilderProps): ReactElement {
   const text = useWords(words);
-  // The draft keeps unfinished rows, which the text does not have, until somebody edits the text.
+  // The draft keeps incomplete rows, which the text omits, until the user edits the text.
   const [draft, setDraft] = useState(emptyForm);
   const reading = useMemo(
     (): Reading => (writeQuery(draft) === query ? { type: 'form', form: draft } : readQuery(query)),
@@ -52,7 +52,7 @@ export function Builder({ namespace, query, onChange }: BuilderProps): ReactElem
             className="btn sm"
             onClick={() => tabs.set((before) => withTab(before, newTab()))}
           >
-            {text.anew}
+            {text.startOver}
           </button>
         </div>
       )}

@@ -4,14 +4,14 @@ export const aggregates = ['COUNT', 'SUM', 'AVG', 'MIN', 'MAX', 'COUNT_DISTINCT'
 export interface Condition {
   readonly field: string;
   readonly comparison: (typeof comparisons)[number];
-  /** As it is typed: JSON, a parameter such as `@min`, or a text without quotes. */
+  /** The user's input: JSON, a bind parameter such as `@min`, or unquoted text. */
   readonly value: string;
 }
 
 /** A column of the result. */
 export interface Output {
   readonly field: string;
-  /** The name that the text of the query gave it. Default: one made from the field. */
+  /** The column's name in the query text. Defaults to a name derived from the field. */
   readonly name?: string | undefined;
 }
 
@@ -20,14 +20,14 @@ export interface Total extends Output {
 }
 
 export interface Order {
-  /** A field, or the name of a column where there are totals. */
+  /** A field, or a result column if the query has totals. */
   readonly field: string;
   readonly direction: 'ASC' | 'DESC';
 }
 
 /**
- * A query as the builder shows it. Fields are paths such as `address.city`; a step with a dot in it stands in
- * backticks. Rows without a field are still being filled in and do not count.
+ * The builder's model of a query. Fields are paths such as `address.city`; a segment that contains a dot
+ * is quoted with backticks. Rows without a field are incomplete and are ignored.
  */
 export interface QueryForm {
   readonly comments: readonly string[];
@@ -35,7 +35,10 @@ export interface QueryForm {
   readonly variable: string;
   readonly junction: 'AND' | 'OR';
   readonly conditions: readonly Condition[];
-  /** With totals, the result has one row for each combination of these. Without any, documents are whole. */
+  /**
+   * The columns to return, or the group keys if there are totals. With no columns, whole documents are
+   * returned.
+   */
   readonly columns: readonly Output[];
   readonly totals: readonly Total[];
   readonly orders: readonly Order[];

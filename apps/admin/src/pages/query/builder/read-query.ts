@@ -56,7 +56,7 @@ function tryParse(text: string): Query | undefined {
   }
 }
 
-/** The prefix and the clauses, spelled in one way where AQL has two. */
+/** Returns the prefix and clauses in a normalized form, because AQL has alternative spellings. */
 function canonical(query: Query): string[] {
   const clauses = query.clauses.flatMap((clause) => {
     if (clause.type === 'Filter')

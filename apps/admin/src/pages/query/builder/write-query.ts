@@ -3,7 +3,7 @@ import { aqlName } from '../../../parts/aql-name.ts';
 import { valueOf } from '../../../parts/typed-value.ts';
 import { stepsOf, type Condition, type Output, type QueryForm, type Total } from './form.ts';
 
-/** The AQL of a form; empty until it has a collection. */
+/** Generates AQL from the form. Returns an empty string until a collection is chosen. */
 export function writeQuery(form: QueryForm): string {
   if (form.collection === '') return '';
   const tests = form.conditions.filter(hasField).map((condition) => testOf(form, condition));
@@ -26,7 +26,7 @@ interface ResultColumn {
   readonly isTotal: boolean;
 }
 
-/** The columns of the result, each with a name of its own. */
+/** Returns the result columns with unique names. */
 export function resultColumns(form: QueryForm): readonly ResultColumn[] {
   const taken = new Set(isGrouped(form) ? [form.variable, form.collection] : []);
   const unique = (wanted: string): string => {
@@ -100,7 +100,7 @@ function testOf(form: QueryForm, { field, comparison, value }: Condition): strin
   return `${attributeOf(form, field)} ${comparison} ${right}`;
 }
 
-/** What was typed for a value, as AQL. Nothing that is typed becomes anything but a value or a parameter. */
+/** Converts user input to an AQL literal or bind parameter. Input can never inject other syntax. */
 export function literalOf(typed: string): string {
   return /^@[A-Za-z]\w*$/.test(typed) ? typed : stringifyJson(valueOf(typed)?.value ?? null);
 }

@@ -6,7 +6,7 @@ import { languageId, mark, type PlacedError } from './language.ts';
 import { monaco } from './monaco.ts';
 
 export interface AqlEditorProps {
-  /** Another one has a text, an undo list and a place of its own. */
+  /** Each tab has its own text, undo history and cursor position. */
   readonly tabId: string;
   readonly text: string;
   readonly label: string;
@@ -112,7 +112,7 @@ export function AqlEditor({
       open.state = made.saveViewState();
       listener.dispose();
     };
-    // The text follows the model, except where it is set from outside, below.
+    // The model owns the text. External changes are applied by the effect below.
   }, [tabId, label]);
 
   useEffect(() => {
@@ -121,7 +121,7 @@ export function AqlEditor({
     model.pushEditOperations([], [{ range: model.getFullModelRange(), text }], () => null);
   }, [tabId, text]);
 
-  // Monaco goes on showing it over a text that came with another model.
+  // Monaco would keep showing the placeholder after switching to a non-empty model.
   const hint = text === '' ? placeholder : undefined;
   useEffect(() => editor.current!.updateOptions({ placeholder: hint }), [hint, label]);
 

@@ -10,20 +10,20 @@ const known: Known = {
   functions: [{ name: 'CONCAT', signature: 'CONCAT(value*)', summary: 'Joins texts.' }],
 };
 
-/** Completions where the text has a bar. */
+/** Returns the completions at the `|` in the text. */
 function at(text: string): string[] {
   const offset = text.indexOf('|');
   const plain = text.replace('|', '');
   return completionsAt(plain, offset, known).map(({ kind, text: word }) => `${kind} ${word}`);
 }
 
-test('after a dot come the attributes of the collection the loop runs over', () => {
+test("offers the attributes of the loop's collection after a dot", () => {
   expect(at('FOR a IN airports FILTER a.|')).toEqual(['attribute iata', 'attribute city']);
   expect(at('FOR a IN airports FOR r IN routes RETURN r.fl|')).toEqual(['attribute flights']);
   expect(at('LET x = 1 RETURN x.|')).toHaveLength(3);
 });
 
-test('elsewhere come variables, collections, functions and words', () => {
+test('offers variables, collections, functions and keywords elsewhere', () => {
   const found = at('FOR a IN airports LET total = 1 RETURN |');
   expect(found).toEqual(
     expect.arrayContaining([

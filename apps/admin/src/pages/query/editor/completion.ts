@@ -1,7 +1,7 @@
 import { highlight, parseTolerant, reservedWords, visit } from '@themisdb/aql';
 import { sourcesOf } from './sources.ts';
 
-/** A function of the language, as the server has it. */
+/** An AQL function, as the server defines it. */
 export interface FunctionInfo {
   readonly name: string;
   /** `CONCAT(value*)` */
@@ -23,7 +23,7 @@ export interface Completion {
   readonly documentation?: string | undefined;
 }
 
-/** What may stand at `offset`. The editor picks those that go with what is typed already. */
+/** Returns the completion candidates at `offset`. The editor filters them by the typed prefix. */
 export function completionsAt(text: string, offset: number, known: Known): readonly Completion[] {
   const before = text.slice(0, offset);
   const token = highlight(before).at(-1);

@@ -1,10 +1,10 @@
-/** What the page does with the editor that is open; apart from it, because the editor comes later. */
+/** The page's interface to the open editor. It is a separate module because the editor is loaded lazily. */
 export interface EditorHandle {
   selection(): string;
-  /** Where the cursor is. */
+  /** Inserts text at the cursor. */
   insert(text: string): void;
   goTo(offset: number): void;
-  /** Closes the list of proposals. */
+  /** Closes the suggestion list. */
   settle(): void;
 }
 

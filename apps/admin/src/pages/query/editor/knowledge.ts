@@ -1,6 +1,6 @@
 import type { Known } from './completion.ts';
 
-/** What completion knows; filled by the page as it learns. */
+/** The collections and attributes known to completion. The page fills them in as they load. */
 export const knowledge: { current: Known } = {
   current: { collections: [], attributes: new Map(), functions: [] },
 };

@@ -70,7 +70,7 @@ monaco.languages.registerCompletionItemProvider(languageId, {
         kind: kinds[completion.kind],
         insertText: completion.kind === 'function' ? `${completion.text}($0)` : completion.text,
         insertTextRules: monaco.languages.CompletionItemInsertTextRule.InsertAsSnippet,
-        // As `completionsAt` orders them: what is nearest first.
+        // Keep the order of `completionsAt`, which puts the most relevant first.
         sortText: String(i).padStart(5, '0'),
         range,
         ...(completion.detail !== undefined && { detail: completion.detail }),
@@ -87,7 +87,7 @@ monaco.languages.registerHoverProvider(languageId, {
     return { contents: [{ value: `\`${found.signature}\`` }, { value: found.summary }] };
   },
 });
-/** One fix for what was misspelt: `Ctrl .` */
+/** Offers a quick fix (`Ctrl .`) for a misspelled name. */
 monaco.languages.registerCodeActionProvider(languageId, {
   provideCodeActions(model, _, { markers }) {
     const actions = markers.flatMap((marker): monaco.languages.CodeAction[] => {
@@ -109,14 +109,14 @@ monaco.languages.registerCodeActionProvider(languageId, {
   },
 });
 
-/** An error of the server, shown where it says. */
+/** A server error with a position in the query text. */
 export interface PlacedError {
   readonly message: string;
   readonly offset: number;
   readonly suggestion: string | undefined;
 }
 
-/** Marks what does not parse, and what the server refused. */
+/** Marks syntax errors and the server's error in the editor. */
 export function mark(model: monaco.editor.ITextModel, refused: PlacedError | undefined): void {
   const text = model.getValue();
   const own = text.trim() === '' ? [] : parseTolerant(text).diagnostics;
@@ -150,7 +150,7 @@ function wordAt(model: monaco.editor.ITextModel, offset: number): monaco.IRange 
   };
 }
 
-/** Monaco wants colours, not variables. */
+/** Monaco needs literal colours rather than CSS variables. */
 for (const scheme of ['light', 'dark'] as const) {
   const { syntax, background, text, primary, border, error } = palettes[scheme];
   const rule = (token: string, color: string, fontStyle = ''): monaco.editor.ITokenThemeRule => ({

@@ -1,4 +1,4 @@
-// Monaco types its API, not the modules that add features to it.
+// Monaco has types for its API, but not for its feature modules.
 declare module 'monaco-editor-core/esm/vs/editor/browser/*';
 declare module 'monaco-editor-core/esm/vs/editor/common/*';
 declare module 'monaco-editor-core/esm/vs/editor/contrib/*';

@@ -1,5 +1,5 @@
-// The editor, with what a query of some lines needs and nothing else: a part of Monaco's features is
-// chosen here by name, because each is paid for by whoever opens the page.
+// Imports only the Monaco features that a short query needs, because each feature increases the page's
+// download size.
 import 'monaco-editor-core/esm/vs/editor/browser/coreCommands.js';
 import 'monaco-editor-core/esm/vs/editor/contrib/bracketMatching/browser/bracketMatching.js';
 import 'monaco-editor-core/esm/vs/editor/contrib/clipboard/browser/clipboard.js';

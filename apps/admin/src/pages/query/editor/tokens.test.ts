@@ -10,7 +10,7 @@ function scopes(text: string): string[][] {
   });
 }
 
-test('comments and strings go on over lines', () => {
+test('comments and strings span lines', () => {
   expect(scopes('RETURN /* a\nb */ 1')).toEqual([
     ['0:clause', '7:comment'],
     ['0:comment', '5:number'],

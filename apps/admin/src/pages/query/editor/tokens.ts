@@ -1,6 +1,6 @@
 import { highlight, type HighlightedToken } from '@themisdb/aql';
 
-/** What a line begins inside of: an open comment or string, by the characters that opened it. */
+/** The opening delimiter of the comment or string that is still open at the start of a line. */
 export type Opener = '' | '/*' | '"' | "'" | '`' | '´';
 
 export interface LineTokens {
@@ -10,7 +10,10 @@ export interface LineTokens {
 
 const openers: readonly Opener[] = ['/*', '"', "'", '`', '´'];
 
-/** Monaco colours line by line; our lexer reads whole texts. So what is open is put before the line. */
+/**
+ * Monaco tokenizes line by line but our lexer reads whole texts, so any open delimiter is prepended to
+ * the line.
+ */
 export function tokensOfLine(line: string, begin: Opener): LineTokens {
   const found = highlight(begin + line);
   const tokens = found.map((token) => ({

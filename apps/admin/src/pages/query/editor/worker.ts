@@ -1,2 +1,2 @@
-// Runs apart from the page: the editor's own slow work, such as comparing texts.
+// The web worker for Monaco's slow operations, such as computing diffs.
 import 'monaco-editor-core/esm/vs/editor/common/services/editorWebWorkerMain.js';

@@ -17,7 +17,7 @@ import { useWords } from '../../../words/language.ts';
 import { drawableOf, type Drawable } from '../chart.ts';
 import { words } from '../words.ts';
 
-/** More points than a chart can show side by side. */
+/** The maximum number of points that a chart draws. */
 const pointsMax = 2_000;
 const seriesMax = 6;
 

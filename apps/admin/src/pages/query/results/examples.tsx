@@ -7,7 +7,7 @@ import { examplesFor } from '../example-queries.ts';
 import { newTab, tabs, withTab } from '../tabs.ts';
 import { words } from '../words.ts';
 
-/** Before the first question: some that this namespace can answer. */
+/** Shows example queries for this namespace until the first query has run. */
 export function Examples(): ReactElement {
   const text = useWords(words);
   const language = useLanguage();

@@ -1,7 +1,7 @@
 import { useState, type ReactElement } from 'react';
 import { download } from '../../../parts/download.ts';
 import { MenuButton } from '../../../parts/menu-button.tsx';
-import { say } from '../../../parts/toast.tsx';
+import { showToast } from '../../../parts/toast.tsx';
 import { factsOf } from '../../../parts/error-words.ts';
 import { useFormat } from '../../../words/format.ts';
 import { useWords } from '../../../words/language.ts';
@@ -23,9 +23,9 @@ export function ExportMenu({ result, query }: ExportMenuProps): ReactElement {
     try {
       const { file, rows } = await exportRows(result, query, as);
       download(file, `themis-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.${as}`);
-      say(text.exported(format.number(rows)));
+      showToast(text.exported(format.number(rows)));
     } catch (error) {
-      say(factsOf(error).message);
+      showToast(factsOf(error).message);
     } finally {
       setBusy(false);
     }

@@ -9,7 +9,7 @@ import { useFormat } from '../../../words/format.ts';
 import { useWords } from '../../../words/language.ts';
 import { words } from '../words.ts';
 
-/** More take long to arrange, and are a cloud when they are. */
+/** Graphs with more vertices are slow to lay out and unreadable. */
 const drawnMax = 2_000;
 
 export function GraphView({ rows }: { readonly rows: readonly unknown[] }): ReactElement {

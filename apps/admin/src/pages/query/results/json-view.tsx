@@ -3,7 +3,7 @@ import { stringifyJson } from '@themisdb/client';
 import { useWords } from '../../../words/language.ts';
 import { words } from '../words.ts';
 
-/** More than a browser lays out at once. */
+/** Longer output is truncated, because the browser would be slow to lay it out. */
 const charactersMax = 500_000;
 
 export function JsonView({ rows }: { readonly rows: readonly unknown[] }): ReactElement {

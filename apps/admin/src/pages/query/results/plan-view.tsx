@@ -7,7 +7,7 @@ import { stepsOf, type PlanStep } from '../plan.ts';
 import type { Result } from '../running.ts';
 import { words } from '../words.ts';
 
-/** How a query runs: rows against what was expected, and the time of each step. */
+/** Shows a query plan with each step's estimated rows, actual rows and time. */
 export function PlanView({ result }: { readonly result: Result }): ReactElement {
   const text = useWords(words);
   const plan = result.profile ?? result.explanation;

@@ -83,7 +83,7 @@ function Summary({ result }: { readonly result: Result }): ReactElement | null {
   );
 }
 
-/** The time, anew ten times a second, while it is needed. */
+/** Returns the current time, updated ten times per second while `isNeeded` is true. */
 function useClock(isNeeded: boolean): number {
   const [now, setNow] = useState(Date.now);
   useEffect(() => {

@@ -5,15 +5,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** What became of a batch; the items are in the order of the request. */
+/** The outcome of a batch write. The items are in request order. */
 public record BatchResult(List<Item> items, int written, int failed) {
-  /** Either what was written, or why it was not. {@code created} tells a new entity. */
+  /** Holds either a write result or an error. {@code created} is true for a new entity. */
   public record Item(
       Optional<WriteResult> result, boolean created, Optional<ThemisException> error) {}
 
-  static BatchResult of(JsonNode answer) {
+  static BatchResult of(JsonNode response) {
     List<Item> items = new ArrayList<>();
-    for (JsonNode each : answer.path("results")) {
+    for (JsonNode each : response.path("results")) {
       JsonNode error = each.path("error");
       items.add(
           error.isMissingNode()
@@ -24,6 +24,6 @@ public record BatchResult(List<Item> items, int written, int failed) {
               : new Item(
                   Optional.empty(), false, Optional.of(ThemisException.of(error, 400, error))));
     }
-    return new BatchResult(items, answer.path("written").asInt(), answer.path("failed").asInt());
+    return new BatchResult(items, response.path("written").asInt(), response.path("failed").asInt());
   }
 }

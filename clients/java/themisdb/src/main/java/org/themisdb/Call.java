@@ -5,23 +5,23 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/** One call of the HTTP API. It belongs to the thread that sends it. */
+/** One HTTP API call. Not thread-safe. */
 final class Call {
   final String method;
   final String path;
   final Map<String, String> headers = new HashMap<>();
   String body;
 
-  /** Repeating the call has no further effect: reads, and writes with an idempotency key. */
+  /** Whether the call is idempotent: a read, or a write with an idempotency key. */
   boolean isRepeatable;
 
-  /** The call has to run on the leader; any node accepts it and forwards it. */
+  /** Whether the call must run on the leader. Any other node forwards it. */
   boolean isWrite;
 
-  /** The entity that the call is about, where there are several shards: its leader is asked. */
+  /** The UUID of the target entity, used to route the call to its shard's leader. */
   String uuid;
 
-  /** The cluster that has asked for the signature of an operator. */
+  /** The cluster to sign the request for. Set after the server demands an operator's signature. */
   String signFor;
 
   Duration timeout;

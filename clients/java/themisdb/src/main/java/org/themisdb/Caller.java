@@ -12,11 +12,14 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** Sends calls: picks a node, holds the deadline, and retries where that is safe. */
+/** Executes calls: picks a node, enforces the deadline, and retries when that is safe. */
 final class Caller {
   private static final Duration MAP_TIMEOUT = Duration.ofSeconds(2);
 
-  /** A leader that steps down passes an order on, and its successor needs a new signature. */
+  /**
+   * The maximum number of signatures for one call. A leader that steps down forwards the request
+   * to its successor, which rejects the used signature as a replay.
+   */
   private static final int SIGNATURES_MAX = 4;
 
   final ShardRoutes routes = new ShardRoutes();
@@ -28,7 +31,7 @@ final class Caller {
   private volatile Supplier<String> token;
   private volatile boolean isClosed;
 
-  /** The newest commit that an answer told of. These tokens sort as strings. */
+  /** The newest commit token seen in any response. Commit tokens sort as strings. */
   private String seen = "";
 
   Caller(ThemisClient.Builder options) {
@@ -40,7 +43,7 @@ final class Caller {
     this.token = options.token;
   }
 
-  /** The deadline of a call that names none. */
+  /** The default timeout of a call. */
   Duration timeout() {
     return options.timeout;
   }
@@ -65,9 +68,9 @@ final class Caller {
       Supplier<String> used = token;
       try {
         String origin = endpoints.pick(call.isWrite, routes.leaderOf(call.uuid));
-        JsonNode answer = once(origin, call, session, deadline);
+        JsonNode response = once(origin, call, session, deadline);
         retry.succeeded();
-        return answer;
+        return response;
       } catch (ThemisException error) {
         if (mayRenew && error.is(ErrorCode.UNAUTHENTICATED)) {
           mayRenew = false;
@@ -79,8 +82,8 @@ final class Caller {
           call.signFor = error.details().path("cluster").asText();
           continue;
         }
-        boolean isUsedUp = call.signFor != null && error.is(ErrorCode.ORDER_REPEATED);
-        if (isUsedUp && signatures++ < SIGNATURES_MAX) continue;
+        boolean isReplayed = call.signFor != null && error.is(ErrorCode.REQUEST_REPLAYED);
+        if (isReplayed && signatures++ < SIGNATURES_MAX) continue;
         Optional<Duration> delay = delayAfter(error, attempt++, call, session);
         if (delay.isEmpty() || delay.get().toNanos() >= deadline.remainingNanos()) throw error;
         pause(delay.get());
@@ -88,7 +91,7 @@ final class Caller {
     }
   }
 
-  /** Calls that are refused together share one renewal. */
+  /** Concurrent calls that fail authentication share one token renewal. */
   private void renew(Supplier<String> refused) {
     synchronized (renewing) {
       if (token != refused) return;
@@ -104,13 +107,13 @@ final class Caller {
       Call call = Call.read("GET", "/v1/shard-map");
       routes.keep(once(origin, call, session, deadline.share(MAP_TIMEOUT)));
     } catch (ThemisException error) {
-      // The old map will do: any node answers.
+      // A stale shard map is safe, because any node can forward a request.
     }
   }
 
   private Optional<Duration> delayAfter(
       ThemisException error, int attempt, Call call, Session session) {
-    // After these the caller has to begin again, not this call.
+    // After these errors, the application must restart the whole transaction or query.
     boolean isFinal =
         error.is(ErrorCode.TRANSACTION_LOST, ErrorCode.CURSOR_LOST)
             || (session.transaction() != null && error.is(ErrorCode.WRITE_CONFLICT));
@@ -119,11 +122,11 @@ final class Caller {
 
   private JsonNode once(String origin, Call call, Session session, Deadline deadline) {
     if (isClosed) {
-      throw new ThemisException(ErrorCode.BAD_REQUEST, "the client was closed; make a new one");
+      throw new ThemisException(ErrorCode.BAD_REQUEST, "the client was closed; create a new one");
     }
     if (Thread.currentThread().isInterrupted()) throw interrupted();
     Map<String, String> headers = headers(call, session, deadline);
-    Transport.Answer response;
+    Transport.Response response;
     try {
       var request = new Transport.Request(origin, call.method, call.path, headers, call.body);
       response = transport.send(request, deadline);
@@ -131,15 +134,15 @@ final class Caller {
       endpoints.failed(origin);
       throw error;
     }
-    endpoints.answered(origin);
-    endpoints.heard(response.headers().getOrDefault("x-themis-leader", ""));
-    routes.heard(origin, response.headers().get("x-themis-shard-map"));
-    saw(response.headers().getOrDefault("x-themis-token", ""));
+    endpoints.succeeded(origin);
+    endpoints.recordLeader(response.headers().getOrDefault("x-themis-leader", ""));
+    routes.recordVersion(origin, response.headers().get("x-themis-shard-map"));
+    saw(response.headers().getOrDefault("x-themis-commit-token", ""));
     JsonNode body = parse(response);
     if (response.status() < 300) return body;
     if (response.status() == 503) endpoints.failed(origin);
     JsonNode error = body.path("error");
-    if (!error.path("code").isTextual()) throw foreignAnswer(response.status());
+    if (!error.path("code").isTextual()) throw unexpectedResponse(response.status());
     throw ThemisException.of(error, response.status(), body);
   }
 
@@ -162,7 +165,7 @@ final class Caller {
     if (value.chars().allMatch(c -> c >= ' ' && c <= '~')) return;
     throw new ThemisException(
         ErrorCode.INVALID_FIELD,
-        "the header " + name + " may hold printable ASCII only, and no line break");
+        "the header " + name + " must contain only printable ASCII characters");
   }
 
   private synchronized void saw(String token) {
@@ -174,19 +177,19 @@ final class Caller {
     return options.readsOwnWrites && !seen.isEmpty() ? "at-least=" + seen : options.consistency;
   }
 
-  private static JsonNode parse(Transport.Answer response) {
+  private static JsonNode parse(Transport.Response response) {
     if (response.body().isEmpty()) return MissingNode.getInstance();
     try {
       return Json.parse(response.body());
     } catch (JsonProcessingException error) {
-      throw foreignAnswer(response.status());
+      throw unexpectedResponse(response.status());
     }
   }
 
-  private static ThemisException foreignAnswer(int status) {
+  private static ThemisException unexpectedResponse(int status) {
     ObjectNode details = Json.object().put("status", status).put("sent", true);
     String message =
-        "the answer with status %d did not come from ThemisDB; is there a proxy in between?";
+        "the response with status %d did not come from ThemisDB; is there a proxy in between?";
     return new ThemisException(ErrorCode.CONNECTION_FAILED, message.formatted(status), details);
   }
 
@@ -198,7 +201,7 @@ final class Caller {
     }
   }
 
-  /** The thread stays interrupted, so that its owner sees it. */
+  /** Restores the thread's interrupt flag and returns the matching exception. */
   static ThemisException interrupted() {
     Thread.currentThread().interrupt();
     return new ThemisException(ErrorCode.REQUEST_CANCELLED, "the calling thread was interrupted");

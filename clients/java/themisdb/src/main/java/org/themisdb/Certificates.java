@@ -18,18 +18,21 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
-/** The certificates that {@code themis secure} makes for clients, as Java wants them. */
+/** Loads the client certificates that {@code themis secure} creates. */
 final class Certificates {
-  /** Guards nothing: the key store lives in memory only. */
+  /** The key store exists only in memory, so it needs no password. */
   private static final char[] password = new char[0];
 
   private Certificates() {}
 
-  /** Trusts the authority in root.crt, and shows client.crt where the folder has one. */
+  /**
+   * Trusts the certificate authority in {@code root.crt}, and presents {@code client.crt} if it
+   * exists.
+   */
   static SSLContext in(Path folder) {
     Path root = folder.resolve("root.crt");
     if (!Files.isRegularFile(root)) {
-      throw invalid("there is no " + root + "; `themis secure` makes such a folder", null);
+      throw invalid("there is no " + root + "; `themis secure` creates this folder", null);
     }
     try {
       KeyStore trusted = emptyStore();

@@ -4,8 +4,8 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
- * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove}, {@code
- * truncate} or {@code drop}; {@code document} is the entity as it became, or null.
+ * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove},
+ * {@code truncate} or {@code drop}. {@code document} is the entity after the change, or null.
  */
 public record Change(
     String token,

@@ -6,12 +6,12 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Follows committed changes by long polling, for ever, also over restarts of the server. Save {@link
- * #token} after handling a change, and give it to {@link ThemisClient#changes} to go on from there.
+ * An endless change feed that uses long polling and survives server restarts. To resume later,
+ * save {@link #token} after processing a change and pass it to {@link ThemisClient#changes}.
  */
 public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
   private static final Duration wait = Duration.ofSeconds(25);
-  private static final Duration patience = Duration.ofMinutes(1);
+  private static final Duration retryTimeout = Duration.ofMinutes(1);
 
   private final ThemisClient client;
   private final String collection;
@@ -26,7 +26,10 @@ public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
     this.token = after;
   }
 
-  /** How far the feed was handled: up to the change that {@link #next} gave last. */
+  /**
+   * Returns the resume token of the most recently returned change. Pass it as {@code after} to
+   * resume the feed.
+   */
   public String token() {
     return token;
   }
@@ -36,7 +39,7 @@ public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
     return this;
   }
 
-  /** Waits until there is a change. */
+  /** Waits until the next change is available. */
   @Override
   public boolean hasNext() {
     while (!page.hasNext()) {
@@ -62,7 +65,7 @@ public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
       try {
         return client.readChanges(pageEnd, collection, null, wait);
       } catch (ThemisException error) {
-        boolean isOver = System.nanoTime() - start >= patience.plus(wait).toNanos();
+        boolean isOver = System.nanoTime() - start >= retryTimeout.plus(wait).toNanos();
         if (!error.isRetryable() || isOver) throw error;
         Caller.pause(Duration.ofMillis(ThreadLocalRandom.current().nextInt(100, 2000)));
       }

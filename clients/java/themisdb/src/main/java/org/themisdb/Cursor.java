@@ -10,9 +10,9 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * The rows of one query, which can be read once. A query that writes is sent at once, any other when
- * the first row is asked for; pages are fetched as needed. Use it in a {@code try} block if you may
- * leave before the last row: then the cursor is closed on the server. For one thread.
+ * The rows of a query, which can be iterated once. A modifying query is sent immediately, and a
+ * read-only query when the first row is requested. Pages are fetched on demand. Use
+ * try-with-resources to close the server-side cursor if you may stop early. Not thread-safe.
  */
 public final class Cursor<T> implements Iterable<T>, AutoCloseable {
   private final Pages pages;
@@ -23,7 +23,10 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
     this.type = type;
   }
 
-  /** The same query with its rows as {@code type}, such as a record of your own. */
+  /**
+   * Returns a view of this cursor that deserializes each row into {@code type}, such as a record
+   * class.
+   */
   public <R> Cursor<R> as(Class<R> type) {
     return new Cursor<>(pages, type);
   }
@@ -48,11 +51,12 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
     };
   }
 
-  /** The rows; closing the stream closes the cursor. */
+  /** Returns the rows as a stream. Closing the stream closes the cursor. */
   public Stream<T> stream() {
     return StreamSupport.stream(spliterator(), false).onClose(this::close);
   }
 
+  /** Fetches all rows and closes the cursor. */
   public List<T> list() {
     try (this) {
       List<T> rows = new ArrayList<>();
@@ -61,7 +65,7 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
     }
   }
 
-  /** The first row. The others are given up. */
+  /** Returns the first row, if any, and closes the cursor. */
   public Optional<T> first() {
     try (this) {
       Iterator<T> rows = iterator();
@@ -69,7 +73,7 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
     }
   }
 
-  /** The next page; empty after the last one. */
+  /** Returns the next page of rows, or an empty list after the last page. */
   public List<T> page() {
     List<T> rows = new ArrayList<>();
     while (rows.isEmpty() && pages.mayHaveMore()) {
@@ -78,16 +82,17 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
     return rows;
   }
 
-  /** Statistics of the last page fetched; they are final after the last row. */
+  /** The query statistics as of the last page fetched. They are final after the last row. */
   public JsonNode stats() {
-    return pages.lastAnswer().path("stats");
+    return pages.lastResponse().path("stats");
   }
 
+  /** Returns the query's warnings, such as a division by zero. */
   public JsonNode warnings() {
-    return pages.lastAnswer().path("warnings");
+    return pages.lastResponse().path("warnings");
   }
 
-  /** Gives up the rows that were not read. */
+  /** Closes the cursor and discards any unread rows. */
   @Override
   public void close() {
     pages.close();

@@ -6,7 +6,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** The end of a whole call, with its retries and pauses. */
+/** The deadline of a call, including retries and backoff delays. */
 record Deadline(Duration timeout, long endNanos) {
   private static final Duration MAX = Duration.ofDays(24);
 
@@ -19,12 +19,14 @@ record Deadline(Duration timeout, long endNanos) {
     return Math.max(0, endNanos - System.nanoTime());
   }
 
-  /** For a step that must leave most of the time to others. */
+  /** Returns a deadline for a preparatory step: at most a quarter of the remaining time. */
   Deadline share(Duration most) {
     return after(Duration.ofNanos(Math.min(most.toNanos(), remainingNanos() / 4)));
   }
 
-  /** Cancels the work when the time is over or the thread is interrupted. */
+  /**
+   * Waits for {@code work}, and cancels it if the deadline expires or the thread is interrupted.
+   */
   <T> T await(Future<T> work) throws ExecutionException {
     try {
       return work.get(remainingNanos(), TimeUnit.NANOSECONDS);
@@ -32,7 +34,7 @@ record Deadline(Duration timeout, long endNanos) {
       work.cancel(true);
       throw new ThemisException(
           ErrorCode.REQUEST_TIMEOUT,
-          "no answer within the deadline of " + timeout.toMillis() + " ms");
+          "no response within the deadline of " + timeout.toMillis() + " ms");
     } catch (InterruptedException error) {
       work.cancel(true);
       throw Caller.interrupted();

@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Chooses the node for each call. One node is used until it fails, then the next. Writes go directly
- * to the leader if it is among them, which saves a hop; any other node forwards them.
+ * Chooses the node for each call. Uses one node until it fails, then fails over to the next.
+ * Writes go directly to the leader if it is a configured endpoint, which saves a forwarding hop.
  */
 final class Endpoints {
-  /** A node that failed is passed over for this long, even where it leads a shard. */
+  /** How long a failed node is avoided, even if it leads a shard. */
   private static final Duration AVOID = Duration.ofSeconds(5);
 
   private final Map<String, Deadline> avoided = new HashMap<>();
@@ -34,32 +34,38 @@ final class Endpoints {
     return origins.size() > 1;
   }
 
-  /** {@code shardLeader} leads the shard of the entity that the call is about; it may be null. */
+  /**
+   * Picks a node. Prefers {@code shardLeader}, the leader of the target entity's shard, if it is a
+   * configured endpoint. Credentials are never sent to other addresses.
+   */
   synchronized String pick(boolean isWrite, String shardLeader) {
-    if (shardLeader != null && admits(shardLeader)) return shardLeader;
-    if (isWrite && leader != null && admits(leader)) return leader;
+    if (shardLeader != null && isEligible(shardLeader)) return shardLeader;
+    if (isWrite && leader != null && isEligible(leader)) return leader;
     if (spreadsReads && !isWrite) {
       for (int tried = 0; tried < origins.size(); tried++) {
         String origin = origins.get(Math.floorMod(turn++, origins.size()));
-        if (admits(origin)) return origin;
+        if (isEligible(origin)) return origin;
       }
     }
     return origins.get(current);
   }
 
-  /** Reports that a node did not answer or cannot serve; others are tried first from now on. */
+  /** Marks a node as unreachable or unavailable, so that other nodes are preferred. */
   synchronized void failed(String origin) {
     avoided.put(origin, Deadline.after(AVOID));
     if (origin.equals(leader)) leader = null;
     if (origins.get(current).equals(origin)) current = (current + 1) % origins.size();
   }
 
-  synchronized void answered(String origin) {
+  synchronized void succeeded(String origin) {
     avoided.remove(origin);
   }
 
-  /** Credentials go to given addresses only. After a failure single calls try the node. */
-  private boolean admits(String origin) {
+  /**
+   * Whether a call may use this node. Only configured endpoints qualify, because calls carry
+   * credentials. A failed node gets one probe call for each avoidance period.
+   */
+  private boolean isEligible(String origin) {
     Deadline until = avoided.get(origin);
     if (until == null) return origins.contains(origin);
     if (until.remainingNanos() > 0) return false;
@@ -67,12 +73,12 @@ final class Endpoints {
     return true;
   }
 
-  /** Records the leader's address, which servers name in their answers. */
-  synchronized void heard(String leaderUrl) {
+  /** Records the leader's address from a response header. */
+  synchronized void recordLeader(String leaderUrl) {
     if (origins.size() > 1 && origins.contains(leaderUrl)) leader = leaderUrl;
   }
 
-  /** Scheme, host and port. {@code localhost:8080} is short for {@code http://localhost:8080}. */
+  /** Normalizes an address to scheme, host and port. The scheme defaults to {@code http}. */
   static String originOf(String address) {
     String text = address.trim();
     try {
@@ -84,10 +90,10 @@ final class Endpoints {
         return uri.getScheme() + "://" + uri.getHost() + port;
       }
     } catch (IllegalArgumentException error) {
-      // The same message as for an address that can be parsed and is none.
+      // Falls through to the error below.
     }
     throw new ThemisException(
         ErrorCode.INVALID_FIELD,
-        "\"" + address + "\" is not the address of a server, which looks like http://127.0.0.1:8080");
+        "\"" + address + "\" is not a valid server address; expected a URL like http://127.0.0.1:8080");
   }
 }

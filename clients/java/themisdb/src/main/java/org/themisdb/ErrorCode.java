@@ -7,101 +7,104 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Every error a client can meet. Made from packages/protocol/src/errors.ts by
- * {@code UPDATE_DOCS=1 npx vitest run packages/server/src/reference}.
+ * All ThemisDB error codes. Generated from packages/protocol/src/errors.ts by
+ * {@code UPDATE_DOCS=1 npx vitest run tools/generate}.
  */
 public enum ErrorCode {
-  /** The request is malformed; the message says where. */
+  /** The request is malformed. The message identifies the problem. */
   BAD_REQUEST(ErrorKind.INVALID, false),
 
-  /** The body is not valid JSON (RFC 8259); the position is given. */
+  /** The body is not valid JSON (RFC 8259). The error includes the position. */
   BAD_JSON(ErrorKind.INVALID, false),
 
-  /** The text is not well-formed UTF-8, or holds a lone surrogate. */
+  /** The text is not well-formed UTF-8, or contains a lone surrogate. */
   BAD_UTF8(ErrorKind.INVALID, false),
 
   /**
-   * A number is past the doubles, or an integer beyond 64 bits that would lose digits; send it
-   * as a string.
+   * A number exceeds the range of a double, or an integer needs more than 64 bits and would
+   * lose digits. Send it as a string.
    */
   NUMBER_OUT_OF_RANGE(ErrorKind.INVALID, false),
 
-  /** An object names the same attribute twice. */
+  /** An object contains the same attribute twice. */
   DUPLICATE_ATTRIBUTE(ErrorKind.INVALID, false),
 
-  /** The request has a field the route does not know. */
+  /** The request contains a field that the route does not accept. */
   UNKNOWN_FIELD(ErrorKind.INVALID, false),
 
-  /** A field has a value of the wrong type or outside its limits. */
+  /** A field has the wrong type, or its value is out of range. */
   INVALID_FIELD(ErrorKind.INVALID, false),
 
-  /** The content type is not one the route reads. */
+  /** The route does not accept this content type. */
   UNSUPPORTED_MEDIA_TYPE(ErrorKind.INVALID, false),
 
-  /** None of the formats asked for can be produced. */
+  /** The route cannot produce any of the formats in the Accept header. */
   NOT_ACCEPTABLE(ErrorKind.INVALID, false),
 
-  /** The body is larger than the limit. */
+  /** The body exceeds the size limit. */
   BODY_TOO_LARGE(ErrorKind.EXHAUSTED, false),
 
-  /** A document or request goes beyond a limit named in the message. */
+  /** A document or request exceeds a limit. The message names the limit. */
   LIMIT_EXCEEDED(ErrorKind.INVALID, false),
 
-  /** No such route. */
+  /** No route matches the path. */
   ROUTE_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** The route does not take this method. */
+  /** The route does not support this HTTP method. */
   METHOD_NOT_ALLOWED(ErrorKind.INVALID, false),
 
   /** The request did not finish within its deadline. */
   REQUEST_TIMEOUT(ErrorKind.TIMEOUT, true),
 
-  /** The caller gave the request up before it was finished. */
+  /** The client cancelled the request before it finished. */
   REQUEST_CANCELLED(ErrorKind.CONFLICT, false),
 
-  /** Too much work at once; try again after the given time. */
+  /** The server is overloaded or a rate limit was reached. Retry after the given delay. */
   TOO_MANY_REQUESTS(ErrorKind.EXHAUSTED, true),
 
-  /** The request came by a host name or origin this server does not answer to. */
+  /**
+   * The server does not allow the host name or origin of the request. See the settings `hosts`
+   * and `origins`.
+   */
   HOST_NOT_ALLOWED(ErrorKind.DENIED, false),
 
-  /**
-   * The request has no valid credentials: log in again, or send an API key that exists and has
-   * not expired.
-   */
+  /** The request has no valid credentials. Log in again, or send a valid API key. */
   UNAUTHENTICATED(ErrorKind.DENIED, false),
 
-  /** The caller may not do this; the message names the permission that is missing. */
+  /** The caller lacks a required permission. The message names it. */
   PERMISSION_DENIED(ErrorKind.DENIED, false),
 
-  /** A secured cluster is changed only by requests that an operator has signed. */
+  /** A request that changes a secured cluster must be signed by an operator. */
   SIGNATURE_REQUIRED(ErrorKind.DENIED, false),
 
-  /** The signature does not fit the request, is too old, or its certificate does not count. */
+  /**
+   * The signature does not match the request, has expired, or was made with an untrusted
+   * certificate.
+   */
   SIGNATURE_INVALID(ErrorKind.DENIED, false),
 
-  /** The certificate of the operator lacks a capability; the message names it. */
+  /** The operator certificate lacks a required capability. The message names it. */
   CAPABILITY_DENIED(ErrorKind.DENIED, false),
 
-  /** This signed order was accepted before, and is not carried out again. */
-  ORDER_REPEATED(ErrorKind.CONFLICT, false),
+  /** This signed request was already accepted and will not be executed again. */
+  REQUEST_REPLAYED(ErrorKind.CONFLICT, false),
 
-  /** No user or API key of this name. */
+  /** The user or API key does not exist. */
   USER_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** A user of this name exists. */
+  /** A user with this name already exists. */
   USER_EXISTS(ErrorKind.CONFLICT, false),
 
-  /** No role of this name. */
+  /** The role does not exist. */
   ROLE_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** A role cannot be removed while a user or an API key has it. */
+  /** A role cannot be removed while it is granted to a user or an API key. */
   ROLE_IN_USE(ErrorKind.CONFLICT, false),
 
-  /** Without this user nobody could manage users any more; make another administrator first. */
+  /** The change would leave no user who can manage users. Create another administrator first. */
   LAST_ADMIN(ErrorKind.CONFLICT, false),
 
-  /** Not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}. */
+  /** The value is not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}. */
   INVALID_URN(ErrorKind.INVALID, false),
 
   /** A name does not follow the naming rules. */
@@ -110,247 +113,259 @@ public enum ErrorCode {
   /** A _key must be a string of 1 to 254 bytes. */
   INVALID_KEY(ErrorKind.INVALID, false),
 
-  /** The URN names another model than the collection has. */
+  /** The model in the URN differs from the model of the collection. */
   MODEL_MISMATCH(ErrorKind.INVALID, false),
 
-  /** No such namespace. */
+  /** The namespace does not exist. */
   NAMESPACE_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** The entity belongs to another namespace than the request. */
+  /** The entity is not in the namespace of the request. */
   NAMESPACE_MISMATCH(ErrorKind.DENIED, false),
 
-  /** No such collection in the namespace. */
+  /** The collection does not exist in this namespace. */
   COLLECTION_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
   /** A document must be an object. */
   INVALID_DOCUMENT(ErrorKind.INVALID, false),
 
   /**
-   * A point of a time series needs a time in milliseconds, a finite number as value, and tags
-   * that are strings, numbers or booleans.
+   * A time series point needs a time in milliseconds, a finite numeric value, and tags that
+   * are strings, numbers or booleans.
    */
   INVALID_POINT(ErrorKind.INVALID, false),
 
-  /** The point is older than the collection keeps points. */
+  /** The point is older than the retention period of the collection. */
   POINT_TOO_OLD(ErrorKind.INVALID, false),
 
-  /** A collection of that name exists already. */
+  /** A collection with this name already exists. */
   COLLECTION_EXISTS(ErrorKind.CONFLICT, false),
 
-  /** No such named graph in the namespace. */
+  /** The named graph does not exist in this namespace. */
   GRAPH_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** A graph of that name with another definition exists already. */
+  /** A graph with this name but a different definition already exists. */
   GRAPH_EXISTS(ErrorKind.CONFLICT, false),
 
-  /** The definition of the graph is wrong; the message says where. */
+  /** The graph definition is invalid. The message identifies the problem. */
   INVALID_GRAPH(ErrorKind.INVALID, false),
 
   /**
-   * A vector is not what it has to be: an array of finite numbers, as many as the index says,
-   * and for cosine not all zero.
+   * A vector must be an array of finite numbers whose length is the dimension of the index.
+   * With the cosine metric, it must not be all zeros.
    */
   INVALID_VECTOR(ErrorKind.INVALID, false),
 
   /**
-   * An index is still being loaded into memory after a start, and the search has waited ten
-   * seconds for it. The details say how far it is.
+   * An index is still being loaded into memory after startup, and the search gave up after ten
+   * seconds. The details report the progress.
    */
   INDEX_LOADING(ErrorKind.UNAVAILABLE, true),
 
-  /** An index that lives in memory has no room for all entities, so it answers no searches. */
-  INDEX_OVER_MEMORY(ErrorKind.EXHAUSTED, false),
+  /** An in-memory index does not fit into its memory budget and cannot serve searches. */
+  INDEX_MEMORY_EXCEEDED(ErrorKind.EXHAUSTED, false),
 
-  /** No such index. */
+  /** The index does not exist. */
   INDEX_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** An index of that name with another definition exists already. */
+  /** An index with this name but a different definition already exists. */
   INDEX_EXISTS(ErrorKind.CONFLICT, false),
 
-  /** The index definition is wrong or of an unsupported kind. */
+  /** The index definition is invalid, or the index type is not supported. */
   INVALID_INDEX(ErrorKind.INVALID, false),
 
-  /** No such named analyzer in the namespace. */
+  /** The named analyzer does not exist in this namespace. */
   ANALYZER_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** An analyzer of that name with another definition exists already. */
+  /** An analyzer with this name but a different definition already exists. */
   ANALYZER_EXISTS(ErrorKind.CONFLICT, false),
 
   /**
-   * There is no such analyzer of texts, or its definition is wrong; the message says which
-   * there are.
+   * The text analyzer is unknown, or its definition is invalid. The message lists the
+   * available analyzers.
    */
   INVALID_ANALYZER(ErrorKind.INVALID, false),
 
-  /** No entity with that key. */
+  /** No entity has this key. */
   ENTITY_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** An entity with that _key exists already. */
+  /** An entity with this _key already exists. */
   KEY_EXISTS(ErrorKind.CONFLICT, false),
 
   /** Another entity has the same value in a unique index. */
   UNIQUE_VIOLATION(ErrorKind.CONFLICT, false),
 
-  /** If-Match, If-None-Match or _rev does not fit the current version. */
+  /** The current version of the entity does not satisfy If-Match, If-None-Match or _rev. */
   PRECONDITION_FAILED(ErrorKind.CONFLICT, false),
 
   /** A system attribute (_key, _id, _rev, _urn) cannot be changed. */
   IMMUTABLE_ATTRIBUTE(ErrorKind.INVALID, false),
 
   /**
-   * An edge needs _from and _to of the form collection/key, in collections that its named
-   * graph connects.
+   * An edge needs _from and _to of the form collection/key, and both collections must be
+   * allowed by its named graph.
    */
   INVALID_EDGE(ErrorKind.INVALID, false),
 
-  /** The document does not follow the schema of its collection. */
+  /** The document does not conform to the schema of its collection. */
   SCHEMA_VIOLATION(ErrorKind.INVALID, false),
 
-  /** The schema itself is wrong or uses an unsupported keyword. */
+  /** The schema is invalid or uses an unsupported keyword. */
   INVALID_SCHEMA(ErrorKind.INVALID, false),
 
-  /** A foreign key would point to nothing, or what is removed is still referenced. */
+  /**
+   * A foreign key refers to a row that does not exist, or the removed data is still
+   * referenced.
+   */
   FOREIGN_KEY_VIOLATION(ErrorKind.CONFLICT, false),
 
-  /** Another transaction changed what this one read or wrote; run it again. */
+  /**
+   * A concurrent transaction changed data that this transaction read or wrote. Retry the
+   * transaction.
+   */
   WRITE_CONFLICT(ErrorKind.CONFLICT, true),
 
-  /** No such open transaction: it ended, expired or never was. */
+  /** The transaction has ended, has expired or never existed. */
   TRANSACTION_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
   /** The transaction was already committed or rolled back. */
   TRANSACTION_ENDED(ErrorKind.CONFLICT, false),
 
   /**
-   * The node that held the transaction is gone or leads no more: nothing of it was done; begin
-   * it again.
+   * The node that held the transaction failed or lost its leadership. No changes were
+   * committed. Retry the transaction.
    */
   TRANSACTION_LOST(ErrorKind.CONFLICT, true),
 
-  /** The transaction holds more writes than allowed; split it. */
+  /** The writes of the transaction exceed the limit. Split it into smaller transactions. */
   TRANSACTION_TOO_LARGE(ErrorKind.EXHAUSTED, false),
 
-  /** The idempotency key was used before with another request. */
+  /** The idempotency key was already used with a different request. */
   IDEMPOTENCY_MISMATCH(ErrorKind.CONFLICT, false),
 
-  /** The moment asked for is before the start of retained history. */
+  /** The read timestamp is older than the retained history. */
   SNAPSHOT_TOO_OLD(ErrorKind.INVALID, false),
 
-  /** The moment asked for has not happened yet. */
+  /** The read timestamp is in the future. */
   SNAPSHOT_IN_FUTURE(ErrorKind.INVALID, false),
 
-  /** The changes after that token are no longer kept; read the data anew. */
+  /**
+   * The changes after this resume token are no longer retained. Reload the data and start a
+   * new feed.
+   */
   CHANGES_TRIMMED(ErrorKind.NOT_FOUND, false),
 
   /**
-   * The node does not lead the shard and the write was not done; try again, or ask the leader
-   * named.
+   * This node is not the leader of the shard, and the write was not applied. Retry, or send
+   * the request to the leader named in the error.
    */
   NOT_LEADER(ErrorKind.UNAVAILABLE, true),
 
   /**
-   * No leader of the shard could be reached in time; the request had no effect and may be
-   * repeated.
+   * The leader of the shard could not be reached in time. The request had no effect and can be
+   * retried.
    */
   NO_LEADER(ErrorKind.UNAVAILABLE, true),
 
   /**
-   * The metadata store failed or did not answer in time. Data is still served; changes of the
-   * topology have to wait.
+   * The metadata store failed or timed out. Data is still served, but the topology cannot be
+   * changed.
    */
   METADATA_UNAVAILABLE(ErrorKind.UNAVAILABLE, true),
 
   /**
-   * The change of members would leave too few replicas, names an unknown one, or another is
-   * under way.
+   * The membership change would leave too few replicas or names an unknown replica, or another
+   * change is in progress.
    */
   MEMBER_CHANGE_REFUSED(ErrorKind.CONFLICT, false),
 
   /**
-   * Ranges of tokens cannot move like that: a shard is unknown, others are still moving, or a
-   * node is full or does not answer.
+   * The token ranges cannot be moved: a shard is unknown, another move is in progress, or a
+   * node is full or unreachable.
    */
   MOVE_REFUSED(ErrorKind.CONFLICT, false),
 
-  /** There is no job with this number; the last twenty are kept. */
+  /** No job has this number. Only the last twenty jobs are kept. */
   JOB_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
   /**
-   * The metadata store was emptied or set back, or belongs to another cluster. Data is served,
-   * but the cluster cannot be changed.
+   * The metadata store was emptied or rolled back, or belongs to another cluster. Data is
+   * still served, but the cluster cannot be changed.
    */
   METADATA_MISMATCH(ErrorKind.CONFLICT, false),
 
   /**
-   * The node lost its disk or was started on another one; remove it from the cluster and add
-   * it again.
+   * The node lost its data or was started with a different disk. Remove it from the cluster
+   * and add it again.
    */
-  REPLICA_FORGOTTEN(ErrorKind.CORRUPTION, false),
+  REPLICA_DATA_LOST(ErrorKind.CORRUPTION, false),
 
-  /** The state a replica wanted to fetch is not held any more; it asks for another. */
+  /**
+   * The snapshot that a replica requested is no longer available. The replica requests a new
+   * one.
+   */
   SNAPSHOT_GONE(ErrorKind.UNAVAILABLE, true),
 
   /**
-   * The write may or may not have happened; read before writing again, or use an idempotency
-   * key.
+   * The write may or may not have been committed. Check the data before retrying, or use an
+   * idempotency key.
    */
   UNKNOWN_OUTCOME(ErrorKind.UNAVAILABLE, false),
 
-  /** The query text is not AQL; the position is given. */
+  /** The query has a syntax error. The error includes the position. */
   AQL_PARSE(ErrorKind.INVALID, false),
 
   /** The query is empty. */
   AQL_EMPTY(ErrorKind.INVALID, false),
 
-  /** The query nests deeper or is longer than allowed. */
+  /** The query is too long or too deeply nested. */
   AQL_TOO_DEEP(ErrorKind.INVALID, false),
 
-  /** A number in the query, or a result, is past what numbers can be. */
+  /** A number in the query, or a computed result, is out of range. */
   AQL_NUMBER_OUT_OF_RANGE(ErrorKind.INVALID, false),
 
   /** A name is neither a variable in scope nor a collection. */
   AQL_UNKNOWN_VARIABLE(ErrorKind.INVALID, false),
 
-  /** A variable of that name is in scope already. */
+  /** A variable with this name is already in scope. */
   AQL_VARIABLE_REDECLARED(ErrorKind.INVALID, false),
 
-  /** A collection stands where a value is needed. */
+  /** A collection is used where a value is expected. */
   AQL_COLLECTION_IN_EXPRESSION(ErrorKind.INVALID, false),
 
-  /** FOR was given something that is neither a collection nor an array, or a function no array. */
+  /** FOR expects a collection or an array, or a function expects an array. */
   AQL_ARRAY_EXPECTED(ErrorKind.INVALID, false),
 
-  /** No such function. */
+  /** The function does not exist. */
   AQL_UNKNOWN_FUNCTION(ErrorKind.INVALID, false),
 
-  /** A function was called with a wrong number of arguments. */
+  /** A function was called with the wrong number of arguments. */
   AQL_FUNCTION_ARGUMENTS(ErrorKind.INVALID, false),
 
-  /** AGGREGATE was given something that is no aggregate function. */
+  /** An AGGREGATE expression is not a call of an aggregate function. */
   AQL_INVALID_AGGREGATE(ErrorKind.INVALID, false),
 
   /** A bind parameter of the query has no value. */
   AQL_BIND_MISSING(ErrorKind.INVALID, false),
 
-  /** A value was given for a bind parameter the query does not have. */
+  /** A value was supplied for a bind parameter that the query does not use. */
   AQL_BIND_UNUSED(ErrorKind.INVALID, false),
 
-  /** A bind parameter has a value of the wrong type for its place. */
+  /** The value of a bind parameter has the wrong type. */
   AQL_BIND_TYPE(ErrorKind.INVALID, false),
 
-  /** A clause, option or function got a value it cannot work with. */
+  /** A clause, option or function received an invalid value. */
   AQL_INVALID_ARGUMENT(ErrorKind.INVALID, false),
 
-  /** A clause has an option it does not know or of the wrong type. */
+  /** An option of a clause is unknown or has the wrong type. */
   AQL_INVALID_OPTION(ErrorKind.INVALID, false),
 
-  /** A query reads a collection after having modified it; split the query. */
+  /** The query reads a collection after modifying it. Split it into separate queries. */
   AQL_ACCESS_AFTER_MODIFICATION(ErrorKind.INVALID, false),
 
-  /** A collection is of the wrong type for this use. */
+  /** The collection has the wrong type for this operation. */
   AQL_COLLECTION_TYPE(ErrorKind.INVALID, false),
 
-  /** The index forced by a hint cannot be used here. */
+  /** The index that a hint forces cannot be used for this query. */
   AQL_INDEX_HINT(ErrorKind.INVALID, false),
 
   /** A warning was raised while failOnWarning is set. */
@@ -362,22 +377,22 @@ public enum ErrorCode {
   /** Division by zero. */
   AQL_DIVISION_BY_ZERO(ErrorKind.INVALID, false),
 
-  /** A function got an argument of a type or value it cannot work with. */
+  /** A function argument has an invalid type or value. */
   AQL_INVALID_ARGUMENT_TYPE(ErrorKind.INVALID, false),
 
-  /** A calculation met a value that is no number. */
+  /** An arithmetic operation encountered a value that is not a number. */
   AQL_INVALID_ARITHMETIC(ErrorKind.INVALID, false),
 
-  /** Not a date: an ISO 8601 string or milliseconds, in the years 0000 to 9999. */
+  /** A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999. */
   AQL_INVALID_DATE(ErrorKind.INVALID, false),
 
-  /** The query called WARN() with a condition that did not hold. */
+  /** The condition of a WARN() call was false. */
   AQL_USER_WARNING(ErrorKind.INVALID, false),
 
-  /** The query called FAIL() or an ASSERT() did not hold. */
+  /** The query called FAIL(), or the condition of an ASSERT() call was false. */
   AQL_FAIL(ErrorKind.INVALID, false),
 
-  /** Understood, but not supported by this version. */
+  /** This version does not support the requested feature. */
   NOT_IMPLEMENTED(ErrorKind.UNSUPPORTED, false),
 
   /** The query ran longer than maxRuntime. */
@@ -392,40 +407,46 @@ public enum ErrorCode {
   /** The query was killed. */
   QUERY_KILLED(ErrorKind.CONFLICT, false),
 
-  /** No running query with that id. */
+  /** No running query has this id. */
   QUERY_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** No such cursor: it was read to the end, expired or never was. */
+  /** The cursor is exhausted, has expired or never existed. */
   CURSOR_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** The node that held the cursor is gone or was started anew; run the query again. */
+  /** The node that held the cursor failed or was restarted. Run the query again. */
   CURSOR_LOST(ErrorKind.CONFLICT, true),
 
   /** Another request is reading this cursor. */
   CURSOR_BUSY(ErrorKind.CONFLICT, true),
 
-  /** A file named by the caller does not exist. */
+  /** The file does not exist. */
   FILE_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** No space left on the device: writes are refused, reads go on. */
+  /** The disk is full. Writes are rejected, but reads still work. */
   DISK_FULL(ErrorKind.EXHAUSTED, true),
 
   /** The operating system reported an input/output error. */
   DISK_IO(ErrorKind.INTERNAL, false),
 
-  /** The write-ahead log is damaged before its end; file and offset are given. */
+  /**
+   * The write-ahead log is corrupt before its last record. The error includes the file and
+   * offset.
+   */
   LOG_CORRUPT(ErrorKind.CORRUPTION, false),
 
   /** A stored record failed its checksum. */
   DATA_CORRUPT(ErrorKind.CORRUPTION, false),
 
   /**
-   * Attributes are encrypted, and this server has no key for them: see the setting
+   * This server does not have the key for the encrypted attributes. See the setting
    * `encryptionKeys`.
    */
   ENCRYPTION_KEY_MISSING(ErrorKind.UNAVAILABLE, false),
 
-  /** The keys of the namespace were destroyed, so its encrypted attributes are lost. */
+  /**
+   * The keys of the namespace were destroyed, so its encrypted attributes can no longer be
+   * decrypted.
+   */
   ENCRYPTION_KEY_DESTROYED(ErrorKind.NOT_FOUND, false),
 
   /** The data folder was written by a newer version. */
@@ -437,31 +458,34 @@ public enum ErrorCode {
   /** The store stopped after a fatal error and must be restarted. */
   STORE_FAILED(ErrorKind.UNAVAILABLE, false),
 
-  /** The server is stopping; try another or later. */
+  /** The server is shutting down. Retry later or on another node. */
   SHUTTING_DOWN(ErrorKind.UNAVAILABLE, true),
 
-  /** A folder that has to be empty is not; nothing was written. */
+  /** The target folder must be empty. Nothing was written. */
   FOLDER_NOT_EMPTY(ErrorKind.INVALID, false),
 
-  /** A part of a backup is not what was written: restore from another copy. */
-  BACKUP_DAMAGED(ErrorKind.CORRUPTION, false),
+  /** Part of the backup is corrupt. Restore from another copy. */
+  BACKUP_CORRUPT(ErrorKind.CORRUPTION, false),
 
-  /** A configuration value is wrong; its source is named. */
+  /** A setting has an invalid value. The message says where it was set. */
   CONFIG_INVALID(ErrorKind.INVALID, false),
 
-  /** Without certificates the server listens on loopback only; `themisdb secure` makes them. */
+  /**
+   * Without certificates, the server listens only on loopback addresses. Create certificates
+   * with `themisdb secure`.
+   */
   UNSAFE_BIND(ErrorKind.DENIED, false),
 
   /** The server could not be reached or closed the connection. */
   CONNECTION_FAILED(ErrorKind.UNAVAILABLE, true),
 
   /**
-   * Two nodes do not understand each other (version, cluster or damaged frames):
-   * details.reason says which.
+   * Two nodes cannot communicate because of incompatible versions, different clusters or
+   * corrupt frames. See details.reason.
    */
   PROTOCOL_ERROR(ErrorKind.UNAVAILABLE, false),
 
-  /** A defect in the server; the log holds the request id. */
+  /** The request hit a bug in the server. Search the server log for the request id. */
   INTERNAL(ErrorKind.INTERNAL, false);
 
   private static final Map<String, ErrorCode> byName =

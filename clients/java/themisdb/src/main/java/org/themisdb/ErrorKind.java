@@ -1,21 +1,21 @@
 package org.themisdb;
 
-/** What an error is about, and so who can do something about it. */
+/** The category of an error. */
 public enum ErrorKind {
-  /** The request is wrong and stays so until it is changed. */
+  /** The request is invalid. Retrying it unchanged fails again. */
   INVALID("invalid"),
   DENIED("denied"),
   NOT_FOUND("not-found"),
-  /** The request does not fit the present state of the data. */
+  /** The request conflicts with the current state of the data. */
   CONFLICT("conflict"),
-  /** Nobody could serve the request now. */
+  /** No node can serve the request at the moment. */
   UNAVAILABLE("unavailable"),
-  /** A limit or a resource was used up. */
+  /** A limit was reached or a resource is exhausted. */
   EXHAUSTED("exhausted"),
   TIMEOUT("timeout"),
   CORRUPTION("corruption"),
   UNSUPPORTED("unsupported"),
-  /** A defect in the server. */
+  /** A bug in the server. */
   INTERNAL("internal");
 
   private final String text;
@@ -24,7 +24,7 @@ public enum ErrorKind {
     this.text = text;
   }
 
-  /** For a code that this version does not know. */
+  /** Derives the kind from the HTTP status, for error codes unknown to this SDK version. */
   static ErrorKind ofStatus(int status) {
     return switch (status) {
       case 401, 403 -> DENIED;
@@ -37,7 +37,7 @@ public enum ErrorKind {
     };
   }
 
-  /** As the server writes it, such as {@code not-found}. */
+  /** Returns the name used in the HTTP API, such as {@code not-found}. */
   @Override
   public String toString() {
     return text;

@@ -26,35 +26,41 @@ import javax.net.ssl.SSLSocket;
 import org.themisdb.Frames.Frame;
 
 /**
- * One connection that carries the calls of all threads to a node. A thread of its own reads and
- * another writes, so a caller never blocks on the socket and can always be interrupted.
+ * A frame protocol connection to one node, multiplexed across all threads. Dedicated reader and
+ * writer threads do the I/O, so callers never block on the socket and can always be interrupted.
  */
 final class FrameConnection {
   private static final int OPENING_MS = 5_000;
 
-  /** A server that is silent for this long is pinged, and after as long again given up. */
+  /**
+   * The idle time before a ping. If the server stays silent for as long again, the connection is
+   * closed.
+   */
   private static final int SILENCE_MS = 15_000;
 
   private static final int HEAD_BYTES_MAX = 16_384;
 
-  /** Completes with null when the connection has opened or has failed to. */
+  /** Completes when the connection attempt has succeeded or failed. */
   final CompletableFuture<Void> opening = new CompletableFuture<>();
 
   private final Socket socket = new Socket();
-  private final Map<String, String> lasting;
+  private final Map<String, String> defaults;
   private final BlockingQueue<Frame> outgoing = new LinkedBlockingQueue<>();
-  private final Map<Integer, CompletableFuture<Transport.Answer>> calls = new ConcurrentHashMap<>();
+  private final Map<Integer, CompletableFuture<Transport.Response>> calls = new ConcurrentHashMap<>();
   private int lastCall;
 
-  /** Null while the connection takes no calls. */
+  /** The server's limits, or null while the connection does not accept calls. */
   private volatile Frames.Peer peer;
 
-  /** When another connection may be tried; null until this one has ended. */
+  /** The earliest time to reconnect, or null until this connection has closed. */
   private volatile Deadline pause;
 
-  /** {@code lasting} are headers that hold for each request that has no others. */
-  FrameConnection(URI origin, SSLContext tls, Map<String, String> lasting) {
-    this.lasting = lasting;
+  /**
+   * Starts connecting. {@code defaults} are the headers that apply unless a request overrides
+   * them.
+   */
+  FrameConnection(URI origin, SSLContext tls, Map<String, String> defaults) {
+    this.defaults = defaults;
     Threads.start(() -> run(origin, tls));
   }
 
@@ -62,10 +68,12 @@ final class FrameConnection {
     return pause != null && pause.remainingNanos() == 0;
   }
 
-  /** Null if the request has to go over HTTP. Cancelling the result cancels the call. */
-  CompletableFuture<Transport.Answer> send(Transport.Request request) {
+  /**
+   * Sends a request, or returns null if it must use HTTP. Cancelling the future cancels the call.
+   */
+  CompletableFuture<Transport.Response> send(Transport.Request request) {
     Frames.Peer known = peer;
-    byte[] body = known == null ? null : Frames.encodeRequest(request, lasting, known);
+    byte[] body = known == null ? null : Frames.encodeRequest(request, defaults, known);
     return body == null ? null : enqueue(body);
   }
 
@@ -73,22 +81,22 @@ final class FrameConnection {
     try {
       socket.close();
     } catch (IOException error) {
-      // The socket is of no more use either way.
+      // The socket is being discarded anyway.
     }
   }
 
-  private synchronized CompletableFuture<Transport.Answer> enqueue(byte[] body) {
+  private synchronized CompletableFuture<Transport.Response> enqueue(byte[] body) {
     if (peer == null || calls.size() >= peer.callsMax()) return null;
-    CompletableFuture<Transport.Answer> answer = new CompletableFuture<>();
+    CompletableFuture<Transport.Response> response = new CompletableFuture<>();
     do lastCall = lastCall % Integer.MAX_VALUE + 1;
-    while (calls.putIfAbsent(lastCall, answer) != null);
+    while (calls.putIfAbsent(lastCall, response) != null);
     int call = lastCall;
     outgoing.add(new Frame(Frames.REQUEST, Frames.END, call, body));
-    answer.whenComplete(
+    response.whenComplete(
         (value, error) -> {
-          if (answer.isCancelled()) outgoing.add(Frame.empty(Frames.CANCEL, call));
+          if (response.isCancelled()) outgoing.add(Frame.empty(Frames.CANCEL, call));
         });
-    return answer;
+    return response;
   }
 
   private void run(URI origin, SSLContext tls) {
@@ -123,7 +131,7 @@ final class FrameConnection {
     close();
     opening.complete(null);
     IOException broken = new IOException("the connection broke: " + reason, reason);
-    calls.values().forEach(answer -> answer.completeExceptionally(broken));
+    calls.values().forEach(response -> response.completeExceptionally(broken));
   }
 
   private Socket connect(URI origin, SSLContext tls) throws IOException {
@@ -141,11 +149,14 @@ final class FrameConnection {
     return secure;
   }
 
-  /** {@code java.net.http} does not hand over an upgraded connection, so this asks by itself. */
+  /**
+   * Performs the HTTP upgrade by hand, because {@code java.net.http} does not expose upgraded
+   * sockets.
+   */
   private boolean upgrade(URI origin, DataInputStream in, OutputStream out) throws IOException {
     StringBuilder request = new StringBuilder("GET /frames HTTP/1.1\r\n");
     request.append("host: " + origin.getAuthority() + "\r\n");
-    lasting.forEach((name, value) -> request.append(name + ": " + value + "\r\n"));
+    defaults.forEach((name, value) -> request.append(name + ": " + value + "\r\n"));
     request.append("connection: Upgrade\r\nupgrade: " + Frames.PROTOCOL + "\r\n\r\n");
     out.write(Frames.latin1(request.toString()));
     out.flush();
@@ -169,7 +180,8 @@ final class FrameConnection {
   }
 
   private void read(DataInputStream in) throws IOException {
-    // One long message is under way at a time; other frames may stand between its parts.
+    // At most one fragmented message is in flight, but other frames may arrive between its
+    // fragments.
     int longType = 0;
     ByteArrayOutputStream parts = new ByteArrayOutputStream();
     while (true) {
@@ -203,28 +215,28 @@ final class FrameConnection {
     switch (type) {
       case Frames.PING -> outgoing.add(Frame.empty(Frames.PONG, 0));
       case Frames.PONG -> {}
-      case Frames.ANSWER -> {
-        Transport.Answer answer = Frames.decodeAnswer(body);
-        if ("close".equals(answer.headers().get("connection"))) leave();
-        finished(call).complete(answer);
+      case Frames.RESPONSE -> {
+        Transport.Response response = Frames.decodeResponse(body);
+        if ("close".equals(response.headers().get("connection"))) leave();
+        finished(call).complete(response);
       }
       case Frames.ERROR -> {
         JsonNode error = Json.parse(new String(body, StandardCharsets.UTF_8));
         finished(call).completeExceptionally(ThemisException.of(error, 503, error));
       }
-      case Frames.GOODBYE -> throw new IOException("the server said goodbye");
-      default -> throw new ProtocolException("a frame of type " + type + " is out of place");
+      case Frames.GOODBYE -> throw new IOException("the server closed the connection");
+      default -> throw new ProtocolException("a frame of type " + type + " was not expected");
     }
   }
 
-  /** The server is about to end the connection; it still answers the calls under way. */
+  /** Stops sending new calls, because the server is draining the connection. */
   private synchronized void leave() {
     peer = null;
   }
 
-  private CompletableFuture<Transport.Answer> finished(int call) throws ProtocolException {
-    CompletableFuture<Transport.Answer> answer = calls.remove(call);
-    if (answer == null) throw new ProtocolException("an answer belongs to no call");
-    return answer;
+  private CompletableFuture<Transport.Response> finished(int call) throws ProtocolException {
+    CompletableFuture<Transport.Response> response = calls.remove(call);
+    if (response == null) throw new ProtocolException("received a response for an unknown call");
+    return response;
   }
 }

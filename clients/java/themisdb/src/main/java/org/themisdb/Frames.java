@@ -12,7 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The bytes of frames, as docs/internals/frames.md describes them. */
+/** Encodes and decodes the frame protocol. See {@code docs/internals/frames.md}. */
 final class Frames {
   static final String PROTOCOL = "themis-frames";
   static final int HELLO = 0x01;
@@ -22,7 +22,7 @@ final class Frames {
   static final int CONTINUATION = 0x05;
   static final int REQUEST = 0x11;
   static final int CANCEL = 0x13;
-  static final int ANSWER = 0x20;
+  static final int RESPONSE = 0x20;
   static final int ERROR = 0x22;
   static final int END = 0x01;
   static final int MORE = 0x02;
@@ -44,7 +44,7 @@ final class Frames {
           "x-themis-consistency",
           "x-themis-leader",
           "x-themis-namespace",
-          "x-themis-token",
+          "x-themis-commit-token",
           "x-themis-transaction",
           "etag",
           "location",
@@ -73,14 +73,17 @@ final class Frames {
     }
   }
 
-  /** What a server says in its hello. {@code operation} is the number of {@code request}. */
+  /**
+   * The server's handshake parameters. {@code operation} is the ID of the {@code request}
+   * operation.
+   */
   record Peer(int bodyBytesMax, int callsMax, int operation) {}
 
   private Frames() {}
 
   static Frame hello() {
     ByteBuffer out = ByteBuffer.allocate(64).put(latin1(MAGIC));
-    // Lowest and highest version, node; limits of frame, message, window and calls.
+    // Minimum and maximum version, node ID, then the frame, message, window and call limits.
     out.putShort((short) 1).putShort((short) 1).putLong(0);
     out.putInt(BODY_BYTES_MAX).putInt(Integer.MAX_VALUE).putInt(BODY_BYTES_MAX).putInt(1);
     for (String name : List.of(PROTOCOL, "client")) out.put((byte) name.length()).put(latin1(name));
@@ -103,14 +106,17 @@ final class Frames {
         }
       }
     }
-    throw new ProtocolException("the server speaks another version of the frames");
+    throw new ProtocolException("the server uses an incompatible frame protocol version");
   }
 
-  /** Null if it does not fit a frame. {@code lasting} are the headers of the connection. */
-  static byte[] encodeRequest(Transport.Request request, Map<String, String> lasting, Peer peer) {
+  /**
+   * Encodes a request, omitting the connection's default headers. Returns null if the request
+   * cannot be sent as a frame.
+   */
+  static byte[] encodeRequest(Transport.Request request, Map<String, String> defaults, Peer peer) {
     int method = methods.indexOf(request.method());
     Map<String, String> own = new HashMap<>(request.headers());
-    lasting.forEach(own::remove);
+    defaults.forEach(own::remove);
     boolean isPlain = request.path().chars().allMatch(c -> c > ' ' && c <= '~');
     if (method < 0 || own.size() > 0xff || !isPlain) return null;
     ByteArrayOutputStream out = new ByteArrayOutputStream(256);
@@ -125,13 +131,13 @@ final class Frames {
           if (number == 0) writeText(out, name);
           writeText(out, value);
         });
-    // In a longer head, the length of a text may not have fitted its two bytes.
+    // In a larger header section, a string length may have overflowed its two bytes.
     if (out.size() > 0xffff) return null;
     if (request.body() != null) out.writeBytes(request.body().getBytes(StandardCharsets.UTF_8));
     return out.size() <= peer.bodyBytesMax() ? out.toByteArray() : null;
   }
 
-  static Transport.Answer decodeAnswer(byte[] body) {
+  static Transport.Response decodeResponse(byte[] body) {
     ByteBuffer in = ByteBuffer.wrap(body);
     int status = in.getChar();
     Map<String, String> headers = new HashMap<>();
@@ -141,7 +147,7 @@ final class Frames {
       headers.put(name, text(in, in.getChar()));
     }
     String text = new String(body, in.position(), in.remaining(), StandardCharsets.UTF_8);
-    return new Transport.Answer(status, headers, text);
+    return new Transport.Response(status, headers, text);
   }
 
   static byte[] latin1(String text) {

@@ -3,7 +3,7 @@ package org.themisdb;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 
-/** Where a walk or a search over a graph may go. Begin with {@link #none()}. */
+/** Selects the edges that a traversal or path search follows. Start from {@link #none()}. */
 public final class GraphOptions {
   private static final GraphOptions none = new GraphOptions(Json.object());
 
@@ -13,27 +13,30 @@ public final class GraphOptions {
     this.body = body;
   }
 
-  /** Over all edge collections, in their direction. */
+  /** Returns the default options: all edge collections, outbound. */
   public static GraphOptions none() {
     return none;
   }
 
-  /** Only the edges of a named graph. */
+  /** Follows only the edges of a named graph. */
   public GraphOptions graph(String name) {
     return with("graph", name);
   }
 
-  /** Only these edge collections. */
+  /** Follows only the edges in these collections. */
   public GraphOptions edges(List<String> collections) {
     return with("edges", collections);
   }
 
-  /** Only an edge collection, or edges with this value in their attribute {@code type}. */
+  /**
+   * Follows only the edge collection with this name, or edges whose {@code type} attribute has
+   * this value.
+   */
   public GraphOptions edgeType(String type) {
     return with("edge_type", type);
   }
 
-  /** {@code outbound} (default), {@code inbound} or {@code any}. */
+  /** Sets the direction: {@code outbound} (default), {@code inbound} or {@code any}. */
   public GraphOptions direction(String value) {
     return with("direction", value);
   }

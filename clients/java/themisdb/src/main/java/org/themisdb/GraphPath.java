@@ -2,5 +2,5 @@ package org.themisdb;
 
 import java.util.List;
 
-/** URNs from the start to the target, and what the way costs. */
+/** A path: the URNs of its vertices and edges from start to target, and its total weight. */
 public record GraphPath(List<String> nodes, List<String> edges, double weight) {}

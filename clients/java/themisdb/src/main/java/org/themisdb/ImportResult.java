@@ -4,23 +4,26 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What became of the lines of an import. {@code errors} has the first ones. */
+/**
+ * The outcome of an import. {@code errors} holds only the first errors, with their line numbers.
+ */
 public record ImportResult(
     long lines, long created, long updated, long ignored, long failed, List<LineError> errors) {
+  /** A rejected input line and its error. */
   public record LineError(long line, ThemisException error) {}
 
-  static ImportResult of(JsonNode answer) {
+  static ImportResult of(JsonNode response) {
     List<LineError> errors = new ArrayList<>();
-    for (JsonNode each : answer.path("errors")) {
+    for (JsonNode each : response.path("errors")) {
       JsonNode error = each.path("error");
       errors.add(new LineError(each.path("line").asLong(), ThemisException.of(error, 400, error)));
     }
     return new ImportResult(
-        answer.path("lines").asLong(),
-        answer.path("created").asLong(),
-        answer.path("updated").asLong(),
-        answer.path("ignored").asLong(),
-        answer.path("failed").asLong(),
+        response.path("lines").asLong(),
+        response.path("created").asLong(),
+        response.path("updated").asLong(),
+        response.path("ignored").asLong(),
+        response.path("failed").asLong(),
         errors);
   }
 }

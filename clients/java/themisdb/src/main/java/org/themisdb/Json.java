@@ -17,7 +17,7 @@ import java.time.temporal.ChronoField;
 import java.util.Locale;
 import java.util.Map;
 
-/** JSON as ThemisDB speaks it: all digits of integers, and nothing that loses data silently. */
+/** JSON encoding that preserves 64-bit integers and rejects values that JSON cannot represent. */
 final class Json {
   private static final JsonMapper mapper =
       JsonMapper.builder()
@@ -25,11 +25,11 @@ final class Json {
           .addModule(new SimpleModule("instants").addSerializer(Instant.class, new InstantText()))
           .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
-          // Entities have system attributes that classes of one's own need not name.
+          // Application classes do not have to declare the system attributes.
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .build();
 
-  /** Writes milliseconds even if they are zero, as AQL does, so that the texts can be compared. */
+  /** Always writes milliseconds, as AQL does, so that timestamps compare correctly as strings. */
   private static final class InstantText extends InstantSerializer {
     private static final long serialVersionUID = 1;
     private static final DateTimeFormatter format =
@@ -55,7 +55,10 @@ final class Json {
     return mapper.readTree(text);
   }
 
-  /** {@code value} as a tree. Refuses what JSON has no form for, with its place. */
+  /**
+   * Converts {@code value} to a JSON tree. Rejects values that JSON cannot represent, naming their
+   * path.
+   */
   static JsonNode tree(Object value) {
     try {
       JsonNode tree = mapper.valueToTree(value);
@@ -65,12 +68,12 @@ final class Json {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
           isOverflow(error)
-              ? "a value contains itself or is nested too deep; send a key in place of the reference"
-              : "a value has no form in JSON: " + error.getMessage());
+              ? "a value contains itself or is nested too deeply; send a key instead of the reference"
+              : "a value cannot be represented in JSON: " + error.getMessage());
     }
   }
 
-  /** Jackson follows a cycle until the stack is full, and wraps that error for beans. */
+  /** Detects cyclic values: Jackson overflows the stack on them, and wraps the error for beans. */
   private static boolean isOverflow(Throwable error) {
     return error != null && (error instanceof StackOverflowError || isOverflow(error.getCause()));
   }
@@ -85,7 +88,7 @@ final class Json {
     } catch (JsonProcessingException error) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
-          "the answer does not fit " + type.getName() + ": " + error.getOriginalMessage());
+          "the response does not match " + type.getName() + ": " + error.getOriginalMessage());
     }
   }
 
@@ -102,11 +105,11 @@ final class Json {
     } else if (node.isFloatingPointNumber() && !Double.isFinite(node.doubleValue())) {
       throw new ThemisException(
           ErrorCode.NUMBER_OUT_OF_RANGE,
-          "the number " + node.doubleValue() + placeOf(path) + " has no form in JSON; use null");
+          "the number " + node.doubleValue() + locationOf(path) + " cannot be represented in JSON; use null");
     } else if (node.isBinary()) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
-          "bytes" + placeOf(path) + " have no form in JSON; send text, such as base64");
+          "bytes" + locationOf(path) + " cannot be represented in JSON; send a string, such as base64");
     }
   }
 
@@ -121,13 +124,13 @@ final class Json {
       if (!isPair) {
         throw new ThemisException(
             ErrorCode.BAD_UTF8,
-            "the text" + placeOf(path) + " holds a lone surrogate at offset " + at);
+            "the text" + locationOf(path) + " holds a lone surrogate at offset " + at);
       }
       at++;
     }
   }
 
-  private static String placeOf(String path) {
+  private static String locationOf(String path) {
     return path.isEmpty() ? "" : " at \"" + path.replaceFirst("^\\.", "") + "\"";
   }
 }

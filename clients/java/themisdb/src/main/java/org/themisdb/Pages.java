@@ -5,9 +5,12 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.regex.Pattern;
 
-/** Fetches the pages of one query. A query that writes is sent at once: nobody may ask for a row. */
+/**
+ * Fetches the pages of a query. A modifying query is sent immediately, because the caller may
+ * never read a row.
+ */
 final class Pages {
-  // A false match is harmless: the read then goes to the leader.
+  // Detects modifying queries. A false positive only sends a read to the leader.
   private static final Pattern modifying =
       Pattern.compile("\\b(insert|update|replace|remove|upsert)\\b", Pattern.CASE_INSENSITIVE);
 
@@ -32,21 +35,21 @@ final class Pages {
     if (isWrite) load();
   }
 
-  JsonNode lastAnswer() {
+  JsonNode lastResponse() {
     return last;
   }
 
-  /** A second reader would miss the rows that the first one holds. */
+  /** Allows only one iteration, because a second one would miss the rows already fetched. */
   void beginReading() {
     if (isRead) {
       throw new ThemisException(
           ErrorCode.BAD_REQUEST,
-          "the rows of a cursor can be read once; keep them, or run the query again");
+          "the rows of a cursor can only be read once; store them, or run the query again");
     }
     isRead = true;
   }
 
-  /** Gives up the rows that were not read. */
+  /** Closes the cursor and discards any unread rows. */
   void close() {
     isRead = true;
     isPageWaiting = false;
@@ -57,7 +60,7 @@ final class Pages {
     try {
       session.call(Call.read("DELETE", "/cursor/" + Paths.encode(open)));
     } catch (ThemisException error) {
-      // The server closes a cursor that nobody reads.
+      // The server expires idle cursors anyway.
     }
   }
 

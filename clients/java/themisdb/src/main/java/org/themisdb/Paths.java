@@ -2,7 +2,7 @@ package org.themisdb;
 
 import java.nio.charset.StandardCharsets;
 
-/** Parts of request paths. */
+/** Builds and percent-encodes request paths. */
 final class Paths {
   private static final String UNRESERVED =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~";

@@ -1,11 +1,11 @@
 package org.themisdb;
 
-/** How requests travel. Where frames do not get through, a client stays with HTTP. */
+/** The wire protocol. The client falls back to HTTP if the binary frame protocol is unavailable. */
 public enum Protocol {
-  /** HTTP for the first few calls, then frames, which take less time. */
+  /** Starts with HTTP and switches to the faster frame protocol after a few calls. */
   AUTO,
-  /** Frames from the first call on. */
+  /** Uses the frame protocol from the first call. */
   FRAMES,
-  /** Never frames. */
+  /** Uses only HTTP. */
   HTTP
 }

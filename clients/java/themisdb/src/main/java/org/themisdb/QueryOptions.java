@@ -3,7 +3,7 @@ package org.themisdb;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 
-/** How a query is run. Begin with {@link #none()}; each method gives a copy with one more option. */
+/** Immutable query options. Start from {@link #none()}; each method returns a modified copy. */
 public final class QueryOptions {
   private static final QueryOptions none = new QueryOptions(Json.object(), null, null);
 
@@ -17,63 +17,66 @@ public final class QueryOptions {
     this.timeout = timeout;
   }
 
+  /** Returns the default options. */
   public static QueryOptions none() {
     return none;
   }
 
-  /** Rows of a page; more wait behind a cursor. */
+  /** The maximum number of rows in a page. Further rows are fetched through a cursor. */
   public QueryOptions batchSize(int rows) {
     return with("batchSize", rows);
   }
 
-  /** Keep the result, and use a kept one while nothing that it was computed from has changed. */
+  /**
+   * Enables the result cache. A cached result is used until the data that it depends on changes.
+   */
   public QueryOptions cache() {
     return with("cache", true);
   }
 
-  /** Count the rows there would be without the last LIMIT, in {@code stats.fullCount}. */
+  /** Reports the row count before the last LIMIT in the query statistics. */
   public QueryOptions fullCount() {
     return with("fullCount", true);
   }
 
-  /** QUERY_TIMEOUT when it is over. */
+  /** Limits the execution time. The query fails with QUERY_TIMEOUT if it runs longer. */
   public QueryOptions maxRuntime(Duration value) {
     return with("maxRuntimeMs", value.toMillis());
   }
 
-  /** In bytes; QUERY_MEMORY when the query needs more. */
+  /** The memory limit in bytes. The query fails with QUERY_MEMORY if it needs more. */
   public QueryOptions memoryLimit(long bytes) {
     return with("memoryLimit", bytes);
   }
 
-  /** QUERY_ROWS when the query gives more. */
+  /** The maximum number of result rows. The query fails with QUERY_ROWS if it returns more. */
   public QueryOptions maxRows(long rows) {
     return with("maxRows", rows);
   }
 
-  /** The first warning is an error, AQL_WARNING. */
+  /** Fails the query with AQL_WARNING at the first warning. */
   public QueryOptions failOnWarning() {
     return with("failOnWarning", true);
   }
 
-  /** Read an earlier moment: a {@code _rev} or an ISO 8601 date. */
+  /** Reads historical data as of a {@code _rev} or an ISO 8601 timestamp. */
   public QueryOptions asOf(String moment) {
     return with("asOf", moment);
   }
 
-  /** Any option of {@code POST /query/aql}. */
+  /** Sets any option of {@code POST /query/aql} by name. */
   public QueryOptions with(String name, Object value) {
     ObjectNode more = body.deepCopy();
     more.set(name, Json.tree(value));
     return new QueryOptions(more, consistency, timeout);
   }
 
-  /** How fresh the data has to be; overrides the client's setting. */
+  /** Overrides the client's read consistency level. */
   public QueryOptions consistency(String value) {
     return new QueryOptions(body, value, timeout);
   }
 
-  /** For each request; overrides the client's setting. */
+  /** Overrides the client's timeout for each request of this query. */
   public QueryOptions timeout(Duration value) {
     return new QueryOptions(body, consistency, value);
   }

@@ -26,7 +26,7 @@ final class RetryPolicy {
     tokens = Math.min(BUDGET_MAX, tokens + 0.1);
   }
 
-  /** How long to wait before attempt {@code attempt + 1}; empty if there must not be one. */
+  /** Returns the delay before the next attempt, or nothing if the call must not be retried. */
   synchronized Optional<Duration> delay(int attempt, ThemisException error, boolean isRepeatable) {
     if (attempt >= attemptsMax || !mayRetry(error, isRepeatable)) return Optional.empty();
     if (attempt > 1 || !isNodeLost(error)) {
@@ -40,28 +40,28 @@ final class RetryPolicy {
   }
 
   /**
-   * All calls under way fail together with their node, so their first retry is free. A status means
-   * that a proxy answered, perhaps because of overload.
+   * Whether the node itself was lost. That fails all in-flight calls at once, so their first retry
+   * is exempt from the retry budget. An HTTP status means that a proxy responded, possibly because
+   * of overload, and is not exempt.
    */
   private static boolean isNodeLost(ThemisException error) {
     return error.is(ErrorCode.SHUTTING_DOWN)
         || (error.is(ErrorCode.CONNECTION_FAILED) && !error.details().has("status"));
   }
 
-  /** Whether the call was cut off and may have taken effect. */
+  /** Whether the call was interrupted and may have taken effect. */
   static boolean isInDoubt(ThemisException error) {
     return mayRetry(error, true) && !mayRetry(error, false);
   }
 
   /**
-   * Whether the call may be sent again. After errors such as WRITE_CONFLICT it had no effect, so any
-   * call may. After a broken connection only a repeatable one may: a read, or a write with an
-   * idempotency key.
+   * After errors such as WRITE_CONFLICT the call had no effect, so it is always safe to retry.
+   * After a connection failure, only idempotent calls are safe to retry.
    */
   private static boolean mayRetry(ThemisException error, boolean isRepeatable) {
     if (error.is(ErrorCode.UNKNOWN_OUTCOME)) return isRepeatable;
     if (!error.isRetryable()) return false;
-    // A call that was interrupted by a stop may have taken effect in part.
+    // A call that a shutdown interrupted may have partly taken effect.
     if (error.is(ErrorCode.SHUTTING_DOWN)) {
       return isRepeatable || !error.details().path("started").asBoolean(true);
     }

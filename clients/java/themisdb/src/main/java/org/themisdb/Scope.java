@@ -11,8 +11,9 @@ import java.util.Optional;
 import java.util.stream.StreamSupport;
 
 /**
- * What a client and a transaction have in common. A reference names an entity: its URN, or {@code
- * collection/key}. Documents are maps, trees of Jackson, or objects that Jackson can write.
+ * The operations shared by clients and transactions. Entities are referenced by URN or {@code
+ * collection/key}. Documents can be maps, Jackson trees, or any objects that Jackson can
+ * serialize.
  */
 public abstract sealed class Scope permits ThemisClient, Transaction {
   final Session session;
@@ -21,21 +22,50 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     this.session = session;
   }
 
-  /** A collection whose documents are trees. */
+  /**
+   * Returns a handle for a collection. Sends no request, so the collection is not checked for
+   * existence.
+   *
+   * @param name The collection name.
+   */
   public ThemisCollection<ObjectNode> collection(String name) {
     return collection(name, ObjectNode.class);
   }
 
-  /** A collection whose documents are read as {@code type}, such as a record of your own. */
+  /**
+   * Returns a handle for a collection. Sends no request, so the collection is not checked for
+   * existence.
+   *
+   * @param name The collection name.
+   * @param type The class to deserialize documents into.
+   */
   public <T> ThemisCollection<T> collection(String name, Class<T> type) {
     return new ThemisCollection<>(this, name, type);
   }
 
+  /**
+   * Reads one entity.
+   *
+   * <pre>{@code
+   * Optional<ObjectNode> ada = client.get("users/ada");
+   * }</pre>
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @return The entity, or an empty Optional if it does not exist.
+   * @throws ThemisException COLLECTION_NOT_FOUND if the collection does not exist.
+   */
   public Optional<ObjectNode> get(String reference) {
     return get(reference, ObjectNode.class);
   }
 
-  /** The entity, if there is one. */
+  /**
+   * Reads one entity.
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @param type The class to deserialize documents into.
+   * @return The entity, or an empty Optional if it does not exist.
+   * @throws ThemisException COLLECTION_NOT_FOUND if the collection does not exist.
+   */
   public <T> Optional<T> get(String reference, Class<T> type) {
     try {
       Call call = Call.read("GET", Paths.entity(reference)).about(session.uuidOf(reference));
@@ -46,34 +76,91 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     }
   }
 
-  /** Creates or replaces an entity. */
+  /**
+   * Creates or replaces an entity.
+   *
+   * <pre>{@code
+   * WriteResult written = client.put("users/ada", Map.of("name", "Ada"));
+   * }</pre>
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @param document The document to store.
+   * @return The entity's identifiers and new revision.
+   * @throws ThemisException UNIQUE_VIOLATION if the write would violate a unique index.
+   */
   public WriteResult put(String reference, Object document) {
     return put(reference, document, WriteOptions.none());
   }
 
+  /**
+   * Creates or replaces an entity.
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @param document The document to store.
+   * @param options Preconditions, idempotency key and timeout.
+   * @return The entity's identifiers and new revision.
+   * @throws ThemisException PRECONDITION_FAILED if a precondition does not hold.
+   * @throws ThemisException UNIQUE_VIOLATION if the write would violate a unique index.
+   */
   public WriteResult put(String reference, Object document, WriteOptions options) {
     return write("PUT", reference, document, options);
   }
 
-  /** Merges {@code changes} into an existing entity. */
+  /**
+   * Merges attributes into an existing entity.
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @param changes The attributes to set. Objects are merged and arrays are replaced.
+   * @return The entity's identifiers and new revision.
+   * @throws ThemisException ENTITY_NOT_FOUND if the entity does not exist.
+   */
   public WriteResult patch(String reference, Object changes) {
     return patch(reference, changes, WriteOptions.none());
   }
 
+  /**
+   * Merges attributes into an existing entity.
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @param changes The attributes to set. Objects are merged and arrays are replaced.
+   * @param options Preconditions, idempotency key and timeout.
+   * @return The entity's identifiers and new revision.
+   * @throws ThemisException ENTITY_NOT_FOUND if the entity does not exist.
+   * @throws ThemisException PRECONDITION_FAILED if the entity does not have the expected revision.
+   */
   public WriteResult patch(String reference, Object changes, WriteOptions options) {
     return write("PATCH", reference, changes, options);
   }
 
-  /** Removes an entity. ENTITY_NOT_FOUND if there is none. */
+  /**
+   * Deletes an entity.
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @throws ThemisException ENTITY_NOT_FOUND if the entity does not exist.
+   */
   public WriteResult delete(String reference) {
     return delete(reference, WriteOptions.none());
   }
 
+  /**
+   * Deletes an entity.
+   *
+   * @param reference The entity's URN, or {@code collection/key}.
+   * @param options Preconditions, idempotency key and timeout.
+   * @throws ThemisException ENTITY_NOT_FOUND if the entity does not exist.
+   * @throws ThemisException PRECONDITION_FAILED if the entity does not have the expected revision.
+   */
   public WriteResult delete(String reference, WriteOptions options) {
     return write("DELETE", reference, null, options);
   }
 
-  /** Reads many entities in one request; empty for each that does not exist. */
+  /**
+   * Reads several entities in one request.
+   *
+   * @param references URNs or {@code collection/key} references.
+   * @return The entities in request order, with an empty Optional for each missing one.
+   * @throws ThemisException COLLECTION_NOT_FOUND if a collection does not exist.
+   */
   public List<Optional<ObjectNode>> batchGet(List<String> references) {
     return batchGet(references, ObjectNode.class);
   }
@@ -92,74 +179,151 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     return found;
   }
 
-  /** Removes many entities in one transaction; the result has an error for each that failed. */
+  /**
+   * Deletes several entities in one transaction. An item that fails does not prevent the others.
+   *
+   * @param references URNs or {@code collection/key} references.
+   * @return A result or an error for each item, in request order.
+   */
   public BatchResult batchDelete(List<String> references) {
     return batch("/batch/delete", Json.tree(references), WriteOptions.none());
   }
 
-  /** Runs AQL. */
+  /**
+   * Creates an AQL query. Bind parameters are sent separately from the text, which prevents
+   * injection.
+   *
+   * <pre>{@code
+   * var rows = client.query("FOR u IN users FILTER u.age > @age RETURN u", Map.of("age", 25)).list();
+   * }</pre>
+   *
+   * @param query The AQL query.
+   * @return A handle for reading the rows, which are fetched page by page.
+   */
   public Cursor<JsonNode> query(String query) {
     return query(query, Map.of());
   }
 
   /**
-   * Runs AQL. {@code params} has the values of bind parameters, which never become part of the text;
-   * a collection {@code @@name} is {@code "@name"}.
+   * Creates an AQL query. Bind parameters are sent separately from the text, which prevents
+   * injection.
+   *
+   * @param query The AQL query.
+   * @param params The bind parameters. Use the key {@code "@name"} for the collection parameter
+   *   {@code @@name}.
+   * @return A handle for reading the rows, which are fetched page by page.
    */
   public Cursor<JsonNode> query(String query, Map<String, ?> params) {
     return query(query, params, QueryOptions.none());
   }
 
+  /**
+   * Creates an AQL query. Bind parameters are sent separately from the text, which prevents
+   * injection.
+   *
+   * @param query The AQL query.
+   * @param params The bind parameters. Use the key {@code "@name"} for the collection parameter
+   *   {@code @@name}.
+   * @param options Page size, limits and other query options.
+   * @return A handle for reading the rows, which are fetched page by page.
+   */
   public Cursor<JsonNode> query(String query, Map<String, ?> params, QueryOptions options) {
     return new Cursor<>(new Pages(session, query, Json.tree(params), options), JsonNode.class);
   }
 
-  /** The plan of a query, without running it. */
+  /**
+   * Returns the execution plan of a query without running it.
+   *
+   * @param query The AQL query.
+   * @param params The bind parameters. Use the key {@code "@name"} for the collection parameter
+   *   {@code @@name}.
+   */
   public JsonNode explain(String query, Map<String, ?> params) {
     ObjectNode body = Json.object().put("query", query);
     body.set("params", Json.tree(params));
     return session.call(Call.read("POST", "/query/aql/explain").json(body));
   }
 
-  /** URNs of the nodes within {@code maxDepth} edges of {@code start}, nearest first. */
+  /**
+   * Finds the vertices that are reachable from a start vertex.
+   *
+   * @param start The URN or {@code collection/key} of the start vertex.
+   * @param maxDepth The maximum number of edges from the start vertex.
+   * @return The URNs of the vertices, nearest first, excluding the start vertex.
+   */
   public List<String> graphTraverse(String start, int maxDepth) {
     return graphTraverse(start, maxDepth, GraphOptions.none());
   }
 
+  /**
+   * Finds the vertices that are reachable from a start vertex.
+   *
+   * @param start The URN or {@code collection/key} of the start vertex.
+   * @param maxDepth The maximum number of edges from the start vertex.
+   * @param options The edges to follow and their direction.
+   * @return The URNs of the vertices, nearest first, excluding the start vertex.
+   */
   public List<String> graphTraverse(String start, int maxDepth, GraphOptions options) {
     ObjectNode body =
         options.body().put("start", start).put("max_depth", maxDepth).put("limit", 100_000);
-    JsonNode answer = session.call(Call.read("POST", "/graph/traverse").json(body));
-    return StreamSupport.stream(answer.path("nodes").spliterator(), false)
+    JsonNode response = session.call(Call.read("POST", "/graph/traverse").json(body));
+    return StreamSupport.stream(response.path("nodes").spliterator(), false)
         .map(JsonNode::asText)
         .toList();
   }
 
-  /** The path with the fewest edges between two entities, if there is one. */
+  /**
+   * Finds the path with the fewest edges between two vertices.
+   *
+   * @param start The URN or {@code collection/key} of the start vertex.
+   * @param target The URN or {@code collection/key} of the target vertex.
+   * @return The path, or an empty Optional if the target is unreachable.
+   */
   public Optional<GraphPath> shortestPath(String start, String target) {
     return shortestPaths(start, target, null, 1, GraphOptions.none()).stream().findFirst();
   }
 
   /**
-   * The {@code k} shortest paths. {@code weight} names an attribute of the edges; null counts each
-   * edge 1.
+   * Finds the shortest paths between two vertices.
+   *
+   * @param start The URN or {@code collection/key} of the start vertex.
+   * @param target The URN or {@code collection/key} of the target vertex.
+   * @param weight The edge attribute that holds the weight. With null, every edge has weight 1.
+   * @param k The maximum number of results.
+   * @param options The edges to follow and their direction.
+   * @return The paths, shortest first. Empty if the target is unreachable.
    */
   public List<GraphPath> shortestPaths(
       String start, String target, String weight, int k, GraphOptions options) {
     ObjectNode body = options.body().put("start", start).put("target", target).put("k", k);
     if (weight != null) body.put("weight", weight);
-    JsonNode answer = session.call(Call.read("POST", "/graph/shortest-path").json(body));
-    return List.of(Json.read(answer.path("paths"), GraphPath[].class));
+    JsonNode response = session.call(Call.read("POST", "/graph/shortest-path").json(body));
+    return List.of(Json.read(response.path("paths"), GraphPath[].class));
   }
 
-  /** The {@code topK} entities whose vectors are nearest to {@code embedding}, nearest first. */
+  /**
+   * Runs a nearest-neighbor search on a vector index.
+   *
+   * <pre>{@code
+   * List<SearchHit> hits = client.vectorSearch(new double[] {1, 0}, 5);
+   * }</pre>
+   *
+   * @param embedding The query vector, with the dimension of the index.
+   * @param topK The maximum number of results.
+   * @return The hits, nearest first.
+   */
   public List<SearchHit> vectorSearch(double[] embedding, int topK) {
     return vectorSearch(embedding, topK, Map.of());
   }
 
   /**
-   * The same with more of the body of {@code POST /vector/search}: {@code collection}, {@code field},
-   * {@code recall}, and {@code filter}, such as {@code Map.of("lang", "de")}.
+   * Runs a nearest-neighbor search on a vector index.
+   *
+   * @param embedding The query vector, with the dimension of the index.
+   * @param topK The maximum number of results.
+   * @param options Additional fields of {@code POST /vector/search}: {@code collection}, {@code
+   *   field}, {@code recall} and {@code filter}.
+   * @return The hits, nearest first.
    */
   public List<SearchHit> vectorSearch(double[] embedding, int topK, Map<String, ?> options) {
     ObjectNode body = Json.object().put("k", topK);
@@ -167,27 +331,51 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     return hits("/vector/search", body, options);
   }
 
-  /** The entities whose texts fit some words best, best first: {@code solar "flat roof" -wind}. */
+  /**
+   * Runs a full-text search.
+   *
+   * @param query Terms, phrases, prefixes and exclusions, as in {@code solar "flat roof" panel*
+   *   -wind}.
+   * @return The hits, most relevant first.
+   */
   public List<SearchHit> search(String query) {
     return search(query, Map.of());
   }
 
   /**
-   * The same with more of the body of {@code POST /search/fulltext}: {@code collection}, {@code fields},
-   * {@code match}, {@code limit}, {@code filter}.
+   * Runs a full-text search.
+   *
+   * @param query Terms, phrases, prefixes and exclusions, as in {@code solar "flat roof" panel*
+   *   -wind}.
+   * @param options Additional fields of {@code POST /search/fulltext}: {@code collection}, {@code
+   *   fields}, {@code match}, {@code limit} and {@code filter}.
+   * @return The hits, most relevant first.
    */
   public List<SearchHit> search(String query, Map<String, ?> options) {
     return hits("/search/fulltext", Json.object().put("query", query), options);
   }
 
-  /** The {@code topK} entities that fit some words and a vector best together, best first. */
+  /**
+   * Runs a full-text search and a vector search, and merges the two rankings.
+   *
+   * @param query The full-text query, as in {@code search}.
+   * @param embedding The query vector, with the dimension of the index.
+   * @param topK The maximum number of results.
+   * @return The hits, best first.
+   */
   public List<SearchHit> hybridSearch(String query, double[] embedding, int topK) {
     return hybridSearch(query, embedding, topK, Map.of());
   }
 
   /**
-   * The same with more of the body of {@code POST /search/hybrid}: {@code collection}, {@code fields},
-   * {@code field}, {@code filter}, {@code method}, {@code weights}.
+   * Runs a full-text search and a vector search, and merges the two rankings.
+   *
+   * @param query The full-text query, as in {@code search}.
+   * @param embedding The query vector, with the dimension of the index.
+   * @param topK The maximum number of results.
+   * @param options Additional fields of {@code POST /search/hybrid}: {@code collection}, {@code
+   *   fields}, {@code field}, {@code filter}, {@code method} and {@code weights}.
+   * @return The hits, best first.
    */
   public List<SearchHit> hybridSearch(
       String query, double[] embedding, int topK, Map<String, ?> options) {
@@ -197,8 +385,16 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   }
 
   /**
-   * Writes points of one time series, named by its tags, such as {@code Map.of("city", "Berlin")}; all
-   * or none. Of two values for one time the later written one holds. Times are milliseconds since 1970.
+   * Writes time series points atomically. A point overwrites an earlier one with the same
+   * timestamp, so the call is idempotent.
+   *
+   * @param collection The time series collection.
+   * @param tags The tags that identify the series, such as its city. The first point creates the
+   *   series.
+   * @param times Timestamps in milliseconds since the Unix epoch.
+   * @param values One value for each timestamp.
+   * @return The number of points written, and the points rejected as older than the retention
+   *   period.
    */
   public SeriesPutResult tsPut(
       String collection, Map<String, ?> tags, long[] times, double[] values) {
@@ -211,26 +407,53 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     return SeriesPutResult.of(session.call(call));
   }
 
-  /** The first 1000 points of each series in the range. */
+  /**
+   * Reads the points of each matching time series, by default the first 1,000 of each.
+   *
+   * @param collection The time series collection.
+   * @param range The series and the time range to read.
+   */
   public List<Series> tsQuery(String collection, SeriesRange range) {
     return tsQuery(collection, range, Map.of());
   }
 
-  /** The same with more of the body of {@code POST /ts/query}: {@code limit}, {@code keep}. */
+  /**
+   * Reads the points of each matching time series, by default the first 1,000 of each.
+   *
+   * @param collection The time series collection.
+   * @param range The series and the time range to read.
+   * @param options Additional fields of {@code POST /ts/query}: {@code limit} and {@code keep}.
+   */
   public List<Series> tsQuery(String collection, SeriesRange range, Map<String, ?> options) {
     return List.of(series("/ts/query", range.body(collection), options, Series[].class));
   }
 
   /**
-   * Aggregates by buckets of time: a column for each function, such as {@code avg}, {@code max} or {@code
-   * p99}. {@code every} is the size of a bucket; null makes one bucket of all.
+   * Aggregates time series into time buckets, with one result column for each function.
+   *
+   * @param collection The time series collection.
+   * @param range The series and the time range to read.
+   * @param every The bucket size, or null for a single bucket.
+   * @param functions {@code avg}, {@code min}, {@code max}, {@code sum}, {@code count}, {@code
+   *   first}, {@code last}, {@code stddev}, {@code increase}, {@code rate}, {@code median}, or a
+   *   percentile such as {@code p99}.
    */
   public List<SeriesColumns> tsAggregate(
       String collection, SeriesRange range, Duration every, List<String> functions) {
     return tsAggregate(collection, range, every, functions, Map.of());
   }
 
-  /** The same with more of the body of {@code POST /ts/aggregate}: {@code by}, {@code fill}. */
+  /**
+   * Aggregates time series into time buckets, with one result column for each function.
+   *
+   * @param collection The time series collection.
+   * @param range The series and the time range to read.
+   * @param every The bucket size, or null for a single bucket.
+   * @param functions {@code avg}, {@code min}, {@code max}, {@code sum}, {@code count}, {@code
+   *   first}, {@code last}, {@code stddev}, {@code increase}, {@code rate}, {@code median}, or a
+   *   percentile such as {@code p99}.
+   * @param options Additional fields of {@code POST /ts/aggregate}: {@code by} and {@code fill}.
+   */
   public List<SeriesColumns> tsAggregate(
       String collection,
       SeriesRange range,
@@ -250,8 +473,8 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
 
   private List<SearchHit> hits(String path, ObjectNode body, Map<String, ?> options) {
     options.forEach((name, value) -> body.set(name, Json.tree(value)));
-    JsonNode answer = session.call(Call.read("POST", path).json(body));
-    return List.of(Json.read(answer.path("results"), SearchHit[].class));
+    JsonNode response = session.call(Call.read("POST", path).json(body));
+    return List.of(Json.read(response.path("results"), SearchHit[].class));
   }
 
   BatchResult batch(String path, JsonNode items, WriteOptions options) {

@@ -4,8 +4,8 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
- * Points of one time series; times are milliseconds since 1970. With {@code hasMore} there are more
- * points in the range than were asked for.
+ * The points of one time series, with timestamps in milliseconds since the Unix epoch. {@code
+ * hasMore} is true if the limit cut off further points.
  */
 public record Series(
     ObjectNode tags, long[] times, double[] values, @JsonProperty("has_more") boolean hasMore) {}

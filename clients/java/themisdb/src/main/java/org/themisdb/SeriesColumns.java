@@ -4,7 +4,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Map;
 
 /**
- * Aggregates of a group of series: the start of each bucket in milliseconds since 1970, and a column for
- * each function. A value is null where the bucket has none.
+ * The aggregates of a group of series. {@code times} has the start of each bucket in milliseconds
+ * since the Unix epoch, and {@code columns} has one column for each function. A bucket without a
+ * value holds null.
  */
 public record SeriesColumns(ObjectNode tags, long[] times, Map<String, Double[]> columns) {}

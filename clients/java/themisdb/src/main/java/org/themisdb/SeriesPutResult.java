@@ -4,18 +4,21 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What became of points; those older than the collection keeps them are refused. */
+/**
+ * The outcome of a time series write. {@code refused} lists the input positions of points that are
+ * older than the retention period.
+ */
 public record SeriesPutResult(long written, List<Refused> refused) {
 
-  /** The place of a point among those given, from 0. */
+  /** A rejected point, identified by its zero-based position in the input. */
   public record Refused(int point, ThemisException error) {}
 
-  static SeriesPutResult of(JsonNode answer) {
+  static SeriesPutResult of(JsonNode response) {
     List<Refused> refused = new ArrayList<>();
-    for (JsonNode each : answer.path("refused")) {
+    for (JsonNode each : response.path("refused")) {
       JsonNode error = each.path("error");
       refused.add(new Refused(each.path("point").asInt(), ThemisException.of(error, 400, error)));
     }
-    return new SeriesPutResult(answer.path("written").asLong(), refused);
+    return new SeriesPutResult(response.path("written").asLong(), refused);
   }
 }

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import java.util.Map;
 
-/** Which series, and which time of them. Begin with {@link #all()}. */
+/** Selects time series by tags, and their points by time range. Start from {@link #all()}. */
 public final class SeriesRange {
   private static final SeriesRange all = new SeriesRange(Json.object());
 
@@ -14,20 +14,22 @@ public final class SeriesRange {
     this.body = body;
   }
 
+  /** Selects all points of all series. */
   public static SeriesRange all() {
     return all;
   }
 
-  /** Only series with these tags, whatever others they have; a list means any of its values. */
+  /** Selects series by tag value. A list matches any of its values. */
   public SeriesRange tags(Map<String, ?> tags) {
     return with("tags", tags);
   }
 
+  /** Sets the start of the time range, inclusive. */
   public SeriesRange from(Instant first) {
     return with("from", first);
   }
 
-  /** Only points before this time. */
+  /** Sets the end of the time range, exclusive. */
   public SeriesRange to(Instant end) {
     return with("to", end);
   }

@@ -5,8 +5,8 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The namespace and, if there is one, the transaction that calls belong to. {@code lastUuid} is the
- * entity that a transaction on several shards named last.
+ * The namespace and optional transaction of a call. {@code lastUuid} is the entity that the
+ * transaction accessed last, if the database has several shards.
  */
 record Session(
     Caller caller, String namespace, String transaction, AtomicReference<String> lastUuid) {
@@ -19,7 +19,10 @@ record Session(
     return caller.call(call, this);
   }
 
-  /** What a call about this entity is routed by. A transaction stays on its node. */
+  /**
+   * Returns the UUID to route a call by, or null inside a transaction, which is pinned to one
+   * node.
+   */
   String uuidOf(String reference) {
     String uuid = caller.routes.uuidOf(namespace, reference);
     if (transaction == null) return uuid;
@@ -28,14 +31,14 @@ record Session(
   }
 
   /**
-   * Sends a write under an idempotency key. Inside a transaction only the commit needs protection, so
-   * there is no key.
+   * Writes get an idempotency key, except inside a transaction, where only the commit needs one.
    */
   JsonNode write(Call call, String idempotencyKey) {
     if (transaction != null) return call(call);
-    // The server keeps the answer to a key that ends in a uuid on the shard of that entity.
-    String place = call.uuid == null ? "" : "@" + call.uuid;
-    String key = idempotencyKey == null ? UUID.randomUUID() + place : idempotencyKey;
+    // The {@code @uuid} suffix makes the server store the idempotency record on that entity's
+    // shard.
+    String suffix = call.uuid == null ? "" : "@" + call.uuid;
+    String key = idempotencyKey == null ? UUID.randomUUID() + suffix : idempotencyKey;
     return call(call.header("idempotency-key", key).repeatable());
   }
 }

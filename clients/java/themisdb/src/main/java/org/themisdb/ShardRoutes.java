@@ -10,18 +10,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The client's copy of the shard map. Any node answers any request, so an outdated copy costs a hop
- * and nothing else. Each answer names the version that its node knows; another version makes the
- * client fetch it.
+ * The client's cached shard map. A stale map only costs a forwarding hop, because any node can
+ * serve any request. Responses carry the map's version, and a mismatch triggers a refresh.
  */
 final class ShardRoutes {
-  /** While a range moves the map changes with every step; it is fetched at most this often. */
+  /** The minimum interval between refreshes. The shard map changes often during a range move. */
   private static final Duration REFRESH = Duration.ofSeconds(1);
 
   private static final Pattern urn = Pattern.compile("(?i)urn:themis:.*:([0-9a-f-]{36})");
   private static final Pattern id = Pattern.compile("(?s)([^/:]+)[/:](.+)");
 
-  /** By the first token of each range. */
+  /** Leader URLs, keyed by the first ring token of each range. */
   private volatile NavigableMap<Long, String> leaders = new TreeMap<>();
 
   private volatile boolean isSharded;
@@ -29,14 +28,14 @@ final class ShardRoutes {
   private String source;
   private Deadline pause = Deadline.after(Duration.ZERO);
 
-  /** Records the header X-Themis-Shard-Map of an answer, which may be null. */
-  synchronized void heard(String origin, String named) {
+  /** Records the shard map version from a response's {@code X-Themis-Shard-Map} header. */
+  synchronized void recordVersion(String origin, String named) {
     if (named == null || named.equals(version)) return;
     isSharded = true;
     source = origin;
   }
 
-  /** The node to fetch the map from; null unless that is due. */
+  /** Returns the node to fetch the shard map from, or null if no refresh is due. */
   synchronized String beginRefresh() {
     if (source == null || pause.remainingNanos() > 0) return null;
     pause = Deadline.after(REFRESH);
@@ -45,18 +44,21 @@ final class ShardRoutes {
     return origin;
   }
 
-  synchronized void keep(JsonNode answer) {
+  synchronized void keep(JsonNode response) {
     NavigableMap<Long, String> next = new TreeMap<>(Long::compareUnsigned);
-    for (JsonNode range : answer.path("ranges")) {
+    for (JsonNode range : response.path("ranges")) {
       long first = Long.parseUnsignedLong(range.path("first").asText(), 16);
       next.put(first, range.path("leader_url").textValue());
     }
     leaders = next;
-    version = answer.path("version").asText();
+    version = response.path("version").asText();
     source = null;
   }
 
-  /** Null with one shard, where nobody needs it, and for a reference that names nothing. */
+  /**
+   * Returns the UUID of the referenced entity, or null if there is only one shard or the reference
+   * is malformed.
+   */
   String uuidOf(String namespace, String reference) {
     if (!isSharded) return null;
     Matcher parts = urn.matcher(reference);
@@ -66,9 +68,9 @@ final class ShardRoutes {
     return Urn.uuidOfKey(namespace, parts.group(1), parts.group(2)).toString();
   }
 
-  /** Null if it is not known. */
+  /** Returns the URL of the leader of the entity's shard, or null if it is unknown. */
   String leaderOf(String uuid) {
-    Map.Entry<Long, String> range = uuid == null ? null : leaders.floorEntry(Token.ofUuid(uuid));
+    Map.Entry<Long, String> range = uuid == null ? null : leaders.floorEntry(RingToken.ofUuid(uuid));
     return range == null ? null : range.getValue();
   }
 }

@@ -17,10 +17,19 @@ import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
 import javax.net.ssl.SSLContext;
 
-/** A client for one database. Share one between all threads, and close it at the end. */
+/**
+ * A thread-safe ThemisDB client. Share one instance across the application, and close it at
+ * shutdown. Every operation reports failures as a {@link ThemisException}.
+ *
+ * <pre>{@code
+ * try (ThemisClient client = ThemisClient.connect("http://127.0.0.1:8080")) {
+ *   client.createCollection("users").put("ada", Map.of("name", "Ada"));
+ * }
+ * }</pre>
+ */
 public final class ThemisClient extends Scope implements AutoCloseable {
 
-  /** Options of a client. */
+  /** Configures and creates a client. */
   public static final class Builder implements Cloneable {
     List<String> endpoints = List.of("http://127.0.0.1:8080");
     private String namespace = "default";
@@ -33,122 +42,134 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     Supplier<String> renewToken;
     Protocol protocol = Protocol.AUTO;
     Tracing tracing;
-    OrderSigner signer;
+    RequestSigner signer;
     SSLContext sslContext;
     Map<String, String> headers = new HashMap<>();
 
     private Builder() {}
 
     /**
-     * The address of a node, or of several of one cluster. One is used until it fails, then the next;
-     * writes go to the leader.
+     * Sets the addresses of one or more nodes of a cluster. The client uses one node until it
+     * fails, then fails over to the next. Writes go to the leader.
      */
     public Builder endpoints(String... addresses) {
       endpoints = List.of(addresses);
       return this;
     }
 
-    /** Default {@code default}. */
+    /** The namespace to use. Defaults to {@code default}. */
     public Builder namespace(String name) {
       namespace = name;
       return this;
     }
 
-    /** The deadline of a whole call, retries included. Default 30 seconds. */
+    /** The timeout of a call, including retries. Defaults to 30 seconds. */
     public Builder timeout(Duration value) {
       timeout = value;
       return this;
     }
 
-    /** How often a call is sent at most. Default 5. */
+    /** The maximum number of attempts for a call, including the first. Defaults to 5. */
     public Builder attemptsMax(int count) {
       attemptsMax = count;
       return this;
     }
 
-    /** Reads at any node see what this client wrote or read before. */
+    /**
+     * Enables session consistency: reads on any node see this client's earlier writes and reads.
+     */
     public Builder session() {
       readsOwnWrites = true;
       return this;
     }
 
-    /** Read from all nodes in turn. */
+    /** Distributes reads across all nodes round-robin. Off by default. */
     public Builder spreadReads() {
       spreadsReads = true;
       return this;
     }
 
-    /** How fresh reads have to be: strong (default), bounded, bounded=milliseconds, eventual. */
+    /**
+     * Sets the read consistency level: {@code strong} (default), {@code bounded}, {@code
+     * bounded=<milliseconds>} or {@code eventual}.
+     */
     public Builder consistency(String value) {
       consistency = value;
       return this;
     }
 
-    /** Gives an API key, or the token of a login, for each request. */
+    /** Sets a function that supplies an API key or access token. It is called for every request. */
     public Builder token(Supplier<String> source) {
       token = source;
       return this;
     }
 
     /**
-     * Called when the server refuses the token. The call is sent again with the new one, which holds
-     * from then on.
+     * A function that returns a new access token when the server rejects the current one. The call
+     * is retried with the new token, which is also used for later calls.
      */
     public Builder renewToken(Supplier<String> source) {
       renewToken = source;
       return this;
     }
 
-    /** A name and a password, instead of a token. */
+    /** Authenticates with a username and password instead of an access token. */
     public Builder login(String user, String password) {
       byte[] both = (user + ":" + password).getBytes(StandardCharsets.UTF_8);
       return header("authorization", "Basic " + Base64.getEncoder().encodeToString(both));
     }
 
     /**
-     * A folder that {@code themis secure} made: the authority of the nodes and, if it has one, the
-     * certificate by which the client logs in.
+     * Loads a certificate folder created by {@code themis secure}. It contains the cluster's CA
+     * certificate and optionally a client certificate for mutual TLS.
      */
     public Builder certs(Path folder) {
       return sslContext(Certificates.in(folder));
     }
 
-    /** For certificates that are kept in another way than {@link #certs} has them. */
+    /** Sets a custom TLS context, as an alternative to {@link #certs}. */
     public Builder sslContext(SSLContext context) {
       sslContext = context;
       return this;
     }
 
-    /** A folder with the certificate and the key that sign the changes of a secured cluster. */
+    /**
+     * Loads the operator's certificate and key, which sign administrative requests to a secured
+     * cluster. Fails with CONFIG_INVALID unless the folder has {@code client.crt} and a P-256
+     * {@code client.key}.
+     */
     public Builder operator(Path folder) {
-      signer = new OrderSigner(folder);
+      signer = new RequestSigner(folder);
       return this;
     }
 
-    /** How requests travel. Default {@link Protocol#AUTO}. */
+    /**
+     * Sets the wire protocol. By default, the client switches from HTTP to frames after a few
+     * calls.
+     */
     public Builder protocol(Protocol value) {
       protocol = value;
       return this;
     }
 
-    /** Each call becomes a span of OpenTelemetry. Default: none does. */
+    /** Records an OpenTelemetry span for each call. Off by default. */
     public Builder tracing(Tracing value) {
       tracing = value;
       return this;
     }
 
-    /** Sent with every request. */
+    /** Custom headers are sent with every request. */
     public Builder header(String name, String value) {
       headers.put(name.toLowerCase(Locale.ROOT), value);
       return this;
     }
 
-    /** Opens no connection yet. */
+    /** Creates the client. Connections are opened on first use. */
     public ThemisClient build() {
       return new ThemisClient(new Session(new Caller(copy()), namespace, null));
     }
 
-    /** Later changes of a builder, such as another login, must not reach the clients it made. */
+    /** Copies the options, so that later changes to the builder do not affect existing clients. */
     private Builder copy() {
       try {
         Builder copy = (Builder) clone();
@@ -164,36 +185,54 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     super(session);
   }
 
+  /** Returns a builder for a client with custom options. */
   public static Builder builder() {
     return new Builder();
   }
 
-  /** A client with the usual options for a node such as {@code http://127.0.0.1:8080}. */
+  /**
+   * Creates a client with default options, for an address such as {@code http://127.0.0.1:8080}.
+   * Fails with INVALID_FIELD if the address is malformed.
+   */
   public static ThemisClient connect(String... endpoints) {
     return builder().endpoints(endpoints).build();
   }
 
-  /** A client for another namespace that shares the connections of this one. */
+  /**
+   * Returns a client for another namespace. Both clients share their connections.
+   *
+   * @param name The namespace.
+   */
   public ThemisClient namespace(String name) {
     return new ThemisClient(new Session(session.caller(), name, null));
   }
 
   /**
-   * Runs calls on a thread of their own, as in {@code client.async(c -> c.get("users/ada"))}. On Java
-   * 21 and newer the thread is a virtual one.
+   * Runs {@code calls} on a separate thread, as in {@code client.async(c -> c.get("users/ada"))}.
+   * Uses a virtual thread on Java 21 and newer. Cancelling the future cancels the call in flight.
    */
   public <R> CompletableFuture<R> async(Function<ThemisClient, R> calls) {
     return Threads.run(() -> calls.apply(this));
   }
 
-  /** Creates a collection; COLLECTION_EXISTS if there is one of that name. */
+  /**
+   * Creates a collection and returns a handle for it.
+   *
+   * @param name The collection name.
+   * @throws ThemisException COLLECTION_EXISTS if the name is taken.
+   */
   public ThemisCollection<ObjectNode> createCollection(String name) {
     return createCollection(Map.of("name", name), false);
   }
 
   /**
-   * Creates a collection from the body of {@code POST /collections}: {@code name}, {@code type}, {@code
-   * schema} … With {@code ifNotExists} one that is there is left as it is.
+   * Creates a collection and returns a handle for it.
+   *
+   * @param definition The collection definition, as in {@code POST /collections}: {@code name},
+   *   {@code type}, {@code schema} and so on.
+   * @param ifNotExists Leaves an existing collection unchanged instead of failing.
+   * @throws ThemisException COLLECTION_EXISTS if the name is taken and the call does not allow an
+   *   existing collection.
    */
   public ThemisCollection<ObjectNode> createCollection(Object definition, boolean ifNotExists) {
     JsonNode body = Json.tree(definition);
@@ -203,32 +242,54 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     return collection(body.path("name").asText());
   }
 
-  /** The names of all collections, sorted. */
+  /** Returns the sorted names of the collections in the namespace. */
   public List<String> collections() {
-    JsonNode answer = session.call(Call.read("GET", "/collections")).path("collections");
-    return StreamSupport.stream(answer.spliterator(), false)
+    JsonNode response = session.call(Call.read("GET", "/collections")).path("collections");
+    return StreamSupport.stream(response.spliterator(), false)
         .map(each -> each.path("name").asText())
         .sorted()
         .toList();
   }
 
-  /** Opens a transaction with serializable isolation. */
+  /**
+   * Starts a transaction that the caller commits or rolls back. Prefer {@code transaction}, which
+   * also retries after conflicts.
+   */
   public Transaction begin() {
     return begin(Map.of());
   }
 
-  /** Opens a transaction. {@code options} is the body of the route: {@code isolation} … */
+  /**
+   * Starts a transaction that the caller commits or rolls back. Prefer {@code transaction}, which
+   * also retries after conflicts.
+   *
+   * @param options The fields of {@code POST /transaction/begin}, such as {@code isolation}.
+   */
   public Transaction begin(Map<String, ?> options) {
-    // A transaction whose id never arrived stays empty, and expires.
+    // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
     Call call = Call.write("POST", "/transaction/begin").json(Json.tree(options)).repeatable();
     String id = session.call(call).path("id").asText();
     return new Transaction(new Session(session.caller(), session.namespace(), id));
   }
 
   /**
-   * Runs {@code body} in a transaction and commits it. After a conflict, or when the leader is lost, it
-   * runs {@code body} again from the start, up to ten times, so {@code body} must have no effects outside
-   * the database. Any other exception rolls back and is thrown.
+   * Runs a function in a transaction and commits it. After a write conflict or the loss of a node,
+   * the function is retried from the start, for up to ten attempts. Any other error rolls the
+   * transaction back and is passed to the caller.
+   *
+   * <pre>{@code
+   * client.transaction(tx -> {
+   *   tx.delete("drafts/a");
+   *   return tx.put("posts/a", Map.of("title", "Hello"));
+   * });
+   * }</pre>
+   *
+   * @param body The work to do. It may run several times, so it must have no side effects outside
+   *   the database.
+   * @return The result of {@code body}.
+   * @throws ThemisException WRITE_CONFLICT if the last attempt also conflicts.
+   * @throws ThemisException UNKNOWN_OUTCOME if the client cannot determine whether the commit
+   *   succeeded.
    */
   public <R> R transaction(Function<Transaction, R> body) {
     Map<String, String> options = Map.of();
@@ -244,7 +305,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
               error.is(
                   ErrorCode.TRANSACTION_LOST, ErrorCode.CONNECTION_FAILED, ErrorCode.SHUTTING_DOWN);
           if (!(isConflict || isLost) || attempt >= 10) throw error;
-          // After a conflict the server schedules the next attempt, so there is no need to wait here.
+          // No backoff is needed after a conflict, because the server schedules the retry.
           options = isConflict ? Map.of("retry_of", transaction.id()) : Map.of();
           if (isLost) Caller.pause(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1, 1000)));
         }
@@ -253,14 +314,34 @@ public final class ThemisClient extends Scope implements AutoCloseable {
   }
 
   /**
-   * Follows committed changes. {@code after} is the token to go on from, {@code "now"} begins with the
-   * next change, null with the oldest that is kept. {@code collection} may be null for all.
+   * Follows the change feed indefinitely, reconnecting after server restarts.
+   *
+   * <pre>{@code
+   * for (Change change : client.changes("now", "users")) System.out.println(change.operation());
+   * }</pre>
+   *
+   * @param after The resume token to continue from, or {@code "now"} for new changes only. With
+   *   null, starts at the oldest retained change.
+   * @param collection The collection to follow, or null for all collections.
+   * @throws ThemisException CHANGES_TRIMMED during iteration, if the changes after the resume
+   *   token are no longer retained.
    */
   public ChangeFeed changes(String after, String collection) {
     return new ChangeFeed(this, after, collection);
   }
 
-  /** One page of changes; empty when none came within {@code wait}. Each argument but it may be null. */
+  /**
+   * Reads one page of the change feed.
+   *
+   * @param after The resume token to continue from, or {@code "now"} for new changes only. With
+   *   null, starts at the oldest retained change.
+   * @param collection The collection to read, or null for all collections.
+   * @param limit The maximum number of changes, or null for the server's default.
+   * @param wait How long to wait for a change.
+   * @return The changes, which may be empty, and the next resume token.
+   * @throws ThemisException CHANGES_TRIMMED if the changes after the resume token are no longer
+   *   retained.
+   */
   public Changes readChanges(String after, String collection, Integer limit, Duration wait) {
     StringBuilder path = new StringBuilder("/changefeed?wait_ms=").append(wait.toMillis());
     if (after != null) path.append("&after=").append(Paths.encode(after));
@@ -271,8 +352,14 @@ public final class ThemisClient extends Scope implements AutoCloseable {
   }
 
   /**
-   * Calls any route of the HTTP API. {@code path} includes the query string, {@code json} may be null.
-   * Only GET requests are sent again when the connection breaks.
+   * Calls any endpoint of the HTTP API. Only GET requests are retried after a connection failure.
+   *
+   * @param method The HTTP method.
+   * @param path The path, including the query string.
+   * @param json The JSON request body, or null.
+   * @return The parsed response body.
+   * @throws ThemisException INVALID_FIELD if the path does not start with a slash or contains
+   *   control characters.
    */
   public JsonNode request(String method, String path, Object json) {
     if (!path.matches("/\\P{Cc}*")) {
@@ -284,7 +371,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     return session.call(json == null ? call : call.json(Json.tree(json)));
   }
 
-  /** Closes the connections for frames. Calls after this fail with BAD_REQUEST. */
+  /** Closes the client's connections. Later calls fail with BAD_REQUEST. */
   @Override
   public void close() {
     session.caller().close();

@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** One collection. Documents are named by their {@code _key}. */
+/** A handle for one collection, whose documents are addressed by {@code _key}. */
 public final class ThemisCollection<T> {
   private final Scope scope;
   private final String name;
@@ -21,20 +21,45 @@ public final class ThemisCollection<T> {
     this.path = "/collections/" + Paths.encode(name);
   }
 
+  /** Returns the collection name. */
   public String name() {
     return name;
   }
 
-  /** The document, if there is one. */
+  /**
+   * Reads one document.
+   *
+   * @param key The document's {@code _key}.
+   * @return The document, or an empty Optional if it does not exist.
+   * @throws ThemisException COLLECTION_NOT_FOUND if the collection does not exist.
+   */
   public Optional<T> get(String key) {
     return scope.get(reference(key), type);
   }
 
-  /** Creates a document; a missing {@code _key} is generated. KEY_EXISTS. */
+  /**
+   * Inserts a new document. Generates a {@code _key} if the document has none.
+   *
+   * <pre>{@code
+   * String key = client.collection("users").insert(Map.of("name", "Ada")).key();
+   * }</pre>
+   *
+   * @param document The document to store.
+   * @return The document's identifiers and revision.
+   * @throws ThemisException KEY_EXISTS if a document with the same key exists.
+   */
   public WriteResult insert(Object document) {
     return insert(document, WriteOptions.none());
   }
 
+  /**
+   * Inserts a new document. Generates a {@code _key} if the document has none.
+   *
+   * @param document The document to store.
+   * @param options The idempotency key and timeout.
+   * @return The document's identifiers and revision.
+   * @throws ThemisException KEY_EXISTS if a document with the same key exists.
+   */
   public WriteResult insert(Object document, WriteOptions options) {
     ArrayNode items = Scope.array();
     item(items, document).put("mode", "insert");
@@ -42,46 +67,111 @@ public final class ThemisCollection<T> {
     return item.result().orElseThrow(() -> item.error().orElseThrow());
   }
 
-  /** Creates the document, or replaces it if it exists. */
+  /**
+   * Creates or replaces a document.
+   *
+   * @param key The document's {@code _key}.
+   * @param document The document to store.
+   * @return The document's identifiers and new revision.
+   * @throws ThemisException UNIQUE_VIOLATION if the write would violate a unique index.
+   */
   public WriteResult put(String key, Object document) {
     return scope.put(reference(key), document);
   }
 
+  /**
+   * Creates or replaces a document.
+   *
+   * @param key The document's {@code _key}.
+   * @param document The document to store.
+   * @param options Preconditions, idempotency key and timeout.
+   * @return The document's identifiers and new revision.
+   * @throws ThemisException PRECONDITION_FAILED if a precondition does not hold.
+   * @throws ThemisException UNIQUE_VIOLATION if the write would violate a unique index.
+   */
   public WriteResult put(String key, Object document, WriteOptions options) {
     return scope.put(reference(key), document, options);
   }
 
-  /** Merges {@code changes} into the existing document. */
+  /**
+   * Merges attributes into an existing document.
+   *
+   * @param key The document's {@code _key}.
+   * @param changes The attributes to set. Objects are merged and arrays are replaced.
+   * @return The document's identifiers and new revision.
+   * @throws ThemisException ENTITY_NOT_FOUND if the document does not exist.
+   */
   public WriteResult patch(String key, Object changes) {
     return scope.patch(reference(key), changes);
   }
 
+  /**
+   * Merges attributes into an existing document.
+   *
+   * @param key The document's {@code _key}.
+   * @param changes The attributes to set. Objects are merged and arrays are replaced.
+   * @param options Preconditions, idempotency key and timeout.
+   * @return The document's identifiers and new revision.
+   * @throws ThemisException ENTITY_NOT_FOUND if the document does not exist.
+   * @throws ThemisException PRECONDITION_FAILED if the document does not have the expected
+   *   revision.
+   */
   public WriteResult patch(String key, Object changes, WriteOptions options) {
     return scope.patch(reference(key), changes, options);
   }
 
-  /** Removes a document. ENTITY_NOT_FOUND if there is none. */
+  /**
+   * Deletes a document.
+   *
+   * @param key The document's {@code _key}.
+   * @throws ThemisException ENTITY_NOT_FOUND if the document does not exist.
+   */
   public WriteResult delete(String key) {
     return scope.delete(reference(key));
   }
 
+  /**
+   * Deletes a document.
+   *
+   * @param key The document's {@code _key}.
+   * @param options Preconditions, idempotency key and timeout.
+   * @throws ThemisException ENTITY_NOT_FOUND if the document does not exist.
+   * @throws ThemisException PRECONDITION_FAILED if the document does not have the expected
+   *   revision.
+   */
   public WriteResult delete(String key, WriteOptions options) {
     return scope.delete(reference(key), options);
   }
 
-  /** Reads many documents in one request; empty for each that does not exist. */
+  /**
+   * Reads several documents in one request.
+   *
+   * @param keys The {@code _key} of each document.
+   * @return The documents in request order, with an empty Optional for each missing one.
+   */
   public List<Optional<T>> batchGet(List<String> keys) {
     return scope.batchGet(keys.stream().map(this::reference).toList(), type);
   }
 
   /**
-   * Creates or replaces many documents in one transaction. Those that can be written are; the result
-   * has an error for each that failed.
+   * Creates or replaces several documents in one transaction. A document that fails does not
+   * prevent the others.
+   *
+   * @param documents The documents to store.
+   * @return A result or an error for each document, in request order.
    */
   public BatchResult batchPut(List<?> documents) {
     return batchPut(documents, WriteOptions.none());
   }
 
+  /**
+   * Creates or replaces several documents in one transaction. A document that fails does not
+   * prevent the others.
+   *
+   * @param documents The documents to store.
+   * @param options The idempotency key and timeout.
+   * @return A result or an error for each document, in request order.
+   */
   public BatchResult batchPut(List<?> documents, WriteOptions options) {
     ArrayNode items = Scope.array();
     for (Object document : documents) item(items, document);
@@ -89,9 +179,13 @@ public final class ThemisCollection<T> {
   }
 
   /**
-   * Loads newline-delimited JSON in several transactions. When the connection or the node is lost the
-   * lines are sent again, and still stored only once. {@code onDuplicate} is {@code error}, {@code
-   * ignore}, {@code replace} or {@code update}.
+   * Bulk-loads documents in several transactions, so the import is not atomic. After a connection
+   * or node failure the data is resent, and each document is still stored only once.
+   *
+   * @param lines Newline-delimited JSON, one document on each line.
+   * @param onDuplicate How to handle an existing key: {@code error}, {@code ignore}, {@code
+   *   replace} or {@code update}.
+   * @return The counts of created, updated, ignored and failed lines, and the first errors.
    */
   public ImportResult importLines(String lines, String onDuplicate) {
     Call call =
@@ -101,31 +195,42 @@ public final class ThemisCollection<T> {
     return ImportResult.of(scope.session.write(call, null));
   }
 
-  /** The number of documents, counted one by one. */
+  /** Counts the documents exactly by scanning the collection. */
   public long count() {
     return scope.session.call(Call.read("GET", path + "?count=exact")).path("count").asLong();
   }
 
-  /** Creates an index and builds it. {@code definition} is the body of the route: {@code fields} … */
+  /**
+   * Creates and builds an index. The call times out after ten minutes.
+   *
+   * @param definition The index definition: {@code fields}, {@code type}, {@code unique} and so
+   *   on.
+   */
   public JsonNode createIndex(Object definition) {
     Call call = Call.write("POST", path + "/indexes").json(Json.tree(definition));
     return scope.session.call(call.repeatable().timeout(Duration.ofMinutes(10)));
   }
 
+  /** Lists the collection's index definitions. */
   public JsonNode indexes() {
     return scope.session.call(Call.read("GET", path + "/indexes")).path("indexes");
   }
 
+  /**
+   * Drops an index.
+   *
+   * @param idOrName The ID or name of the index.
+   */
   public void dropIndex(String idOrName) {
     scope.session.call(Call.write("DELETE", path + "/indexes/" + Paths.encode(idOrName)));
   }
 
-  /** Removes all documents; indexes stay. */
+  /** Deletes all documents and keeps the index definitions. */
   public void truncate() {
     scope.session.call(Call.write("PUT", path + "/truncate").repeatable());
   }
 
-  /** Removes the collection with all its documents and indexes. */
+  /** Drops the collection with its documents and indexes. */
   public void drop() {
     scope.session.call(Call.write("DELETE", path));
   }
@@ -140,6 +245,6 @@ public final class ThemisCollection<T> {
     if (key != null) return name + "/" + key;
     throw new ThemisException(
         ErrorCode.INVALID_FIELD,
-        "the key of a document of \"" + name + "\" is null; insert() makes a new one");
+        "the key of a document of \"" + name + "\" is null; use insert() to generate a key");
   }
 }

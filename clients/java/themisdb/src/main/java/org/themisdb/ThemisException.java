@@ -15,7 +15,10 @@ public final class ThemisException extends RuntimeException {
   private final TextPosition position;
   private final Duration retryAfter;
 
-  /** A place in a text. Lines and columns count from 1, the offset from 0, in UTF-16 code units. */
+  /**
+   * A position in a text. {@code line} and {@code column} are one-based, and {@code offset} is
+   * zero-based, in UTF-16 code units.
+   */
   public record TextPosition(int line, int column, int offset) implements java.io.Serializable {}
 
   ThemisException(ErrorCode code, String message, ObjectNode details) {
@@ -43,7 +46,7 @@ public final class ThemisException extends RuntimeException {
     this.retryAfter = retryAfter;
   }
 
-  /** An error at an offset of a text of one line. */
+  /** Creates an error at an offset in a single-line input. */
   static ThemisException at(ErrorCode code, String message, int offset) {
     TextPosition position = new TextPosition(1, offset + 1, offset);
     JsonNode details = JsonNodeFactory.instance.objectNode().put("offset", offset);
@@ -51,11 +54,11 @@ public final class ThemisException extends RuntimeException {
         code.name(), code.kind(), code.isRetryable(), message, details, position, null);
   }
 
-  /** The error of a problem document, or of one item among many. */
+  /** Converts the error object of an RFC 9457 response or of a batch item. */
   static ThemisException of(JsonNode error, int status, JsonNode problem) {
     String code = error.path("code").asText();
     Optional<ErrorCode> known = ErrorCode.find(code);
-    JsonNode place = error.path("position");
+    JsonNode position = error.path("position");
     boolean isRetryable = known.map(ErrorCode::isRetryable).orElse(false);
     return new ThemisException(
         code,
@@ -63,41 +66,45 @@ public final class ThemisException extends RuntimeException {
         problem.path("retryable").asBoolean(isRetryable),
         error.path("message").asText("status " + status),
         error.path("details"),
-        place.isObject()
+        position.isObject()
             ? new TextPosition(
-                place.path("line").asInt(),
-                place.path("column").asInt(),
-                place.path("offset").asInt())
+                position.path("line").asInt(),
+                position.path("column").asInt(),
+                position.path("offset").asInt())
             : null,
         Duration.ofMillis(problem.path("retry_after_ms").asLong(0)));
   }
 
-  /** Stable, such as {@code WRITE_CONFLICT}; a newer server may have codes that {@link ErrorCode} lacks. */
+  /**
+   * Returns the stable error code, such as {@code WRITE_CONFLICT}. A newer server may send codes
+   * that {@link ErrorCode} lacks.
+   */
   public String code() {
     return code;
   }
 
-  /** Whether the code is one of these. */
+  /** Returns whether this error has one of the given codes. */
   public boolean is(ErrorCode... codes) {
     for (ErrorCode each : codes) if (each.name().equals(code)) return true;
     return false;
   }
 
+  /** Returns the category of the error. */
   public ErrorKind kind() {
     return kind;
   }
 
-  /** Whether the same call may succeed later without being changed. */
+  /** Whether retrying the same call may succeed. */
   public boolean isRetryable() {
     return isRetryable;
   }
 
-  /** More facts, such as {@code suggestion}; an empty node if there are none. */
+  /** Returns structured details about the error, such as {@code suggestion}. */
   public JsonNode details() {
     return details == null ? JsonNodeFactory.instance.objectNode() : details;
   }
 
-  /** Where the fault is in a query or a body. */
+  /** The position of the error in the query or request body, if known. */
   public Optional<TextPosition> position() {
     return Optional.ofNullable(position);
   }

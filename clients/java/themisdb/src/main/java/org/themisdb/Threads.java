@@ -6,7 +6,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
 
-/** Threads for calls that nobody waits for. */
+/** Runs background work and asynchronous calls. */
 final class Threads {
   private static final ExecutorService executor = make();
 

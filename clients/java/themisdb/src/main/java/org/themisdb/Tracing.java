@@ -8,8 +8,8 @@ import io.opentelemetry.api.trace.Tracer;
 import java.util.function.Supplier;
 
 /**
- * Makes a span of each call, which tells of no keys and no values. Only this class needs {@code
- * opentelemetry-api}.
+ * Records an OpenTelemetry span for each call. Spans contain no keys or values. Only this class
+ * depends on {@code opentelemetry-api}.
  */
 public final class Tracing {
   private final Tracer tracer;
@@ -18,7 +18,7 @@ public final class Tracing {
     this.tracer = tracer;
   }
 
-  /** For {@link ThemisClient.Builder#tracing}. */
+  /** Wraps a tracer for {@link ThemisClient.Builder#tracing}. */
   public static Tracing of(Tracer tracer) {
     return new Tracing(tracer);
   }
@@ -41,7 +41,7 @@ public final class Tracing {
     try {
       return send.get();
     } catch (ThemisException error) {
-      // To find nothing is an ordinary result of a read.
+      // A read that finds no entity is not an error.
       if (!error.is(ErrorCode.ENTITY_NOT_FOUND) || call.isWrite) {
         span.setAttribute("error.type", error.code()).setStatus(StatusCode.ERROR);
       }

@@ -3,31 +3,39 @@ package org.themisdb;
 import java.time.Duration;
 
 /**
- * Reads and writes of one open transaction. {@link #close} rolls it back unless it was committed, so
- * use it in a {@code try} block.
+ * An open transaction. Use it with try-with-resources: {@link #close} rolls back an uncommitted
+ * transaction.
  */
 public final class Transaction extends Scope implements AutoCloseable {
   private boolean isOpen = true;
   private String commitKey;
 
-  /** A commit may have taken effect, so the failure of a later one does not mean that none did. */
+  /**
+   * Whether an earlier commit attempt may have succeeded. If so, a later failure does not prove
+   * that the transaction aborted.
+   */
   private boolean isInDoubt;
 
   Transaction(Session session) {
     super(session);
   }
 
+  /** Returns the transaction ID that the server assigned. */
   public String id() {
     return session.transaction();
   }
 
   /**
-   * What was written is durable when this returns. Gives the state, {@code committed}.
-   * If the answer is lost, the client asks again. UNKNOWN_OUTCOME if no node can tell in time, or if
-   * the thread is interrupted; a later call asks once more.
+   * Commits the transaction. Its writes are durable when this returns. If the response is lost,
+   * the commit is resent with the same idempotency key.
+   *
+   * @throws ThemisException WRITE_CONFLICT if the transaction conflicts with a concurrent one.
+   * @throws ThemisException TRANSACTION_LOST if the node that held the transaction has lost it.
+   * @throws ThemisException UNKNOWN_OUTCOME if no node reports the outcome before the timeout.
+   *   Call {@code commit} again to find out.
    */
   public String commit() {
-    // The answer is kept on a shard that takes part anyway.
+    // The suffix stores the idempotency record on a shard that is already a participant.
     String uuid = session.lastUuid().get();
     if (commitKey == null) commitKey = "commit-" + id() + (uuid == null ? "" : "@" + uuid);
     Deadline deadline = Deadline.after(session.caller().timeout());
@@ -38,12 +46,13 @@ public final class Transaction extends Scope implements AutoCloseable {
         return end(call.timeout(Duration.ofNanos(deadline.remainingNanos())));
       } catch (ThemisException error) {
         isInDoubt |= RetryPolicy.isInDoubt(error) || error.is(ErrorCode.REQUEST_CANCELLED);
-        if (!isInDoubt || tellsOutcome(error)) throw error;
+        if (!isInDoubt || isDefiniteOutcome(error)) throw error;
         if (call.isRepeatable || deadline.remainingNanos() == 0) throw unknownOutcome(error);
       }
     }
   }
 
+  /** Rolls back the transaction and discards its writes. */
   public String rollback() {
     return end(Call.write("POST", "/transaction/rollback"));
   }
@@ -54,7 +63,8 @@ public final class Transaction extends Scope implements AutoCloseable {
     try {
       rollback();
     } catch (ThemisException error) {
-      // The server has ended the transaction or will do so.
+      // A failed rollback is ignored, because the server has already aborted the transaction or
+      // will expire it.
     }
   }
 
@@ -63,7 +73,7 @@ public final class Transaction extends Scope implements AutoCloseable {
     return session.call(call).path("state").asText();
   }
 
-  private static boolean tellsOutcome(ThemisException error) {
+  private static boolean isDefiniteOutcome(ThemisException error) {
     return error.is(
         ErrorCode.WRITE_CONFLICT, ErrorCode.TRANSACTION_LOST, ErrorCode.TRANSACTION_ENDED);
   }

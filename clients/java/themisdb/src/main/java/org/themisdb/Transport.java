@@ -21,19 +21,22 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
 
-/** Frames where the server takes them, and HTTP for all else. */
+/** Sends requests over the frame protocol when possible, and otherwise over HTTP. */
 final class Transport {
-  /** Programs that ask less than this are not worth a second connection. */
+  /**
+   * The number of HTTP requests before upgrading. Short-lived programs would not benefit from a
+   * second connection.
+   */
   private static final int REQUESTS_BEFORE_FRAMES = 8;
 
-  /** After this time a host that takes no connection is given up for the next node. */
+  /** The time to wait for a connection before failing over to the next node. */
   private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
 
-  /** One attempt of a call. Names of headers are in lower case; {@code body} may be null. */
+  /** One attempt of a call. Header names are lowercase, and {@code body} may be null. */
   record Request(
       String origin, String method, String path, Map<String, String> headers, String body) {}
 
-  record Answer(int status, Map<String, String> headers, String body) {}
+  record Response(int status, Map<String, String> headers, String body) {}
 
   private final Protocol protocol;
   private final HttpClient http;
@@ -48,13 +51,13 @@ final class Transport {
     this.http = builder.connectTimeout(CONNECT_TIMEOUT).build();
   }
 
-  Answer send(Request request, Deadline deadline) {
+  Response send(Request request, Deadline deadline) {
     try {
       FrameConnection connection = connectionFor(request);
       if (connection == null) return byHttp(request, deadline);
       if (protocol == Protocol.FRAMES) deadline.await(connection.opening.copy());
-      Future<Answer> answer = connection.send(request);
-      return answer == null ? byHttp(request, deadline) : deadline.await(answer);
+      Future<Response> response = connection.send(request);
+      return response == null ? byHttp(request, deadline) : deadline.await(response);
     } catch (IllegalArgumentException error) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD, "the request cannot be sent: " + error.getMessage());
@@ -74,16 +77,16 @@ final class Transport {
     if (protocol == Protocol.HTTP || isEarly || isClosed) return null;
     FrameConnection connection = connections.get(request.origin());
     if (connection == null || connection.mayBeReplaced()) {
-      // Every later request has these too, with the same value or its own.
-      Map<String, String> lasting = new HashMap<>(request.headers());
-      lasting.keySet().retainAll(List.of("authorization", "x-themis-namespace"));
-      connection = new FrameConnection(URI.create(request.origin()), http.sslContext(), lasting);
+      // These headers are on all of a client's requests, so they can be connection defaults.
+      Map<String, String> defaults = new HashMap<>(request.headers());
+      defaults.keySet().retainAll(List.of("authorization", "x-themis-namespace"));
+      connection = new FrameConnection(URI.create(request.origin()), http.sslContext(), defaults);
       connections.put(request.origin(), connection);
     }
     return connection;
   }
 
-  private Answer byHttp(Request request, Deadline deadline) throws ExecutionException {
+  private Response byHttp(Request request, Deadline deadline) throws ExecutionException {
     HttpRequest.Builder sent = HttpRequest.newBuilder(URI.create(request.origin() + request.path()));
     sent.method(
         request.method(),
@@ -93,7 +96,7 @@ final class Transport {
         deadline.await(http.sendAsync(sent.build(), BodyHandlers.ofString()));
     Map<String, String> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
     response.headers().map().forEach((name, values) -> headers.put(name, values.get(0)));
-    return new Answer(response.statusCode(), headers, response.body());
+    return new Response(response.statusCode(), headers, response.body());
   }
 
   private static ThemisException connectionFailed(String origin, Throwable cause) {
@@ -106,16 +109,19 @@ final class Transport {
         cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
     ObjectNode details =
         Json.object().put("origin", origin).put("reason", reason).put("sent", !isUnsent);
-    boolean isDistrust = reason.contains("certification path");
+    boolean isUntrusted = reason.contains("certification path");
     String message =
-        isDistrust
-            ? "the certificate of " + origin + " is not trusted: give its authority by certs()"
-            : "no answer from " + origin + " (" + reason + "); is the server running there?";
-    if (!isDistrust && (!isUnsent || cause instanceof SSLException)) message += schemeAdvice(origin);
+        isUntrusted
+            ? "the certificate of " + origin + " is not trusted: specify its certificate authority with certs()"
+            : "no response from " + origin + " (" + reason + "); is the server running there?";
+    if (!isUntrusted && (!isUnsent || cause instanceof SSLException)) message += schemeAdvice(origin);
     return new ThemisException(ErrorCode.CONNECTION_FAILED, message, details);
   }
 
-  /** For a port that takes connections and gives no answer, as when only one side speaks TLS. */
+  /**
+   * Returns a hint for a server that accepts connections but does not respond, which often means
+   * that only one side uses TLS.
+   */
   private static String schemeAdvice(String origin) {
     return origin.startsWith("https:")
         ? " If it runs without TLS, use " + origin.replaceFirst("https:", "http:")

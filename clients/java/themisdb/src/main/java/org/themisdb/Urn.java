@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.UUID;
 import java.util.regex.Pattern;
 
-/** The location-free name of an entity: {@code urn:themis:{model}:{namespace}:{collection}:{uuid}}. */
+/**
+ * An entity's location-independent name: {@code
+ * urn:themis:{model}:{namespace}:{collection}:{uuid}}.
+ */
 public record Urn(String model, String namespace, String collection, UUID uuid) {
   private static final List<String> models =
       List.of("relational", "document", "graph", "vector", "timeseries");
@@ -18,26 +21,29 @@ public record Urn(String model, String namespace, String collection, UUID uuid) 
   private static final UUID root =
       uuidV5(UUID.fromString("6ba7b810-9dad-11d1-80b4-00c04fd430c8"), "themisdb.org");
 
-  /** INVALID_URN names the place of the fault and what is allowed there. */
+  /** Parses a URN. Fails with INVALID_URN, which reports the position and the expected syntax. */
   public static Urn parse(String text) {
     String[] parts = text.split(":", -1);
     String rule = " must be 1 to 256 letters, digits, _ or -, a letter or _ first";
-    if (!part(parts, 0).equalsIgnoreCase("urn")) throw fault(text, 0, "it must start with \"urn:\"");
+    if (!part(parts, 0).equalsIgnoreCase("urn")) throw parseError(text, 0, "it must start with \"urn:\"");
     if (!part(parts, 1).equalsIgnoreCase("themis")) {
-      throw fault(text, 1, "the namespace identifier must be \"themis\"");
+      throw parseError(text, 1, "the namespace identifier must be \"themis\"");
     }
-    if (!models.contains(part(parts, 2))) throw fault(text, 2, "the model must be one of " + models);
-    if (parts.length == 5) throw fault(text, 4, "the short form without a collection is not supported");
-    if (!name.matcher(part(parts, 3)).matches()) throw fault(text, 3, "the namespace" + rule);
-    if (!name.matcher(part(parts, 4)).matches()) throw fault(text, 4, "the collection" + rule);
+    if (!models.contains(part(parts, 2))) throw parseError(text, 2, "the model must be one of " + models);
+    if (parts.length == 5) throw parseError(text, 4, "the short form without a collection is not supported");
+    if (!name.matcher(part(parts, 3)).matches()) throw parseError(text, 3, "the namespace" + rule);
+    if (!name.matcher(part(parts, 4)).matches()) throw parseError(text, 4, "the collection" + rule);
     if (!uuidForm.matcher(part(parts, 5)).matches()) {
-      throw fault(text, 5, "the last part must be a UUID of 36 characters");
+      throw parseError(text, 5, "the last part must be a UUID of 36 characters");
     }
-    if (parts.length > 6) throw fault(text, 6, "nothing may follow the uuid");
+    if (parts.length > 6) throw parseError(text, 6, "nothing may follow the uuid");
     return new Urn(parts[2], parts[3], parts[4], UUID.fromString(parts[5]));
   }
 
-  /** The uuid of an entity: its {@code _key} if that is a UUID, else a UUIDv5 made from it. */
+  /**
+   * Returns an entity's UUID: its {@code _key} if that is a UUID, and otherwise a version 5 UUID
+   * derived from the namespace, collection and key.
+   */
   public static UUID uuidOfKey(String namespace, String collection, String key) {
     if (uuidForm.matcher(key).matches()) return UUID.fromString(key);
     return uuidV5(uuidV5(root, namespace + "/" + collection), key);
@@ -52,7 +58,7 @@ public record Urn(String model, String namespace, String collection, UUID uuid) 
     return index < parts.length ? parts[index] : "";
   }
 
-  private static ThemisException fault(String text, int index, String why) {
+  private static ThemisException parseError(String text, int index, String why) {
     int offset = 0;
     for (String part : List.of(text.split(":", -1)).subList(0, index)) offset += part.length() + 1;
     return ThemisException.at(
@@ -74,7 +80,7 @@ public record Urn(String model, String namespace, String collection, UUID uuid) 
       long low = (hash.getLong() & 0x3fffffffffffffffL) | 0x8000000000000000L;
       return new UUID(high, low);
     } catch (NoSuchAlgorithmException error) {
-      throw new IllegalStateException("every Java has SHA-1", error);
+      throw new IllegalStateException("every Java runtime has SHA-1", error);
     }
   }
 }

@@ -2,13 +2,13 @@ package org.themisdb;
 
 import com.fasterxml.jackson.databind.JsonNode;
 
-/** The entity that was written or removed, and its version. */
+/** The identifiers and revision of a written or deleted entity. */
 public record WriteResult(String key, String id, String rev, String urn) {
-  static WriteResult of(JsonNode answer) {
+  static WriteResult of(JsonNode response) {
     return new WriteResult(
-        answer.path("_key").asText(),
-        answer.path("_id").asText(),
-        answer.path("_rev").asText(),
-        answer.path("_urn").asText());
+        response.path("_key").asText(),
+        response.path("_id").asText(),
+        response.path("_rev").asText(),
+        response.path("_urn").asText());
   }
 }

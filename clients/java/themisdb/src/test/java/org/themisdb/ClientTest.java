@@ -31,7 +31,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
-/** What only Java has; the behaviour that all clients share is tested by conformance/sdk. */
+/** Language-specific tests. Behavior shared by all clients is tested in {@code conformance/sdk}. */
 @EnabledIfEnvironmentVariable(named = "THEMIS_URL", matches = ".+", disabledReason = "no server")
 class ClientTest {
   private static final String LONG_QUERY =
@@ -118,15 +118,15 @@ class ClientTest {
   }
 
   @Test
-  void longAnswersOfManyThreadsAreNotMixedUp() {
+  void longResponsesOfManyThreadsAreNotMixedUp() {
     String query = "FOR i IN 1..30 RETURN REPEAT(TO_STRING(@n), 50000)";
     client.collections();
-    var answers =
+    var responses =
         IntStream.range(0, 6)
             .mapToObj(n -> client.async(c -> c.query(query, Map.of("n", n)).list()))
             .toList();
-    for (int n = 0; n < answers.size(); n++) {
-      assertEquals(Integer.toString(n).repeat(50000), answers.get(n).join().get(29).asText());
+    for (int n = 0; n < responses.size(); n++) {
+      assertEquals(Integer.toString(n).repeat(50000), responses.get(n).join().get(29).asText());
     }
   }
 

@@ -43,7 +43,8 @@ class ReadmeTest {
   }
 
   private static JShell shell(PrintStream out) {
-    // By default its second process has five seconds to start, too few on a busy machine.
+    // The default five-second startup timeout of jshell's remote JVM is too short on a busy
+    // machine.
     String engine = "jdi:hostname(127.0.0.1),timeout(120000)";
     JShell shell = JShell.builder().executionEngine(engine).out(out).err(out).build();
     shell.addToClasspath(System.getProperty("java.class.path"));

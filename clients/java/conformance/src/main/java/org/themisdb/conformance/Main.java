@@ -11,8 +11,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * The runner of {@code conformance/sdk} for Java. Does the steps of the cases in the file it is given
- * and prints one line of JSON for each case.
+ * The Java runner of {@code conformance/sdk}. Runs the cases in the given file, and prints one
+ * line of JSON for each.
  */
 public final class Main {
   private Main() {}

@@ -13,7 +13,7 @@ import org.themisdb.ThemisException;
 import org.themisdb.Urn;
 import org.themisdb.WriteResult;
 
-/** What the methods of the client return, as the JSON that all languages print. */
+/** Converts client results to the JSON format that all runners print. */
 final class Results {
   private static final JsonMapper mapper = new JsonMapper();
 

@@ -23,7 +23,7 @@ import org.themisdb.SeriesRange;
 import org.themisdb.ThemisClient;
 import org.themisdb.ThemisCollection;
 import org.themisdb.ThemisException;
-import org.themisdb.Token;
+import org.themisdb.RingToken;
 import org.themisdb.Transaction;
 import org.themisdb.Urn;
 import org.themisdb.WriteOptions;
@@ -95,7 +95,10 @@ final class Run implements AutoCloseable {
     return list;
   }
 
-  /** Resolves references to saved results, and what JSON cannot express. */
+  /**
+   * Resolves references to saved results, and {@code $value} placeholders for values that JSON
+   * cannot express.
+   */
   private Object value(JsonNode node) {
     if (node.isTextual() && node.asText().startsWith("$")) {
       String[] path = node.asText().substring(1).split("\\.");
@@ -120,7 +123,7 @@ final class Run implements AutoCloseable {
       case "uuid_of_key" ->
           Urn.uuidOfKey(step.text("namespace"), step.text("collection"), step.text("key"));
       case "token_of_uuid" ->
-          new java.math.BigInteger(Long.toUnsignedString(Token.ofUuid(step.text("uuid"))));
+          new java.math.BigInteger(Long.toUnsignedString(RingToken.ofUuid(step.text("uuid"))));
       case "parse_urn" -> Urn.parse(step.text("urn"));
       case "create_collection" -> {
         client.createCollection(step.value("spec"), step.node("if_not_exists").asBoolean());
@@ -264,7 +267,10 @@ final class Run implements AutoCloseable {
     };
   }
 
-  /** Runs the steps in one transaction; those with {@code once} outside, at the first attempt. */
+  /**
+   * Runs the steps in a transaction. Steps marked {@code once} run outside it, on the first
+   * attempt only.
+   */
   private int transaction(JsonNode steps) {
     AtomicInteger attempts = new AtomicInteger();
     client.transaction(

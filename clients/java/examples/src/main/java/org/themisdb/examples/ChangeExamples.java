@@ -5,7 +5,7 @@ import java.util.Map;
 import org.themisdb.Change;
 import org.themisdb.ThemisClient;
 
-/** Changes that belong together, and following them. */
+/** Transactions and the change feed. */
 final class ChangeExamples {
   record Account(String _key, int euros) {}
 
@@ -32,7 +32,7 @@ final class ChangeExamples {
     users.patch("ada", Map.of("age", 37));
     Change first = client.changes(null, "users").next();
     System.out.println(first.operation());
-    // After a restart, go on behind the last change that was handled.
+    // After a restart, resume after the last processed change.
     Change second = client.changes(first.token(), "users").next();
     System.out.println(second.operation() + " to " + second.document().path("age"));
   }

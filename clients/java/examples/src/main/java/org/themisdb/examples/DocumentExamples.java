@@ -12,7 +12,7 @@ import org.themisdb.ThemisException;
 import org.themisdb.WriteOptions;
 import org.themisdb.WriteResult;
 
-/** Documents: one, many, and what happens when two want the same. */
+/** Documents: single and batch operations, and concurrent updates. */
 final class DocumentExamples {
   private DocumentExamples() {}
 
@@ -31,14 +31,14 @@ final class DocumentExamples {
 
   static void manyAtOnce(ThemisClient client) {
     var users = client.createCollection("users");
-    BatchResult answer =
+    BatchResult response =
         users.batchPut(List.of(Map.of("_key", "ada"), Map.of("_key", ""), Map.of("_key", "bob")));
     String codes =
-        answer.items().stream()
+        response.items().stream()
             .flatMap(each -> each.error().stream())
             .map(ThemisException::code)
             .collect(Collectors.joining(", "));
-    System.out.println(answer.written() + " written, failed: " + codes);
+    System.out.println(response.written() + " written, failed: " + codes);
     var found = users.batchGet(List.of("ada", "tim"));
     System.out.printf(
         "ada %s, tim %s%n",
@@ -51,14 +51,14 @@ final class DocumentExamples {
         IntStream.range(0, 1000)
             .mapToObj("{\"n\":%d}\n"::formatted)
             .collect(Collectors.joining());
-    var answer = client.createCollection("numbers").importLines(lines, "error");
-    System.out.println(answer.created() + " created");
+    var response = client.createCollection("numbers").importLines(lines, "error");
+    System.out.println(response.created() + " created");
   }
 
   static void conditionalWrite(ThemisClient client) {
     var users = client.createCollection("users");
     WriteResult read = users.put("ada", Map.of("age", 36));
-    users.patch("ada", Map.of("age", 37)); // somebody else is faster
+    users.patch("ada", Map.of("age", 37)); // a concurrent update
     try {
       users.patch("ada", Map.of("age", 40), WriteOptions.none().ifMatch(read.rev()));
     } catch (ThemisException error) {
@@ -71,7 +71,7 @@ final class DocumentExamples {
     var orders = client.createCollection("orders");
     WriteOptions once = WriteOptions.none().idempotencyKey("cart-17");
     orders.insert(Map.of("item", "book"), once);
-    orders.insert(Map.of("item", "book"), once); // such as a button that was pressed twice
+    orders.insert(Map.of("item", "book"), once); // simulates a duplicate submission
     System.out.println(orders.count() + " order");
   }
 

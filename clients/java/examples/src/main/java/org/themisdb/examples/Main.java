@@ -25,7 +25,7 @@ public final class Main {
     examples.put("row by row", QueryExamples::rowByRow);
     examples.put("groups", QueryExamples::groups);
     examples.put("upsert", QueryExamples::upsert);
-    examples.put("earlier moment", QueryExamples::earlierMoment);
+    examples.put("time travel", QueryExamples::timeTravel);
     examples.put("graph", ModelExamples::graph);
     examples.put("vectors", ModelExamples::vectors);
     examples.put("texts", ModelExamples::texts);

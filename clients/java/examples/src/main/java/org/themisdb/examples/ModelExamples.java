@@ -9,7 +9,7 @@ import org.themisdb.GraphPath;
 import org.themisdb.SeriesRange;
 import org.themisdb.ThemisClient;
 
-/** Graphs, vectors, texts, time series and places in the same database. */
+/** Graphs, vector search, full-text search, time series and geospatial queries. */
 final class ModelExamples {
   private ModelExamples() {}
 

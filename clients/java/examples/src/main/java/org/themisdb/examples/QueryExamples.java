@@ -8,7 +8,7 @@ import org.themisdb.QueryOptions;
 import org.themisdb.ThemisClient;
 import org.themisdb.WriteResult;
 
-/** AQL: values, pages, groups, changes, and the past. */
+/** AQL: bind parameters, paging, grouping, modifications and time travel. */
 final class QueryExamples {
   record Person(String _key, String name, int age, String city) {}
 
@@ -28,7 +28,7 @@ final class QueryExamples {
   }
 
   static void rowByRow(ThemisClient client) {
-    // Fetches pages as they are needed, and gives up the others at the end of the block.
+    // Fetches pages on demand, and closes the cursor at the end of the block.
     try (Cursor<JsonNode> rows = client.query("FOR i IN 1..100000 RETURN i")) {
       for (JsonNode row : rows) {
         System.out.println(row);
@@ -59,7 +59,7 @@ final class QueryExamples {
     }
   }
 
-  static void earlierMoment(ThemisClient client) {
+  static void timeTravel(ThemisClient client) {
     WriteResult before = client.createCollection("prices").put("tea", Map.of("euros", 2));
     client.patch("prices/tea", Map.of("euros", 3));
     String text = "FOR p IN prices RETURN p.euros";

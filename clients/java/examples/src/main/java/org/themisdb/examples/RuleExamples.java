@@ -5,7 +5,7 @@ import java.util.Map;
 import org.themisdb.ThemisClient;
 import org.themisdb.ThemisException;
 
-/** Rules that hold for every write, and errors that say what is wrong. */
+/** Constraints and error handling. */
 final class RuleExamples {
   private RuleExamples() {}
 

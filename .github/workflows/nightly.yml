@@ -1,0 +1,60 @@
+# Checks that take too long for every commit, or whose result can change without a commit.
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  seeds:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - run: npm ci
+      - run: npm run test:seeds -- 2000
+
+  faults:
+    strategy:
+      fail-fast: false
+      matrix:
+        shards: [1, 8]
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - run: sudo bash scripts/install-test-servers.sh
+      - run: npm ci
+      - run: npm run build
+      # Network partitions and power cuts need root, for network namespaces and disk images.
+      - run: sudo env "PATH=$PATH" npm run conformance:faults -- --shards ${{ matrix.shards }}
+
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - run: npm ci
+      - run: npm run check:dependencies
+
+  release-dry-run:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: 17, cache: maven }
+      - run: npm ci
+      - run: npm run release

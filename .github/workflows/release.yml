@@ -1,0 +1,83 @@
+# Publishes a release when a version tag is pushed. See docs/internals/releasing.md.
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]+.[0-9]+.[0-9]+']
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
+  # Builds every artifact first, so that a build error cannot leave a release half published.
+  dry-run:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      - uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: 17 }
+      - run: npm ci
+      - run: npm run release -- --strict
+
+  # One job for each registry, so that a failed upload can be retried separately.
+  publish:
+    needs: [ci, dry-run]
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [npm, pypi, crates, maven, image]
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    environment: release
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      - run: npm ci
+      - if: matrix.target == 'npm'
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: |
+          registry=$(npm config get registry)
+          npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
+          npm run release -- --publish npm
+      - if: matrix.target == 'pypi'
+        env:
+          TWINE_USERNAME: __token__
+          TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
+        run: npm run release -- --publish pypi
+      - if: matrix.target == 'crates'
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
+        run: npm run release -- --publish crates
+      - if: matrix.target == 'maven'
+        uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 17
+          server-id: central
+          server-username: MAVEN_USERNAME
+          server-password: MAVEN_PASSWORD
+          gpg-private-key: ${{ secrets.MAVEN_GPG_KEY }}
+      - if: matrix.target == 'maven'
+        env:
+          MAVEN_USERNAME: ${{ secrets.MAVEN_USERNAME }}
+          MAVEN_PASSWORD: ${{ secrets.MAVEN_PASSWORD }}
+          MAVEN_GPG_PASSPHRASE: ${{ secrets.MAVEN_GPG_PASSPHRASE }}
+        run: npm run release -- --publish maven
+      - if: matrix.target == 'image'
+        uses: docker/login-action@v3
+        with:
+          registry: ${{ vars.IMAGE_REGISTRY }}
+          username: ${{ secrets.IMAGE_USERNAME }}
+          password: ${{ secrets.IMAGE_PASSWORD }}
+      - if: matrix.target == 'image'
+        env:
+          THEMIS_IMAGE: ${{ vars.THEMIS_IMAGE }}
+        run: npm run release -- --publish image

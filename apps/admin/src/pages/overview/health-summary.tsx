@@ -1,0 +1,94 @@
+import type { CollectionBody } from '@themisdb/protocol';
+import { lazy, Suspense, type ReactElement } from 'react';
+import { Icon } from '../../look/icon.tsx';
+import { useHasPermission } from '../../parts/guarded-button.tsx';
+import { useStore } from '../../parts/store.ts';
+import {
+  byExpiry,
+  daysLeft,
+  holderOf,
+  soonDays,
+  useCertificates,
+} from '../../server/certificates.ts';
+import { isOnline } from '../../server/requests.ts';
+import { soleLeaderOf } from '../../server/leaders.ts';
+import { useTopology } from '../../server/topology.ts';
+import { Page } from '../../shell/page.tsx';
+import { useFormat } from '../../words/format.ts';
+import { useWords } from '../../words/language.ts';
+import { Figures } from './figures.tsx';
+import { Demo } from './demo-pane.tsx';
+import { expiryFinding, findingsOf, type Finding } from './findings.ts';
+import { Attention, Collections, Nodes, Running } from './panes.tsx';
+import { words } from './words.ts';
+
+const LoadChart = lazy(async () => ({ default: (await import('./load-chart.tsx')).LoadChart }));
+
+interface HealthSummaryProps {
+  readonly collections: readonly CollectionBody[];
+}
+
+/** Summarizes the cluster's health in one sentence, with supporting metrics and suggested actions. */
+export function HealthSummary({ collections }: HealthSummaryProps): ReactElement {
+  const text = useWords(words);
+  const { data: topology } = useTopology();
+  const certificates =
+    useCertificates(useHasPermission('server:manage') === true).data?.certificates ?? [];
+  const expiring = byExpiry(certificates).filter((one) => daysLeft(one) < soonDays);
+  const findings = [
+    ...(topology === undefined ? [] : findingsOf(topology)),
+    ...expiring.map((one) => expiryFinding(holderOf(one), daysLeft(one))),
+  ];
+  return (
+    <Page
+      title={text.title}
+      keys={[
+        ['G', useWords({ en: 'then a letter: go to', de: 'und ein Buchstabe: gehen zu' })],
+        ['?', useWords({ en: 'all shortcuts', de: 'alle Tasten' })],
+      ]}
+    >
+      <Verdict findings={findings} collections={collections} />
+      <Figures topology={topology} />
+      <div className="panes pair">
+        <Attention findings={findings} />
+        <Nodes topology={topology} />
+        <Suspense fallback={<div />}>
+          <LoadChart />
+        </Suspense>
+        <Running />
+        <Collections collections={collections} />
+        <Demo collections={collections} />
+      </div>
+    </Page>
+  );
+}
+
+function Verdict({
+  collections,
+  findings,
+}: HealthSummaryProps & { readonly findings: readonly Finding[] }): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const { data } = useTopology();
+  const hasResponse = useStore(isOnline);
+  const isBroken = !hasResponse || findings.some(({ state }) => state === 'broken');
+  const documents = collections.reduce((sum, { count }) => sum + count, 0);
+  const facts = [text.holds(format.number(collections.length), format.number(documents))];
+  if (data !== undefined) {
+    const up = data.nodes.filter((node) => node.is_reachable).length;
+    facts.unshift(text.nodesUp(up, data.nodes.length));
+    const leader = soleLeaderOf(data);
+    if (data.nodes.length > 1 && leader !== null) facts.push(text.leader(leader));
+  }
+  const sentences = [hasResponse ? (isBroken ? text.broken : text.fine) : text.offline];
+  if (hasResponse && findings.length > 0) sentences.push(text.needs(findings.length));
+  return (
+    <section className="pane head">
+      <div className="row">
+        <Icon name={isBroken ? 'broken' : 'fine'} className={`big ${isBroken ? 'bad' : 'ok'}`} />
+        <h2 className="lead">{sentences.join(' ')}</h2>
+      </div>
+      <p className="dim">{hasResponse ? facts.join(' · ') : text.offlineWhy}</p>
+    </section>
+  );
+}

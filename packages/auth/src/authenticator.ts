@@ -1,0 +1,92 @@
+import { hasCode, type Env } from '@themisdb/base';
+import { anonymous, unrestricted, type Principal } from '@themisdb/database';
+import { ApiTokenMethod } from './methods/api-token.ts';
+import { unauthenticated, type AuthMethod, type Credential } from './methods/method.ts';
+import { OidcMethod } from './methods/oidc.ts';
+import { OidcVerifier, type OidcOptions } from './methods/oidc-verifier.ts';
+import { PasswordMethod, type PasswordOptions } from './methods/password.ts';
+import type { AuthState } from './state/auth-state.ts';
+
+export interface AuthenticatorOptions extends PasswordOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly state: AuthState;
+  /** The issuer for single sign-on, if any. */
+  readonly oidc?: OidcOptions | undefined;
+}
+
+/**
+ * Turns a credential into a principal by trying each authentication method in turn.
+ *
+ * @example
+ * const authenticator = new Authenticator({ env, state, passwordCost: 17, onLogin });
+ * const principal = await authenticator.authenticate({ type: 'bearer', token });
+ */
+export class Authenticator {
+  readonly #state: AuthState;
+  readonly #password: PasswordMethod;
+  readonly #methods: readonly AuthMethod[];
+
+  constructor(options: AuthenticatorOptions) {
+    const { env, state, oidc } = options;
+    this.#state = state;
+    this.#password = new PasswordMethod(state, env.clock, options);
+    // `ApiTokenMethod` rejects every bearer token that it does not know, so OIDC comes first.
+    this.#methods = [
+      ...(oidc === undefined ? [] : [new OidcMethod(state, new OidcVerifier(oidc, env))]),
+      new ApiTokenMethod(state, env.clock),
+      this.#password,
+    ];
+  }
+
+  /**
+   * Returns the principal that a credential proves; synchronously if the credential is cached. On an open server
+   * (no users, no certificates) every caller is `unrestricted`. Otherwise a caller without a credential is
+   * `anonymous`.
+   *
+   * @throws UNAUTHENTICATED if the credential is invalid.
+   * @throws TOO_MANY_REQUESTS if the client has sent too many wrong passwords.
+   */
+  authenticate(credential: Credential | undefined): Principal | Promise<Principal> {
+    const state = this.#state;
+    if (state.store.collectionId === undefined && state.snapshot.isOpen) return unrestricted;
+    if (state.isCollectionStale) return state.refresh().then(() => this.authenticate(credential));
+    if (state.snapshot.isOpen) {
+      if (credential === undefined || state.hasJustCaughtUp) return unrestricted;
+      // Another node may have created the first user just now.
+      return state.catchUp().then(() => this.authenticate(credential));
+    }
+    if (credential === undefined) return anonymous;
+    if (credential.type === 'malformed') throw unauthenticated(credential.reason);
+    if (credential.type === 'session') return this.#authenticateSession(credential.token);
+    return this.#tryMethods(credential);
+  }
+
+  /**
+   * Checks a password, bypassing the cache, and returns the user.
+   *
+   * @param address The client's network address, by which failed logins are throttled.
+   * @throws UNAUTHENTICATED if the name or password is wrong, or the password has expired.
+   * @throws TOO_MANY_REQUESTS if the client has sent too many wrong passwords.
+   */
+  logIn(name: string, password: string, address: string): Promise<Principal> {
+    return this.#password.logIn(name, password, address);
+  }
+
+  #tryMethods(credential: Credential): Principal | Promise<Principal> {
+    for (const method of this.#methods) {
+      const principal = method.authenticate(credential);
+      if (principal !== undefined) return principal;
+    }
+    throw unauthenticated(`credentials of type ${credential.type} are not supported`);
+  }
+
+  /** An expired session counts as no credential; an error would prevent the client from logging in again. */
+  async #authenticateSession(token: string): Promise<Principal> {
+    try {
+      return await this.#tryMethods({ type: 'bearer', token });
+    } catch (error) {
+      if (hasCode(error, 'UNAUTHENTICATED')) return anonymous;
+      throw error;
+    }
+  }
+}

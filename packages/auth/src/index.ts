@@ -1,0 +1,25 @@
+export { entryOf, AuditCheck, type AuditEntry, type AuditHead } from './audit/audit-chain.ts';
+export { AuditForwarder } from './audit/audit-forwarder.ts';
+export { AuditHeads } from './audit/audit-heads.ts';
+export { AuditLog, auditEvents, type AuditEvent, type AuditDetails } from './audit/audit-log.ts';
+export { MemoryFile } from './audit/memory-file.ts';
+export { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
+export { LoginThrottle } from './methods/login-throttle.ts';
+export type { Credential } from './methods/method.ts';
+export { makePassword } from './methods/password-hash.ts';
+export { limitToRouter } from './router-limits.ts';
+export {
+  invalidSignature,
+  verifySignedRequest,
+  mustBeFresh,
+  contentDigestOf,
+  type VerifiedRequest,
+  type Trust,
+  type SignedRequest,
+} from './signed-requests/verify-signed-request.ts';
+export type { RevocationRecord, TokenRecord, UserRecord } from './state/auth-records.ts';
+export { AuthState } from './state/auth-state.ts';
+export { AuthStore } from './state/auth-store.ts';
+export { homeKey } from './state/home-key.ts';
+export { UserTraffic } from './user-traffic.ts';
+export { Users, type IssuedToken } from './users.ts';

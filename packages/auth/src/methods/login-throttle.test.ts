@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { LoginThrottle } from './login-throttle.ts';
+
+test('only twelve of a thousand guesses in 100 s are checked, and the user can still log in elsewhere', async () => {
+  let nowMs = 0;
+  let checked = 0;
+  const guard = new LoginThrottle({ monotonicMs: () => nowMs });
+  for (; nowMs < 100_000; nowMs += 100) {
+    await guard
+      .attempt({ address: 'thief', user: 'anna' }, () => Promise.resolve(void checked++))
+      .catch((error: unknown) => expect(error).toMatchObject({ code: 'TOO_MANY_REQUESTS' }));
+  }
+  expect(checked).toBe(12);
+  expect(await guard.attempt({ address: 'home', user: 'anna' }, () => Promise.resolve(1))).toBe(1);
+});

@@ -1,0 +1,139 @@
+import type { Env } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { JWTVerifyGetKey, JWTVerifyResult } from 'jose';
+import { LRUCache } from 'lru-cache';
+
+export interface OidcOptions {
+  readonly issuer: string;
+  readonly audience: string;
+  /** The claim that holds the user name. */
+  readonly nameClaim: string;
+  /** Claims that every token must have, each as `claim=value`. */
+  readonly require: readonly string[];
+  /** Whether the issuer's public keys may be fetched from this URL. */
+  readonly isSafeUrl: (url: string) => boolean;
+}
+
+/** Asymmetric algorithms only: with HMAC, anyone who knows the issuer's public key could forge a token. */
+const algorithms = 'ES256 ES384 ES512 RS256 RS384 RS512 PS256 PS384 PS512 EdDSA Ed25519'.split(' ');
+const clockToleranceSeconds = 60;
+const timeoutMs = 5000;
+/**
+ * A cached token is verified again after this interval, so that a withdrawn signing key stops being
+ * accepted.
+ */
+const cacheMs = 60_000;
+const cachedMax = 2000;
+
+/**
+ * Verifies the access tokens of one OpenID Connect issuer. A token only identifies a user; it grants no
+ * permissions.
+ */
+export class OidcVerifier {
+  readonly #config: OidcOptions;
+  readonly #env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly #known = new LRUCache<string, { readonly name: string; readonly untilMs: number }>({
+    max: cachedMax,
+  });
+  #keys: Promise<JWTVerifyGetKey> | undefined;
+
+  constructor(config: OidcOptions, env: Pick<Env, 'clock' | 'timers' | 'log'>) {
+    this.#config = config;
+    this.#env = env;
+  }
+
+  /**
+   * Returns the user name in a token; synchronously if the token was verified recently.
+   *
+   * @throws UNAUTHENTICATED if the token is invalid.
+   */
+  userNameOf(token: string): string | Promise<string> {
+    const known = this.#known.get(token);
+    return known && known.untilMs > this.#env.clock.nowMs() ? known.name : this.#check(token);
+  }
+
+  async #check(token: string): Promise<string> {
+    const { payload, protectedHeader } = await this.#verify(token);
+    const { nameClaim } = this.#config;
+    const { typ: type = 'jwt' } = protectedHeader;
+    const name = payload[nameClaim];
+    if (typeof type !== 'string' || !/^(application\/)?(at\+)?jwt$/i.test(type))
+      throw refused('it is not an access token');
+    if (typeof name !== 'string') throw refused(`it has no claim ${nameClaim}`);
+    if (nameClaim === 'email' && payload['email_verified'] !== true) {
+      throw refused('the issuer has not verified its email address');
+    }
+    const missing = this.#config.require.find((one) => !hasClaim(payload, one));
+    if (missing !== undefined) throw refused(`it lacks the claim ${missing}`);
+    const untilMs = Math.min(payload.exp! * 1000, this.#env.clock.nowMs() + cacheMs);
+    this.#known.set(token, { name, untilMs });
+    return name;
+  }
+
+  async #verify(token: string): Promise<JWTVerifyResult> {
+    const { jwtVerify, errors } = await import('jose');
+    const { issuer, audience } = this.#config;
+    const keyOf: JWTVerifyGetKey = async (...parts) =>
+      (await (this.#keys ??= this.#discover()))(...parts);
+    try {
+      return await jwtVerify(token, keyOf, {
+        issuer,
+        audience,
+        algorithms,
+        requiredClaims: ['exp'],
+        clockTolerance: clockToleranceSeconds,
+        currentDate: new Date(this.#env.clock.nowMs()),
+      });
+    } catch (error) {
+      const isAboutToken = error instanceof errors.JOSEError;
+      throw refused(isAboutToken ? error.message : 'the server cannot get a key of the issuer');
+    }
+  }
+
+  /**
+   * Finds the issuer's keys by OIDC discovery. A failure is cached briefly, so that clients cannot flood
+   * the issuer.
+   */
+  async #discover(): Promise<JWTVerifyGetKey> {
+    const { createRemoteJWKSet } = await import('jose');
+    const { issuer, isSafeUrl } = this.#config;
+    const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+    try {
+      const response = await fetch(url, {
+        signal: AbortSignal.timeout(timeoutMs),
+        redirect: 'error',
+      });
+      const found = (await response.json()) as { issuer?: string; jwks_uri?: string };
+      if (found.issuer !== issuer) throw new Error(`it names the issuer ${found.issuer}`);
+      if (!isSafeUrl(found.jwks_uri ?? '')) throw new Error('its jwks_uri is not an https URL');
+      return createRemoteJWKSet(new URL(found.jwks_uri!), { timeoutDuration: timeoutMs });
+    } catch (error) {
+      const reason = String((error as Error).cause ?? error);
+      this.#env.log.write('warn', 'the keys of oidc.issuer cannot be found', { url, reason });
+      this.#env.timers.after(timeoutMs, () => (this.#keys = undefined));
+      throw error;
+    }
+  }
+}
+
+/**
+ * Tests a `claim=value` requirement: the claim must equal or contain the value. Only scopes are
+ * space-separated.
+ */
+function hasClaim(payload: JWTVerifyResult['payload'], wanted: string): boolean {
+  const [name] = wanted.split('=', 1) as [string];
+  const claim = payload[name];
+  const values =
+    typeof claim === 'string' && ['scope', 'scp'].includes(name)
+      ? claim.split(' ')
+      : [claim].flat();
+  return values.some(
+    (one) => `${name}=${typeof one === 'string' ? one : JSON.stringify(one)}` === wanted,
+  );
+}
+
+function refused(why: string): Error {
+  return themisError('UNAUTHENTICATED', {
+    message: `the token is not valid: ${why.slice(0, 200)}`,
+  });
+}

@@ -1,0 +1,114 @@
+import { randomBytes, randomInt, scrypt, timingSafeEqual } from 'node:crypto';
+import { themisError } from '@themisdb/protocol';
+
+interface Work {
+  /** The base-2 logarithm of scrypt's parameter N. */
+  readonly cost: number;
+  readonly blockSize: number;
+  readonly parallel: number;
+}
+
+/** Together with a cost of 15, these are the scrypt parameters that OWASP recommends. */
+const usual = { blockSize: 8, parallel: 3 };
+const hashBytes = 32;
+
+/** More concurrent hashes would starve disk writes, which use the same thread pool. */
+const concurrentMax = 2;
+const waitingMax = 200;
+
+/**
+ * Hashes a password for storage as `scrypt$15$8$3$<salt>$<hash>`. The result includes its parameters, so
+ * existing hashes stay valid when `limits.passwordCost` changes.
+ */
+export async function hashPassword(password: string, cost: number): Promise<string> {
+  const salt = randomBytes(16);
+  return textOf({ cost, ...usual }, salt, await derive(password, salt, { cost, ...usual }));
+}
+
+/**
+ * @throws INVALID_FIELD if the password is a common one, or is based on the user's or the product's
+ * name.
+ */
+export async function mustBeUncommon(password: string, user: string): Promise<void> {
+  const { dictionary } = await import('@zxcvbn-ts/language-common');
+  const lower = password.toLowerCase();
+  const isName = [user.toLowerCase(), 'themis', 'themisdb'].some(
+    (name) => lower.startsWith(name) && /^[\d!?.]{0,6}$/.test(lower.slice(name.length)),
+  );
+  if (!isName && !dictionary['passwords-common'].includes(lower)) return;
+  throw themisError('INVALID_FIELD', {
+    message: 'this password is too easy to guess; use several unrelated words',
+    details: { path: ['password'] },
+  });
+}
+
+function textOf({ cost, blockSize, parallel }: Work, salt: Buffer, hash: Buffer): string {
+  const bytes = [salt, hash].map((part) => part.toString('base64url'));
+  return ['scrypt', cost, blockSize, parallel, ...bytes].join('$');
+}
+
+/**
+ * Password checking: compares a password with a stored hash in constant time. If there is no stored
+ * hash, it hashes with `costDefault` anyway, so that timing does not reveal whether a user exists.
+ */
+export async function verifyPassword(
+  password: string,
+  stored: string | undefined,
+  costDefault: number,
+): Promise<boolean> {
+  const dummyHash = textOf(
+    { cost: costDefault, ...usual },
+    Buffer.alloc(16),
+    Buffer.alloc(hashBytes),
+  );
+  const [, cost, blockSize, parallel, salt, hash] = (stored ?? dummyHash).split('$');
+  const expected = Buffer.from(hash!, 'base64url');
+  const given = await derive(password, Buffer.from(salt!, 'base64url'), {
+    cost: Number(cost),
+    blockSize: Number(blockSize),
+    parallel: Number(parallel),
+  });
+  return timingSafeEqual(given, expected) && stored !== undefined;
+}
+
+/** Omits characters that are easily confused, such as l and 1. */
+const letters = 'abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789';
+
+/** Generates a password with 139 random bits, in six groups of four characters. */
+export function makePassword(): string {
+  const group = (): string =>
+    Array.from({ length: 4 }, () => letters[randomInt(letters.length)]).join('');
+  return Array.from({ length: 6 }, group).join('-');
+}
+
+let running = 0;
+const waiting: (() => void)[] = [];
+
+async function derive(password: string, salt: Buffer, how: Work): Promise<Buffer> {
+  if (running >= concurrentMax) {
+    if (waiting.length >= waitingMax) throw tooManyLogins();
+    await new Promise<void>((resolve) => waiting.push(resolve));
+  }
+  running++;
+  try {
+    return await new Promise((resolve, reject) => {
+      const N = 2 ** how.cost;
+      const options = { N, r: how.blockSize, p: how.parallel, maxmem: 256 * N * how.blockSize };
+      // Unicode normalization makes different encodings of one character equivalent (RFC 8265).
+      scrypt(password.normalize('NFC'), salt, hashBytes, options, (error, key) =>
+        error === null ? resolve(key) : reject(error),
+      );
+    });
+  } finally {
+    running--;
+    waiting.shift()?.();
+  }
+}
+
+function tooManyLogins(): Error {
+  return themisError('TOO_MANY_REQUESTS', {
+    message: 'too many logins at once',
+    details: { limit: 'logins', max: waitingMax },
+    retryAfterMs: 2000,
+  });
+}

@@ -1,0 +1,110 @@
+import type { Clock } from '@themisdb/base';
+import type { Principal } from '@themisdb/database';
+import { LRUCache } from 'lru-cache';
+import type { AuthState } from '../state/auth-state.ts';
+import { passwordIdOf } from '../state/token.ts';
+import { LoginThrottle } from './login-throttle.ts';
+import {
+  unauthenticated,
+  type AuthMethod,
+  type Credential,
+  type PasswordCredential,
+} from './method.ts';
+import { verifyPassword } from './password-hash.ts';
+
+export interface PasswordOptions {
+  /** The base-2 logarithm of scrypt's cost parameter N (setting `limits.passwordCost`). */
+  readonly passwordCost: number;
+  /** Called after each password check, successful or not. */
+  readonly onLogin: (login: { user: string; address: string; succeeded: boolean }) => void;
+}
+
+interface VerifiedPassword {
+  readonly password: string;
+  /** The stored hash that the password matched. */
+  readonly hash: string;
+  readonly principal: Principal;
+}
+
+const cachedMax = 10_000;
+
+/**
+ * Password checking: compares a password with the user's stored scrypt hash (`password-hash.ts`), and throttles
+ * failed logins (`login-throttle.ts`).
+ *
+ * Hashing is slow on purpose, but some clients send their password with every request. The last correct password
+ * of each address and user is therefore cached, and identical concurrent checks share one hash computation.
+ */
+export class PasswordMethod implements AuthMethod {
+  readonly #state: AuthState;
+  readonly #clock: Clock;
+  readonly #options: PasswordOptions;
+  readonly #throttle: LoginThrottle;
+  readonly #verified = new LRUCache<string, VerifiedPassword>({ max: cachedMax });
+  readonly #inFlight = new Map<string, Promise<Principal>>();
+
+  constructor(state: AuthState, clock: Clock, options: PasswordOptions) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#options = options;
+    this.#throttle = new LoginThrottle(clock);
+  }
+
+  authenticate(credential: Credential): Principal | Promise<Principal> | undefined {
+    if (credential.type !== 'password') return undefined;
+    const { user, password, address } = credential;
+    const key = `${address} ${user}`;
+    const known = this.#verified.get(key);
+    if (
+      known?.password === password &&
+      this.#state.snapshot.user(user)?.password === known.hash &&
+      !this.#hasExpired(user)
+    ) {
+      return known.principal;
+    }
+    // After a wrong guess the correct password must pass the throttle too. Otherwise a blocked client could keep
+    // guessing against the cache.
+    this.#verified.delete(key);
+    const attempt = JSON.stringify([key, password]);
+    let check = this.#inFlight.get(attempt);
+    if (check === undefined) {
+      check = this.#checkAndCache(key, credential).finally(() => this.#inFlight.delete(attempt));
+      this.#inFlight.set(attempt, check);
+    }
+    return check;
+  }
+
+  /** Checks a password without using the cache. See `Authenticator.logIn`. */
+  async logIn(name: string, password: string, address: string): Promise<Principal> {
+    const found = await this.#throttle.attempt({ address, user: name }, async () => {
+      const stored = this.#state.snapshot.user(name)?.password;
+      return (await verifyPassword(password, stored, this.#options.passwordCost))
+        ? stored
+        : undefined;
+    });
+    const hasExpired = this.#hasExpired(name);
+    this.#options.onLogin({ user: name, address, succeeded: found !== undefined && !hasExpired });
+    if (found === undefined) throw unauthenticated('the user name or the password is wrong');
+    if (!hasExpired) return { type: 'user', name, passwordId: passwordIdOf(found) };
+    throw unauthenticated(
+      `this first password has expired; an administrator can set a new one with: themisdb user password ${name}`,
+    );
+  }
+
+  async #checkAndCache(
+    key: string,
+    { user, password, address }: PasswordCredential,
+  ): Promise<Principal> {
+    // Another node may have created the user or changed the password just now.
+    await this.#state.catchUp();
+    // Read the hash first: if the password changes during the check, the old one must not be cached as correct.
+    const hash = this.#state.snapshot.user(user)?.password;
+    const principal = await this.logIn(user, password, address);
+    if (hash !== undefined) this.#verified.set(key, { password, hash, principal });
+    return principal;
+  }
+
+  #hasExpired(name: string): boolean {
+    return (this.#state.snapshot.user(name)?.passwordEndsMs ?? Infinity) <= this.#clock.nowMs();
+  }
+}

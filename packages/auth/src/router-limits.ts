@@ -1,0 +1,15 @@
+import { roles, anonymous, type Permission, type Principal } from '@themisdb/database';
+
+/** Restricts a principal to the capabilities (`via`) of the router that relayed its request. */
+export function limitToRouter(via: readonly string[], principal: Principal): Principal {
+  if (!('name' in principal)) return anonymous;
+  return via.includes('admin') ? principal : { ...principal, via };
+}
+
+/**
+ * Whether a router's capabilities allow a permission. A router vouches for its clients, so its
+ * certificate limits them all.
+ */
+export function routerAllows(via: readonly string[], permission: Permission): boolean {
+  return roles[via.includes('write') ? 'owner' : 'viewer'].permissions.includes(permission);
+}

@@ -1,0 +1,69 @@
+import type { Grant, Role } from '@themisdb/database';
+import type { TokenKind } from './token.ts';
+
+/** A user as stored, under the key `user:<name>`. */
+export interface UserRecord {
+  readonly type: 'user';
+  readonly name: string;
+  /**
+   * The result of `hashPassword`. Absent for single sign-on users, the only users who can log in through
+   * OIDC.
+   */
+  readonly password?: string;
+  /** The expiry time of a generated password. Chosen passwords do not expire. */
+  readonly passwordEndsMs?: number | undefined;
+  readonly grants: readonly Grant[];
+  readonly createdMs: number;
+}
+
+/** An API key, login token or one-time code, stored under the key `token:<id>`. */
+export interface TokenRecord {
+  readonly type: 'token';
+  readonly kind: TokenKind;
+  readonly id: string;
+  readonly user: string;
+  /** For an operator's login, the serial number of the certificate. `user` is then the operator's name. */
+  readonly certificate?: string;
+  /** The capabilities in that certificate. */
+  readonly capabilities?: readonly string[];
+  /** The API key or certificate that created this login. Removing or revoking it ends the login. */
+  readonly parent?: string;
+  readonly hash: string;
+  readonly label?: string;
+  /** Present if the key has fewer permissions than its user. */
+  readonly grants?: readonly Grant[];
+  readonly createdMs: number;
+  readonly expiresMs?: number;
+  /** For a login, the approximate time of its last use. */
+  readonly usedMs?: number;
+  /** For a one-time code, the latest expiry time of the login that it creates. */
+  readonly endsMs?: number;
+}
+
+/** A revoked certificate, stored under the key `revocation:<serial>`. */
+export interface RevocationRecord {
+  readonly type: 'revocation';
+  /** The serial number, in upper-case hexadecimal digits. */
+  readonly serial: string;
+  readonly reason?: string;
+  /** The principal that revoked the certificate, as named in the audit log. */
+  readonly who?: string;
+  readonly createdMs: number;
+}
+
+/** A custom role, stored under the key `role:<name>`. */
+export interface RoleRecord extends Role {
+  readonly type: 'role';
+  readonly name: string;
+}
+
+/**
+ * The secret from which the encryption keys for browser storage are derived, stored under the key
+ * `secret`.
+ */
+export interface SecretRecord {
+  readonly type: 'secret';
+  readonly secret: string;
+}
+
+export type AuthRecord = SecretRecord | RoleRecord | UserRecord | TokenRecord | RevocationRecord;

@@ -1,0 +1,177 @@
+import { createHmac } from 'node:crypto';
+import {
+  allNamespaces,
+  Rights,
+  roles as builtIn,
+  type Role,
+  type Grant,
+  type AccessRequest,
+  type Principal,
+  type RoleName,
+} from '@themisdb/database';
+import type { RevocationRecord, RoleRecord, TokenRecord, UserRecord } from './auth-records.ts';
+import { routerAllows } from '../router-limits.ts';
+import { passwordIdOf } from './token.ts';
+
+interface KnownUser {
+  readonly record: UserRecord;
+  readonly rights: Rights;
+  readonly passwordId: string;
+}
+
+interface KnownToken {
+  readonly record: TokenRecord;
+  /** Set if the key has fewer permissions than its user. */
+  readonly rights: Rights | undefined;
+}
+
+const everywhere = (role: RoleName): { grants: readonly Grant[]; rights: Rights } => {
+  const grants = [{ role, namespaces: [allNamespaces] }];
+  return { grants, rights: new Rights(grants) };
+};
+const [admin, operator, monitor] = [
+  everywhere('admin'),
+  everywhere('operator'),
+  everywhere('monitor'),
+];
+
+/**
+ * Maps the capabilities in an operator's certificate to a role. Signed requests are checked again, per
+ * capability.
+ */
+function roleOf(capabilities: readonly string[] | undefined): typeof admin {
+  if (capabilities === undefined || capabilities.includes('admin')) return admin;
+  return capabilities.every((one) => one === 'view_topology') ? monitor : operator;
+}
+
+/**
+ * An immutable snapshot of users, roles, tokens and revocations, compiled for fast authorization
+ * decisions.
+ */
+export class AuthSnapshot {
+  /** All roles by name, the built-in ones first. */
+  readonly roles: ReadonlyMap<string, Role>;
+  readonly #users = new Map<string, KnownUser>();
+  readonly #tokens = new Map<string, KnownToken>();
+  readonly #revocations = new Map<string, RevocationRecord>();
+
+  /** True if the server has certificates, in which case it requires authentication even without users. */
+  readonly #isSecured: boolean;
+  readonly #secret: string | undefined;
+
+  constructor(
+    isSecured: boolean,
+    {
+      users,
+      tokens,
+      revocations,
+      roles = [],
+      secret,
+    }: {
+      readonly users: readonly UserRecord[];
+      readonly tokens: readonly TokenRecord[];
+      readonly revocations: readonly RevocationRecord[];
+      readonly roles?: readonly RoleRecord[];
+      readonly secret?: string | undefined;
+    } = { users: [], tokens: [], revocations: [] },
+  ) {
+    this.#isSecured = isSecured;
+    this.#secret = secret;
+    this.roles = new Map<string, Role>([
+      ...Object.entries(builtIn),
+      ...roles.map((role) => [role.name, role] as const),
+    ]);
+    for (const record of revocations) this.#revocations.set(record.serial, record);
+    for (const record of users) {
+      this.#users.set(record.name, {
+        record,
+        rights: new Rights(record.grants, this.roles),
+        passwordId: passwordIdOf(record.password),
+      });
+    }
+    for (const record of tokens) {
+      const rights =
+        record.grants === undefined ? undefined : new Rights(record.grants, this.roles);
+      this.#tokens.set(record.id, { record, rights });
+    }
+  }
+
+  /** Whether access is unrestricted, because the server has neither users nor certificates. */
+  get isOpen(): boolean {
+    return !this.#isSecured && this.#users.size === 0;
+  }
+
+  users(): readonly UserRecord[] {
+    return [...this.#users.values()].map(({ record }) => record);
+  }
+
+  tokens(wanted: TokenRecord['kind']): readonly TokenRecord[] {
+    return [...this.#tokens.values()]
+      .map(({ record }) => record)
+      .filter(({ kind }) => kind === wanted);
+  }
+
+  revocations(): readonly RevocationRecord[] {
+    return [...this.#revocations.values()];
+  }
+
+  /** Whether the certificate with this serial number was revoked. */
+  isRevoked(serial: string): boolean {
+    return this.#revocations.has(serial);
+  }
+
+  user(name: string): UserRecord | undefined {
+    return this.#users.get(name)?.record;
+  }
+
+  token(id: string): TokenRecord | undefined {
+    return this.#tokens.get(id)?.record;
+  }
+
+  /**
+   * Decides an access request. Token expiry is ignored, so that a request that started in time can
+   * finish.
+   */
+  decide(principal: Principal, accessRequest: AccessRequest): boolean {
+    if (accessRequest.permission === 'public') return true;
+    if (principal.type === 'unrestricted') return this.isOpen;
+    if (principal.type === 'anonymous') return false;
+    if (principal.via !== undefined && !routerAllows(principal.via, accessRequest.permission))
+      return false;
+    if (principal.certificate !== undefined && this.isRevoked(principal.certificate)) return false;
+    if (principal.type === 'operator') {
+      const hasEnded = principal.token !== undefined && !this.#tokens.has(principal.token);
+      return !hasEnded && roleOf(principal.capabilities).rights.allow(accessRequest);
+    }
+    const user = this.#users.get(principal.name);
+    if (user?.rights.allow(accessRequest) !== true) return false;
+    if (principal.passwordId !== undefined) return principal.passwordId === user.passwordId;
+    if (principal.token === undefined) return true;
+    const token = this.#tokens.get(principal.token);
+    return token !== undefined && (token.rights === undefined || token.rights.allow(accessRequest));
+  }
+
+  /**
+   * Derives the key that encrypts a person's saved queries in the browser. API keys get none, and a
+   * re-created user gets a new one.
+   */
+  storageKeyOf(principal: Principal): string | undefined {
+    if (this.#secret === undefined || !('name' in principal)) return undefined;
+    const { type, name, token = '' } = principal;
+    const credential = this.token(token);
+    if (credential?.kind === 'key' || credential?.grants !== undefined) return undefined;
+    const person = JSON.stringify([type, name, type === 'user' && this.user(name)?.createdMs]);
+    return createHmac('sha256', this.#secret).update(person).digest('base64');
+  }
+
+  /**
+   * Returns a principal's effective grants: those of its API key if the key is restricted, otherwise the
+   * user's.
+   */
+  grantsOf(principal: Principal): readonly Grant[] {
+    if (principal.type === 'operator') return roleOf(principal.capabilities).grants;
+    if (principal.type !== 'user') return [];
+    const token = principal.token === undefined ? undefined : this.token(principal.token);
+    return token?.grants ?? this.user(principal.name)?.grants ?? [];
+  }
+}

@@ -1,0 +1,201 @@
+import { hasCode, isThemisError, type Env } from '@themisdb/base';
+import type {
+  AccessRequest,
+  Authorizer,
+  OpenDatabase,
+  Permission,
+  Principal,
+} from '@themisdb/database';
+import { themisError } from '@themisdb/protocol';
+import type { Store } from '@themisdb/storage';
+import type { RevocationRecord } from './auth-records.ts';
+import { AuthSnapshot } from './auth-snapshot.ts';
+import { AuthStore } from './auth-store.ts';
+import { LoginActivity } from './login-activity.ts';
+
+export interface AuthStateOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly database: OpenDatabase;
+  /** This node's replica of the first shard, which holds the catalog. */
+  readonly replica: Store;
+  /** The idle time after which a login expires (setting `limits.loginIdleMs`). */
+  readonly loginIdleMs: number;
+  /** Whether the server has certificates. If so, it requires authentication even before it has users. */
+  readonly isSecured: boolean;
+  /** Whether this node has lost contact with the leader, so that its reads may be stale. */
+  readonly isCutOff: () => boolean;
+  /** Called for each certificate that is revoked while this node runs. */
+  readonly onRevoked: (revocation: RevocationRecord) => void;
+  /** Resolves when this node has applied all committed writes. */
+  readonly catchUp: () => Promise<unknown>;
+}
+
+/** The interval at which this node polls for changes made on other nodes. */
+const pollMs = 250;
+/** The minimum interval between two catch-ups, which bounds the load that unknown credentials can cause. */
+const catchUpMs = 100;
+/** How long a partitioned node keeps serving users with its cached permissions. */
+const staleMs = 15 * 60_000;
+/** A running query holds rows, and an open transaction holds writes, whose permissions are not checked again. */
+const reliedOn: Partial<Record<Permission, readonly Permission[]>> = {
+  'query:run': ['entity:read', 'encrypted:read'],
+  'transaction:use': ['entity:write'],
+};
+
+/**
+ * This node's cached copy of the users, roles, tokens and revocations. It polls the store and replaces its
+ * snapshot whenever the stored version changes.
+ */
+export class AuthState {
+  readonly store: AuthStore;
+  readonly loginActivity: LoginActivity;
+  readonly #options: AuthStateOptions;
+  readonly #startedMs: number;
+  readonly #listeners: ((mayContinue: Authorizer) => void)[] = [];
+  /** The monotonic time at which the snapshot was last known to be current. */
+  #confirmedMs: number;
+  #snapshot: AuthSnapshot;
+  /** The collection and version from which the snapshot was read. */
+  #seen: { readonly collectionId: number | undefined; readonly version: string | undefined } = {
+    collectionId: undefined,
+    version: undefined,
+  };
+  #reading: Promise<void> = Promise.resolve();
+  /** The catch-up that is scheduled but has not started, and that new callers can therefore share. */
+  #nextCatchUp: Promise<void> | undefined;
+  #lastCatchUp: Promise<void> = Promise.resolve();
+  #caughtUpMs = -Infinity;
+  #isClosed = false;
+  /** Whether the last poll failed. Only the first failure in a row is logged. */
+  #hasFailed = false;
+
+  constructor(options: AuthStateOptions) {
+    this.#options = options;
+    this.#startedMs = options.env.clock.nowMs();
+    this.store = new AuthStore(options.database, options.replica, options.isSecured);
+    this.#snapshot = new AuthSnapshot(options.isSecured);
+    this.#confirmedMs = options.env.clock.monotonicMs();
+    this.loginActivity = new LoginActivity(options.loginIdleMs, (id) => this.#snapshot.token(id));
+    this.#poll();
+  }
+
+  get snapshot(): AuthSnapshot {
+    return this.#snapshot;
+  }
+
+  /** Whether the collection of users was created or replaced since the snapshot was read. */
+  get isCollectionStale(): boolean {
+    return this.store.collectionId !== this.#seen.collectionId;
+  }
+
+  get hasJustCaughtUp(): boolean {
+    return this.#sinceCaughtUpMs < catchUpMs;
+  }
+
+  /**
+   * Registers a listener for new snapshots. Its argument returns false for work in flight that relies on a
+   * permission that was just withdrawn.
+   */
+  onChange(listener: (mayContinue: Authorizer) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** @throws NO_LEADER if the snapshot is so old that this node may have missed the withdrawal of permissions. */
+  mustBeCurrent(): void {
+    if (this.#options.env.clock.monotonicMs() - this.#confirmedMs < staleMs) return;
+    if (!this.#hasFailed && !this.#options.isCutOff()) return;
+    throw themisError('NO_LEADER', {
+      message: `this node has had no leader for ${staleMs / 60_000} minutes, so its permissions may be out of date; use another node`,
+    });
+  }
+
+  readonly isAllowed: Authorizer = (principal, request) =>
+    this.#snapshot.decide(principal, request);
+
+  /** Stops polling. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Reloads the snapshot if the store has changed. Sees every change that this node applied before the call. */
+  refresh(): Promise<void> {
+    const read = this.#reading.then(() => this.#read());
+    this.#reading = read.catch(() => undefined);
+    return read;
+  }
+
+  /** Resolves when the snapshot includes every change that was committed on any node before the call. */
+  catchUp(): Promise<void> {
+    if (this.#nextCatchUp !== undefined) return this.#nextCatchUp;
+    const next = this.#lastCatchUp.then(async () => {
+      const { env, catchUp } = this.#options;
+      if (this.hasJustCaughtUp) await env.timers.sleep(catchUpMs - this.#sinceCaughtUpMs);
+      // This catch-up may miss changes committed from now on, so later callers need a new one.
+      this.#nextCatchUp = undefined;
+      await catchUp();
+      await this.refresh();
+      this.#caughtUpMs = env.clock.monotonicMs();
+    });
+    this.#nextCatchUp = next;
+    this.#lastCatchUp = next.catch(() => undefined);
+    return next;
+  }
+
+  get #sinceCaughtUpMs(): number {
+    return this.#options.env.clock.monotonicMs() - this.#caughtUpMs;
+  }
+
+  async #read(): Promise<void> {
+    const { collectionId } = this.store;
+    const version = collectionId === undefined ? undefined : await this.store.version();
+    const { collectionId: seenId, version: seenVersion } = this.#seen;
+    if (collectionId === seenId && version === seenVersion) return;
+    const before = this.#snapshot;
+    this.#snapshot =
+      collectionId === undefined
+        ? new AuthSnapshot(this.#options.isSecured)
+        : await this.store.read();
+    this.#seen = { collectionId, version };
+    for (const one of this.#snapshot.revocations()) {
+      const isNew = one.createdMs >= this.#startedMs && !before.isRevoked(one.serial);
+      if (isNew) this.#options.onRevoked(one);
+    }
+    for (const listener of this.#listeners)
+      listener((principal, work) => !this.#hasLost(before, principal, work));
+  }
+
+  /** Whether the principal has lost, in any collection, a permission that work in flight relies on. */
+  #hasLost(before: AuthSnapshot, principal: Principal, work: AccessRequest): boolean {
+    const { namespace } = work;
+    const permissions = reliedOn[work.permission];
+    if (permissions === undefined) return false;
+    const collections = this.#options.database.store.catalog().collections(namespace);
+    return collections.some(({ name: collection }) =>
+      permissions.some((permission) => {
+        const request = { permission, namespace, collection };
+        return before.decide(principal, request) && !this.#snapshot.decide(principal, request);
+      }),
+    );
+  }
+
+  #poll(): void {
+    const { timers, log, clock } = this.#options.env;
+    timers.after(pollMs, () => {
+      if (this.#isClosed) return;
+      const reading = this.store.collectionId === undefined ? Promise.resolve() : this.refresh();
+      reading
+        .then(() => {
+          this.#hasFailed = false;
+          if (!this.#options.isCutOff()) this.#confirmedMs = clock.monotonicMs();
+        })
+        .catch((error: unknown) => {
+          if (this.#isClosed || this.#hasFailed || hasCode(error, 'SHUTTING_DOWN')) return;
+          this.#hasFailed = true;
+          // The current snapshot stays in force until the store is readable again.
+          const message = isThemisError(error) ? error.message : String(error);
+          log.write('warn', 'users could not be read', { error: message });
+        })
+        .finally(() => this.#poll());
+    });
+  }
+}

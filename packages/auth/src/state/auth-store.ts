@@ -1,0 +1,199 @@
+import { objectFrom, type ValueObject } from '@themisdb/base';
+import {
+  allNamespaces,
+  makeDatabase,
+  systemNamespace,
+  type Database,
+  type Grant,
+  type OpenDatabase,
+} from '@themisdb/database';
+import { parseJson, themisError } from '@themisdb/protocol';
+import { runTransaction, type Store, type StoredRecord, type Transaction } from '@themisdb/storage';
+import { AuthSnapshot } from './auth-snapshot.ts';
+import type {
+  AuthRecord,
+  RevocationRecord,
+  RoleRecord,
+  TokenRecord,
+  UserRecord,
+} from './auth-records.ts';
+import { homeKey, homeTokensEnd } from './home-key.ts';
+
+const collectionName = 'access';
+
+/** A transaction over the auth records. Its reads see the records as they were when it started. */
+export interface AuthChange {
+  user(name: string): UserRecord | undefined;
+  users(): readonly UserRecord[];
+  tokens(): readonly TokenRecord[];
+  roles(): readonly RoleRecord[];
+  isRevoked(serial: string): boolean;
+  readonly hasSecret: boolean;
+  put(record: AuthRecord): Promise<void>;
+  remove(record: AuthRecord): Promise<void>;
+}
+
+/**
+ * Stores users, roles, tokens and revocations as documents in the system namespace, which clients cannot
+ * access. They are replicated, backed up and restored like other documents.
+ */
+export class AuthStore {
+  readonly #open: OpenDatabase;
+  readonly #replica: Store;
+  readonly #database: Database;
+  readonly #isSecured: boolean;
+  /** A document that every change rewrites, so that other nodes can detect changes with one point read. */
+  readonly #versionKey = homeKey('version');
+
+  /**
+   * @param isSecured Whether the server has certificates. If so, operators can administer it without any
+   * user.
+   */
+  constructor(open: OpenDatabase, replica: Store, isSecured: boolean) {
+    this.#replica = replica;
+    this.#open = open;
+    this.#isSecured = isSecured;
+    this.#database = makeDatabase(open, systemNamespace);
+  }
+
+  /** The ID of the collection; undefined until the first change creates it. */
+  get collectionId(): number | undefined {
+    // Check the local replica first: a sharded store returns the catalog of its last read, which may be
+    // stale.
+    return (
+      this.#replica.catalog().find(systemNamespace, collectionName) ??
+      this.#open.store.catalog().find(systemNamespace, collectionName)
+    )?.id;
+  }
+
+  /** Returns a value that changes with every write, at the cost of one point read. */
+  async version(): Promise<string | undefined> {
+    const found = await this.#database.collection(collectionName).get(this.#versionKey);
+    return found?._rev;
+  }
+
+  async read(): Promise<AuthSnapshot> {
+    const { result } = await runTransaction(this.#open.store, { readOnly: true }, (transaction) =>
+      this.#stored(transaction),
+    );
+    const records = recordsOf(result.rows);
+    return new AuthSnapshot(this.#isSecured, {
+      users: records.filter(isUser),
+      tokens: records.filter(isToken),
+      roles: records.filter(isRole),
+      secret: records.find((one) => one.type === 'secret')?.secret,
+      revocations: records.filter(isRevocation),
+    });
+  }
+
+  /**
+   * Runs `work` in one transaction.
+   *
+   * @throws LAST_ADMIN if the change would leave no administrator who can manage users.
+   */
+  async change<Result>(work: (change: AuthChange) => Promise<Result>): Promise<Result> {
+    await this.#database.createCollection({ name: collectionName }, { ifNotExists: true });
+    const committed = await runTransaction(this.#open.store, {}, async (transaction) => {
+      const { rows, isAtHome } = await this.#stored(transaction);
+      const records = recordsOf(rows);
+      const after = new Map(records.map((record) => [keyOf(record), record]));
+      const collection = transaction.catalog.find(systemNamespace, collectionName)!;
+      const put = (record: AuthRecord): Promise<unknown> =>
+        transaction.put(
+          collection,
+          parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject,
+        );
+      if (!isAtHome) {
+        for (const { uuid } of rows) await transaction.remove(collection, uuid);
+        for (const record of records) await put(record);
+      }
+      const result = await work({
+        user: (name) => records.filter(isUser).find((user) => user.name === name),
+        users: () => records.filter(isUser),
+        tokens: () => records.filter(isToken),
+        roles: () => records.filter(isRole),
+        isRevoked: (serial) => records.some((one) => isRevocation(one) && one.serial === serial),
+        hasSecret: after.has('secret'),
+        async put(record) {
+          after.set(keyOf(record), record);
+          await put(record);
+        },
+        async remove(record) {
+          if (after.delete(keyOf(record)))
+            await transaction.remove(collection, homeKey(keyOf(record)));
+        },
+      });
+      if (!this.#isSecured) mustHaveAdmin([...after.values()]);
+      await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
+      return result;
+    });
+    return committed.result;
+  }
+
+  /**
+   * Reads all records. Earlier versions spread them over all shards; the next change moves them to their
+   * home keys.
+   */
+  async #stored(transaction: Transaction): Promise<{ rows: StoredRecord[]; isAtHome: boolean }> {
+    const collection = transaction.catalog.find(systemNamespace, collectionName);
+    if (collection === undefined) return { rows: [], isAtHome: true };
+    const isAtHome = (await transaction.get(collection, this.#versionKey)) !== undefined;
+    const rows: StoredRecord[] = [];
+    for await (const batch of transaction.scan(
+      collection,
+      isAtHome ? { tokensEnd: homeTokensEnd } : {},
+    ))
+      rows.push(...batch);
+    return { rows, isAtHome };
+  }
+}
+
+function recordsOf(rows: readonly StoredRecord[]): AuthRecord[] {
+  return rows
+    .map((row) => row.document())
+    .filter((one) => 'type' in one) as unknown as AuthRecord[];
+}
+
+function isUser(record: AuthRecord): record is UserRecord {
+  return record.type === 'user';
+}
+
+function isRole(record: AuthRecord): record is RoleRecord {
+  return record.type === 'role';
+}
+
+function isToken(record: AuthRecord): record is TokenRecord {
+  return record.type === 'token';
+}
+
+function isRevocation(record: AuthRecord): record is RevocationRecord {
+  return record.type === 'revocation';
+}
+
+function keyOf(record: AuthRecord): string {
+  switch (record.type) {
+    case 'secret':
+      return 'secret';
+    case 'user':
+      return `user:${record.name}`;
+    case 'role':
+      return `role:${record.name}`;
+    case 'token':
+      return `token:${record.id}`;
+    case 'revocation':
+      return `revocation:${record.serial}`;
+  }
+}
+
+function mustHaveAdmin(records: readonly AuthRecord[]): void {
+  const users = records.filter(isUser);
+  if (users.some(({ grants }) => grants.some(isFullAdmin))) return;
+  throw themisError('LAST_ADMIN', {
+    message:
+      'at least one user must have the role admin for all namespaces, so that users can still be managed',
+  });
+}
+
+function isFullAdmin({ role, namespaces, collections }: Grant): boolean {
+  return role === 'admin' && collections === undefined && namespaces.includes(allNamespaces);
+}

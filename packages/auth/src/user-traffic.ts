@@ -1,0 +1,64 @@
+import { nameOf, type Principal } from '@themisdb/database';
+import { themisError } from '@themisdb/protocol';
+import type { AuditLog } from './audit/audit-log.ts';
+
+const hourMs = 3_600_000;
+const addressesMax = 100;
+
+/**
+ * Rate-limits each user on this node, and audits once an hour the addresses from which each credential
+ * is used.
+ */
+export class UserTraffic {
+  readonly #audit: Pick<AuditLog, 'count'>;
+  readonly #perSecond: number;
+  readonly #requests = new Map<string, number>();
+  readonly #addresses = new Map<string, Set<string>>();
+  #secondEndsMs = 0;
+  #hourEndsMs = 0;
+
+  /** @param perSecond The request limit per user; 0 for no limit. */
+  constructor(audit: Pick<AuditLog, 'count'>, perSecond: number) {
+    this.#audit = audit;
+    this.#perSecond = perSecond;
+  }
+
+  /**
+   * Counts a request. Operators are exempt from the limit, because they must be able to stop an abuse.
+   *
+   * @throws TOO_MANY_REQUESTS if the user has exceeded the limit.
+   */
+  admit(principal: Extract<Principal, { name: string }>, address: string, nowMs: number): void {
+    if (this.#isNew(principal.token ?? principal.certificate ?? principal.name, address, nowMs)) {
+      const { token, certificate } = principal;
+      this.#audit.count('CREDENTIAL_USED', { who: nameOf(principal), token, certificate, address });
+    }
+    if (this.#perSecond > 0 && principal.type === 'user') this.#count(principal.name, nowMs);
+  }
+
+  #isNew(credential: string, address: string, nowMs: number): boolean {
+    if (nowMs >= this.#hourEndsMs) {
+      this.#addresses.clear();
+      this.#hourEndsMs = nowMs + hourMs;
+    }
+    const known = this.#addresses.get(credential) ?? new Set();
+    if (known.has(address) || known.size >= addressesMax) return false;
+    this.#addresses.set(credential, known.add(address));
+    return true;
+  }
+
+  #count(user: string, nowMs: number): void {
+    if (nowMs >= this.#secondEndsMs) {
+      this.#requests.clear();
+      this.#secondEndsMs = nowMs + 1000;
+    }
+    const count = (this.#requests.get(user) ?? 0) + 1;
+    this.#requests.set(user, count);
+    if (count <= this.#perSecond) return;
+    throw themisError('TOO_MANY_REQUESTS', {
+      message: `${user} has sent more than ${this.#perSecond} requests in a second (limits.userRequestsPerSecond)`,
+      details: { limit: 'userRequestsPerSecond', max: this.#perSecond },
+      retryAfterMs: Math.ceil(this.#secondEndsMs - nowMs),
+    });
+  }
+}

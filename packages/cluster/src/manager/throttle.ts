@@ -1,0 +1,45 @@
+import { stepBytesMax } from '@themisdb/coordinator';
+
+/**
+ * Bounds the slowdown of a move to a factor of four. High latency may have other causes, and a move that
+ * is too slow never catches up with the writes to its range.
+ */
+const shareMin = 1 / 2;
+const shareKept = 3 / 4;
+const shareRegained = 1 / 8;
+const stepBytesMin = 4096;
+
+/**
+ * Limits the rate of range moves to the operator's limit, and backs off while user latency is above the
+ * goal. Like TCP congestion control (AIMD), it reduces its share of the time and its step size
+ * multiplicatively, and restores them additively.
+ */
+export class Throttle {
+  readonly #bytesPerSecond: number;
+  readonly #goalMs: number;
+  #share = 1;
+
+  /** @param goalMs The 99th percentile latency that user requests should not exceed. */
+  constructor(bytesPerSecond: number, goalMs: number) {
+    this.#bytesPerSecond = bytesPerSecond;
+    this.#goalMs = goalMs;
+  }
+
+  get isHeldBack(): boolean {
+    return this.#share < 1;
+  }
+
+  get stepBytes(): number {
+    return Math.max(stepBytesMin, Math.min(stepBytesMax * this.#share, this.#bytesPerSecond / 10));
+  }
+
+  observe(p99Ms: number): void {
+    const share = p99Ms > this.#goalMs ? this.#share * shareKept : this.#share + shareRegained;
+    this.#share = Math.min(1, Math.max(shareMin, share));
+  }
+
+  /** Returns how long to pause after a step that moved `bytes` in `tookMs`. */
+  pauseMs(bytes: number, tookMs: number): number {
+    return Math.max((1000 * bytes) / this.#bytesPerSecond, tookMs / this.#share) - tookMs;
+  }
+}

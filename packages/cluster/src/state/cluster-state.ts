@@ -1,0 +1,120 @@
+import { tokenText, type TokenRange } from '@themisdb/sharding';
+import type { RangeMove } from '@themisdb/coordinator';
+import type { NodeAddress } from './node-address.ts';
+
+/**
+ * The desired state of the cluster and the manager's decisions, stored as one JSON value in the metadata
+ * store. Every node keeps a copy, so it can start and serve requests without the store. The authority on
+ * which ring tokens a shard owns is that shard's own log, not this value.
+ */
+export interface ClusterState {
+  readonly format: 1;
+  /** Distinguishes this cluster from others with the same name. */
+  readonly uuid: string;
+  /** Incremented by every change. */
+  readonly version: number;
+  /** The kind of metadata store that the state was last written to: `embedded`, `etcd` or `postgres`. */
+  readonly store: string;
+  /** The fencing token: managers from earlier Raft terms of shard 1 can no longer write. */
+  readonly manager: { readonly node: number; readonly term: number };
+  /** Nodes that operators have registered, in addition to those in the configuration. */
+  readonly nodes: readonly NodeAddress[];
+  /** The number of shards. */
+  readonly shards: number;
+  /** The initial voters of the newest shard, kept until every node has opened that shard. */
+  readonly initialVoters?: readonly number[] | undefined;
+  /** Nodes that are being drained or have been removed. */
+  readonly leaving: readonly number[];
+  /**
+   * The subset of `leaving` that was evicted for being unreachable. These nodes rejoin when they respond
+   * again.
+   */
+  readonly lost: readonly number[];
+  /** In a secured cluster: the signed request that removed each of the other leaving nodes. */
+  readonly dismissals?: Readonly<Record<number, string | undefined>> | undefined;
+  /** In a secured cluster: the signed requests that added nodes and, below, the most recent shards. */
+  readonly admissions?: Readonly<Record<number, string | undefined>> | undefined;
+  readonly shardOrders?: Readonly<Record<number, string>> | undefined;
+  readonly isPaused: boolean;
+  /** The most recent jobs, oldest first. Only the newest can be running. */
+  readonly jobs: readonly Job[];
+  /** The shard map as the manager last saw it, for other programs that read the store. */
+  readonly map: readonly (StoredRange & { readonly shard: number })[];
+}
+
+/** A range of ring tokens, each as 16 hexadecimal digits. `last` is inclusive. */
+export interface StoredRange {
+  readonly first: string;
+  readonly last: string;
+}
+
+export interface StoredMove extends StoredRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A list of range moves that run sequentially. */
+export interface Job {
+  /** Starts at 1. */
+  readonly id: number;
+  readonly type: 'rebalance' | 'move' | 'split' | 'merge' | 'undo';
+  readonly state: 'running' | 'done' | 'cancelled';
+  /** Whether the manager started the job, rather than an operator. */
+  readonly isAutomatic: boolean;
+  /** The operator's signature, in a secured cluster. */
+  readonly order?: JobSignature | undefined;
+  /** The complete signed request, against which the source and target shards verify the newest job. */
+  readonly proof?: string | undefined;
+  readonly moves: readonly StoredMove[];
+  readonly bytesPerSecond: number;
+  readonly createdMs: number;
+  readonly endedMs?: number;
+  /** The amount moved so far. Progress from the last seconds before a manager crash is not counted. */
+  readonly entities: number;
+  readonly bytes: number;
+  /** The fraction of the job's ring tokens that has moved, from 0 to 1. */
+  readonly done: number;
+}
+
+export interface JobSignature {
+  readonly operation_id: string;
+  readonly operator_id: string;
+  readonly cert_serial: string;
+  readonly signature_b64: string;
+}
+
+export function runningJob({ jobs }: ClusterState): Job | undefined {
+  const last = jobs.at(-1);
+  return last?.state === 'running' ? last : undefined;
+}
+
+export function withJob(state: ClusterState, id: number, change: Partial<Job>): ClusterState {
+  return { ...state, jobs: state.jobs.map((job) => (job.id === id ? { ...job, ...change } : job)) };
+}
+
+export function storedRange({ start, end }: TokenRange): StoredRange {
+  return { first: tokenText(start), last: tokenText(end - 1n) };
+}
+
+export function storedMove({ from, to, range }: RangeMove): StoredMove {
+  return { from, to, ...storedRange(range) };
+}
+
+export function moveOf({ from, to, first, last }: StoredMove): RangeMove {
+  return { from, to, range: { start: BigInt(`0x${first}`), end: BigInt(`0x${last}`) + 1n } };
+}
+
+/** Parses a stored state. Returns undefined if the text is malformed or has an unknown format. */
+export function tryClusterState(text: string): ClusterState | undefined {
+  try {
+    const state = JSON.parse(text) as ClusterState;
+    const { version, shards, manager, nodes, leaving, lost, jobs, map } = state;
+    const isWhole =
+      [version, shards, manager.term].every(Number.isSafeInteger) &&
+      [nodes, leaving, lost, jobs, map].every(Array.isArray);
+    for (const job of jobs) job.moves.forEach(moveOf);
+    return state.format === 1 && isWhole ? state : undefined;
+  } catch {
+    return undefined;
+  }
+}

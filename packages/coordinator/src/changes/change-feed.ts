@@ -1,0 +1,111 @@
+import { themisError } from '@themisdb/protocol';
+import type { ChangesPage, ChangesRequest, ShardSnapshot, Timestamp } from '@themisdb/storage';
+import {
+  changeOfKey,
+  decodeChanges,
+  decodeRetained,
+  findChange,
+  KeySpace,
+  metaName,
+  passedOverMax,
+  withDocuments,
+  type CatalogView,
+  type FoundChange,
+  type ReadView,
+  type TransactionContext,
+} from '@themisdb/storage/internal';
+import type { DistributedSnapshot } from '../read/engine.ts';
+import { tokenOfVersion, versionOfToken, type VersionPosition } from './version-position.ts';
+
+type ChangePosition = ReturnType<typeof changeOfKey>;
+
+/**
+ * Reads the changes after a resume token in version order, up to the read timestamp of the view. No
+ * later commit can have a version at or below that timestamp. Each shard indexes its change log by
+ * version, and a merged scan of those indexes locates the change records.
+ * @throws CHANGES_TRIMMED, INVALID_FIELD
+ */
+export async function readDistributedChanges(
+  context: TransactionContext,
+  view: ReadView,
+  request: ChangesRequest,
+): Promise<ChangesPage> {
+  const { engine, keys } = context;
+  const { limit, upTo } = request;
+  const snapshot = view.snapshot() as DistributedSnapshot;
+  const { states } = snapshot;
+  const end = upTo === undefined ? view.timestamp : versionOfToken(upTo).version;
+  const after = startOf(request, end, await trimmedVersion(states));
+  const found: FoundChange[] = [];
+  let next = after;
+  let looked = 0;
+  const page = async (hasMore: boolean): Promise<ChangesPage> => {
+    const changes = await withDocuments(context, snapshot, found);
+    return { changes, next: tokenOfVersion(next), hasMore };
+  };
+  const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
+  const options = { snapshot, batchEntries: Math.min(256, limit) };
+  let current: VersionPosition = { version: after.version, n: -1 };
+  for await (const batch of engine.scan(range, options)) {
+    const positions = batch.map(({ key }) => changeOfKey(key));
+    const records = await readRecords(states, positions);
+    for (const [i, { shard, version }] of positions.entries()) {
+      if (version !== current.version) current = { version, n: -1 };
+      for (const record of decodeChanges(records[i]!).changes) {
+        // Every shard logs a drop or truncation, so only the entry from shard 1 is reported.
+        if (record.uuid === undefined && shard !== 1) continue;
+        current = { version, n: current.n + 1 };
+        if (version === after.version && current.n <= after.n) continue;
+        if (found.length >= limit || looked >= passedOverMax) return page(true);
+        looked++;
+        next = current;
+        const at = { token: tokenOfVersion(current), timestamp: version };
+        const change = findChange(view.catalog as CatalogView, request, record, at);
+        if (change !== undefined) found.push(change);
+      }
+    }
+  }
+  if (next.version <= end) next = { version: end, n: Infinity };
+  return page(false);
+}
+
+function startOf({ after }: ChangesRequest, end: Timestamp, trimmed: Timestamp): VersionPosition {
+  if (after === undefined) return { version: trimmed, n: Infinity };
+  if (after === 'now') return { version: end, n: Infinity };
+  const position = versionOfToken(after);
+  if (position.version > trimmed || (position.version === trimmed && position.n === Infinity))
+    return position;
+  const oldest = tokenOfVersion({ version: trimmed, n: Infinity });
+  throw themisError('CHANGES_TRIMMED', {
+    message: `changes up to ${oldest} are no longer retained, but the request starts after ${after}`,
+    details: { oldest },
+  });
+}
+
+/** Returns the highest version up to which any shard has trimmed its change log. */
+async function trimmedVersion(states: ReadonlyMap<number, ShardSnapshot>): Promise<Timestamp> {
+  const all = await Promise.all(
+    [...states].map(async ([shard, state]) => {
+      const [stored] = await state.get([new KeySpace(shard).meta(metaName.retention)]);
+      return decodeRetained(stored).trimmedVersion;
+    }),
+  );
+  return all.reduce((a, b) => (a > b ? a : b));
+}
+
+/** Reads the change records at the given positions, in the same order. */
+async function readRecords(
+  states: ReadonlyMap<number, ShardSnapshot>,
+  positions: readonly ChangePosition[],
+): Promise<readonly Uint8Array[]> {
+  const out = new Array<Uint8Array>(positions.length);
+  const read = async ([shard, state]: readonly [number, ShardSnapshot]): Promise<void> => {
+    const keys = new KeySpace(shard);
+    const own = [...positions.entries()].filter(([, position]) => position.shard === shard);
+    if (own.length === 0) return;
+    const values = await state.get(own.map(([, { index }]) => keys.change(index)));
+    own.forEach(([i], at) => (out[i] = values[at]!));
+  };
+  await Promise.all([...states].map(read));
+  return out;
+}

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { verify, type Store } from '@themisdb/storage';
+import {
+  attempt,
+  checkHistory,
+  makeWorkplace,
+  withStore,
+  type Attempt,
+} from '@themisdb/storage/testing';
+import type { SimEnv } from '@themisdb/testing';
+import { withShards } from '../testing/with-shards.ts';
+
+// Strategy: clients run transactions at the same time, in simulated time, over few keys; see `serial-history.ts`.
+
+test.each([1, 2, 3, 4, 5, 6])('histories are serializable, seed %i', async (seed) => {
+  await withStore(seed, async ({ store, env }) => {
+    await run(store, env);
+    expect((await verify(store)).faults).toEqual([]);
+  });
+});
+
+test.each([1, 2, 3, 4, 5, 6])('so are those over five shards, seed %i', async (seed) => {
+  await withShards(seed, 5, ({ store, env }) => run(store, env));
+});
+
+async function run(store: Store, { prng, timers }: SimEnv): Promise<void> {
+  const workplace = await makeWorkplace(store);
+  const attempts: Attempt[] = [];
+  const client = async (number: number): Promise<void> => {
+    const own = prng.fork();
+    for (let i = 0; i < 40; i++) {
+      const name = `${number}-${i}`;
+      await attempt(store, workplace, { name, prng: own, timers, attempts });
+    }
+  };
+  await Promise.all(Array.from({ length: 8 }, (_, number) => client(number)));
+  expect(attempts.some(({ told }) => told === 'refused')).toBe(true);
+  expect(await checkHistory(store, workplace, attempts)).toBeGreaterThan(50);
+}

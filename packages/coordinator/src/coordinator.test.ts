@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { runTransaction } from '@themisdb/storage';
+import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
+import { withShards } from './testing/with-shards.ts';
+
+test('documents are spread over the shards and read as one collection', async () => {
+  await withShards(1, 5, async ({ store, stores }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    await store.createIndex(books, { type: 'persistent', fields: ['year'] });
+    const years = Array.from({ length: 200 }, (_, i) => 1800 + ((i * 37) % 200));
+    await runTransaction(store, {}, async (t) => {
+      await t.insertMany(
+        books,
+        years.map((year, i) => doc({ _key: `b${i}`, year })),
+      );
+    });
+    const counts = [...stores.values()].map((each) => each.approximateCount(books));
+    expect(counts.reduce((a, b) => a + b)).toBe(200);
+    expect(Math.min(...counts)).toBeGreaterThan(20);
+
+    await store.refresh();
+    const t = store.begin();
+    const { indexes } = store.catalog().find('default', 'books')!;
+    expect(await t.count(books)).toBe(200);
+    expect((await allOf(t.scan(books))).length).toBe(200);
+    const range = { equal: [], lower: { value: 1900, inclusive: true } };
+    const entries = await allOf(t.scanIndex(books, indexes[0]!, range));
+    const expected = years.filter((year) => year >= 1900).sort((a, b) => a - b);
+    expect(entries.map(({ values }) => values[0])).toEqual(expected);
+    expect(plain(await t.get(books, idOf(books, 'b7')))).toEqual({ _key: 'b7', year: years[7] });
+    await t.update(books, idOf(books, 'b7'), doc({ year: 1 }));
+    await t.remove(books, idOf(books, 'b8'));
+    await t.commit();
+
+    await store.refresh();
+    const after = store.begin({ readOnly: true });
+    expect(plain(await after.get(books, idOf(books, 'b7')))).toEqual({ _key: 'b7', year: 1 });
+    expect(await after.get(books, idOf(books, 'b8'))).toBeUndefined();
+    expect(await after.count(books)).toBe(199);
+    after.rollback();
+  });
+});
+
+test('a transaction whose writes cancel out commits', async () => {
+  await withShards(1, 2, async ({ store }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    await store.refresh();
+    const t = store.begin({ isolation: 'snapshot' });
+    await t.insert(books, doc({ _key: 'b' }));
+    await t.remove(books, idOf(books, 'b'));
+    expect(await t.commit()).toBe(t.readTimestamp);
+  });
+});

@@ -1,0 +1,255 @@
+import { expect, test } from 'vitest';
+import { isThemisError } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { Change, ResumeToken, Shard, Store, Transaction } from '@themisdb/storage';
+import {
+  attempt,
+  checkHistory,
+  makeWorkplace,
+  ShardGroup,
+  type Attempt,
+} from '@themisdb/storage/testing';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import type { Coordinator } from './coordinator.ts';
+import { openOverGroups, type Carry } from './testing/coordinators.ts';
+import { checkSettled } from './testing/settled.ts';
+
+// Strategy: clients on two nodes run transactions over three shards, while calls between nodes are delayed,
+// lost, repeated and overtake each other, leaders change, ranges of tokens move between the shards, and nodes that
+// run all this die in the middle. Then all is calm. Invariants:
+// 1. What was committed is serializable in the order of its versions, over all shards.
+// 2. No two entities ever have the same value of a unique index.
+// 3. Nothing stays locked, and nothing that was decided is remembered for ever.
+// 4. Replicas are sound in themselves.
+// 5. Each token has one owner, and nothing stands where its token is not owned.
+// 6. Who follows the changes, now at this node and then at that one, hears of each transaction once, as a whole, and
+//    in the order of versions.
+// 7. Fragments, which scan cached pages, find what their transaction finds in the engines.
+
+const nodes = 2;
+const shards = [1, 2, 3];
+const faultyMs = 20_000;
+
+/** These are sent once: nobody knows whether a lost one was done. */
+const sentOnce: readonly (keyof Shard)[] = ['commit', 'prepare', 'decide'];
+/** They hold something for their caller. */
+const neverLost: readonly (keyof Shard)[] = ['latest', 'open', 'openNow'];
+
+/** A node that runs transactions; its replicas are others'. */
+class FaultyNode {
+  readonly #env: SimEnv;
+  readonly #isFaulty: () => boolean;
+  isDead = false;
+  died!: () => void;
+  readonly death: Promise<void> = new Promise((resolve) => {
+    this.died = resolve;
+  });
+  store!: Coordinator;
+
+  constructor(env: SimEnv, isFaulty: () => boolean) {
+    this.#env = env;
+    this.#isFaulty = isFaulty;
+  }
+
+  static async open(
+    env: SimEnv,
+    groups: readonly ShardGroup[],
+    { node, isFaulty }: { readonly node: number; readonly isFaulty: () => boolean },
+  ): Promise<FaultyNode> {
+    const coordinator = new FaultyNode(env, isFaulty);
+    coordinator.store = await openOverGroups(groups, node, coordinator.#carry);
+    coordinator.store.fragments.runner = (transaction, id) => versionsIn(transaction, id as number);
+    return coordinator;
+  }
+
+  die(): void {
+    this.isDead = true;
+    this.died();
+  }
+
+  readonly #carry: Carry = async ({ name }, run) => {
+    const { prng, timers } = this.#env;
+    const arrives = (): Promise<unknown> => (this.isDead ? new Promise(() => {}) : run());
+    await timers.sleep(prng.float() * 2);
+    while (this.#isFaulty() && !neverLost.includes(name) && prng.chance(0.02)) {
+      // The request or its answer is lost. It may still come, much later.
+      if (prng.chance(0.7)) this.#later(run);
+      await timers.sleep(50);
+      if (sentOnce.includes(name)) throw themisError('UNKNOWN_OUTCOME', { message: 'simulated' });
+    }
+    const result = await arrives();
+    await timers.sleep(prng.float() * 2);
+    return this.isDead ? new Promise(() => {}) : result;
+  };
+
+  #later(run: () => Promise<unknown>): void {
+    const { prng, timers } = this.#env;
+    timers.after(prng.float() ** 4 * 3000, () => {
+      run().catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+      });
+    });
+  }
+}
+
+/** Reads on from its last token, at any node. */
+class Follower {
+  readonly changes: Change[] = [];
+  #after: ResumeToken | undefined;
+
+  async read(store: Store, limit: number): Promise<boolean> {
+    const { changes, next, hasMore } = await store.readChanges({ after: this.#after, limit });
+    this.changes.push(...changes);
+    this.#after = next;
+    return hasMore;
+  }
+}
+
+function checkChanges(changes: readonly Change[], attempts: readonly Attempt[]): void {
+  const last = new Map<string, bigint>();
+  const transactions = new Map<bigint, Change[]>();
+  for (const [i, change] of changes.entries()) {
+    const { uuid, timestamp, previousVersion, operation } = change;
+    expect(timestamp >= (changes[i - 1]?.timestamp ?? 0n), 'versions rise').toBe(true);
+    expect(previousVersion, 'no change is missing').toBe(last.get(uuid!));
+    if (operation === 'remove') last.delete(uuid!);
+    else last.set(uuid!, timestamp);
+    transactions.set(timestamp, [...(transactions.get(timestamp) ?? []), change]);
+  }
+  const marks = new Map<string, bigint>();
+  for (const [version, all] of transactions) {
+    const own = all.filter(({ collection }) => collection === 'marks');
+    expect(own.length, 'a version belongs to one transaction').toBe(1);
+    marks.set(own[0]!.document!['_key'] as string, version);
+  }
+  for (const { name, told, writes } of attempts)
+    if (writes.size > 0 && typeof told === 'bigint') expect(marks.get(name), name).toBe(told);
+}
+
+async function* versionsIn(transaction: Transaction, id: number): AsyncGenerator<string[], void> {
+  for await (const batch of transaction.scan(transaction.catalog.byId(id)!))
+    yield batch.map(({ uuid, version }) => `${uuid} ${version}`);
+}
+
+async function checkFragments(store: Store): Promise<void> {
+  await store.refresh();
+  const transaction = store.begin({ readOnly: true });
+  for (const collection of transaction.catalog.collections('default')) {
+    const [whole, parts]: [string[], string[]] = [[], []];
+    for await (const batch of versionsIn(transaction, collection.id)) whole.push(...batch);
+    for (const { rows } of transaction.runOnShards(collection, collection.id))
+      for await (const batch of rows) parts.push(...(batch as string[]));
+    expect(parts.sort().join()).toBe(whole.sort().join());
+  }
+  transaction.rollback();
+}
+
+interface Outcome {
+  readonly committed: number;
+  readonly unknown: number;
+  /** Made by moving ranges. */
+  readonly steps: number;
+}
+
+/** Moves ranges between shards as long as it may; each step may fail at any point. */
+async function moveRanges(
+  env: SimEnv,
+  storeNow: () => FaultyNode,
+  isOver: () => boolean,
+): Promise<number> {
+  const { prng, timers } = env;
+  let steps = 0;
+  while (!isOver()) {
+    const { store, death } = storeNow();
+    const [from, to] = prng.shuffle([...shards]) as [number, number];
+    const [a, b] = [prng.u32(), prng.u32()].sort((x, y) => x - y) as [number, number];
+    const range = { start: BigInt(a) << 32n, end: (BigInt(b) << 32n) + 1n };
+    const moving = (async (): Promise<void> => {
+      for await (const _ of store.moveRange({ from, to, range })) {
+        steps++;
+        if (isOver()) return;
+        await timers.sleep(prng.float() * 20);
+      }
+    })().catch((error: unknown) => {
+      if (!isThemisError(error)) throw error;
+    });
+    await Promise.race([moving, death]);
+    await timers.sleep(prng.float() * 200);
+  }
+  return steps;
+}
+
+async function runFaults(env: SimEnv): Promise<Outcome> {
+  const { prng, timers } = env;
+  const groups = await Promise.all(shards.map((id) => ShardGroup.open(env, id, nodes)));
+  let endMs = 0;
+  const isFaulty = (): boolean => env.clock.monotonicMs() < endMs;
+  const open = (node: number): Promise<FaultyNode> =>
+    FaultyNode.open(env, groups, { node, isFaulty });
+  // The first node leads everything at first. It is opened last, and so changes the catalogue.
+  const coordinators = [await open(1), await open(0)].reverse();
+  const workplace = await makeWorkplace(coordinators[0]!.store, true);
+  endMs = env.clock.monotonicMs() + faultyMs;
+
+  const attempts: Attempt[] = [];
+  const client = async (number: number): Promise<void> => {
+    const own = prng.fork();
+    for (let i = 0; isFaulty(); i++) {
+      const { store, death } = coordinators[number % nodes]!;
+      const options = { name: `${number}-${i}`, prng: own, timers, attempts };
+      await Promise.race([attempt(store, workplace, options), death]);
+    }
+  };
+  const changeLeaders = async (group: ShardGroup): Promise<void> => {
+    while (isFaulty()) {
+      await timers.sleep(prng.float() * 3000);
+      await group.elect(prng.below(nodes));
+    }
+  };
+  const kill = async (node: number): Promise<void> => {
+    while (isFaulty()) {
+      await timers.sleep(prng.float() * 8000);
+      const old = coordinators[node]!;
+      coordinators[node] = await open(node);
+      old.die();
+    }
+  };
+  const follower = new Follower();
+  const follow = async (): Promise<void> => {
+    while (isFaulty()) {
+      await timers.sleep(prng.float() * 500);
+      const { store, death } = prng.pick(coordinators);
+      await Promise.race([follower.read(store, prng.between(1, 30)), death]);
+      await Promise.race([checkFragments(store), death]);
+    }
+  };
+  const [steps] = await Promise.all([
+    moveRanges(
+      env,
+      () => coordinators[prng.below(nodes)]!,
+      () => !isFaulty(),
+    ),
+    follow(),
+    ...Array.from({ length: 6 }, (_, number) => client(number)),
+    ...groups.map(changeLeaders),
+    ...coordinators.map((_, node) => kill(node)),
+  ]);
+  await timers.sleep(15_000);
+
+  const committed = await checkHistory(coordinators[0]!.store, workplace, attempts, true);
+  while (await follower.read(prng.pick(coordinators).store, 100));
+  checkChanges(follower.changes, attempts);
+  await checkSettled(groups, coordinators[0]!.store);
+  return { committed, steps, unknown: attempts.filter(({ told }) => told === 'unknown').length };
+}
+
+test.each([1, 2, 3, 4])(
+  'transactions over shards are whole and serializable under faults, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const { committed, unknown, steps } = await env.run(() => runFaults(env));
+    expect(steps).toBeGreaterThan(20);
+    expect(committed).toBeGreaterThan(50);
+    expect(unknown).toBeGreaterThan(0);
+  },
+);

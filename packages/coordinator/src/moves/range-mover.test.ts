@@ -1,0 +1,187 @@
+import { expect, test, vi } from 'vitest';
+import { equalArcs, loadTokenHash, tokensEnd } from '@themisdb/sharding';
+import { participantOf, preparedOn, runTransaction, verify } from '@themisdb/storage';
+import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
+import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
+import type { Coordinator } from '../coordinator.ts';
+import { withShards } from '../testing/with-shards.ts';
+import type { MoveStep, RangeMove } from './range-mover.ts';
+
+const all = { start: 0n, end: tokensEnd };
+
+async function moveAll(store: Coordinator, move: RangeMove): Promise<MoveStep[]> {
+  const parts: MoveStep[] = [];
+  for await (const part of store.moveRange(move)) parts.push(part);
+  return parts;
+}
+
+test('a shard gives away all it has, and everything is found as before', () =>
+  withShards(7, 3, async ({ store, stores, env }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    await store.createIndex(books, { type: 'persistent', fields: ['isbn'], unique: true });
+    const keys = Array.from({ length: 300 }, (_, n) => `b${n}`);
+    await runTransaction(store, {}, (t) =>
+      t.insertMany(
+        books,
+        keys.map((key, n) => doc({ _key: key, isbn: n, text: 'x'.repeat(500) })),
+      ),
+    );
+    const before = store.lastCommit;
+    await env.timers.sleep(10);
+    await runTransaction(store, {}, (t) => t.update(books, idOf(books, 'b1'), doc({ isbn: 1001 })));
+
+    const moved = await moveAll(store, { from: 2, to: 3, range: all });
+    expect(moved.reduce((sum, { entities }) => sum + entities, 0)).toBeGreaterThan(50);
+    await store.refresh();
+    expect(store.shardMap.rangesOf(2)).toEqual([]);
+    expect(stores.get(2)!.approximateCount(books)).toBe(0);
+
+    const t = store.begin();
+    const { indexes } = t.catalog.find('default', 'books')!;
+    expect(await t.count(books)).toBe(300);
+    expect(
+      new Set((await allOf(t.scan(books))).map((record) => record.document()['_key'])),
+    ).toEqual(new Set(keys));
+    const range = { equal: [] };
+    expect((await allOf(t.scanIndex(books, indexes[0]!, range))).length).toBe(300);
+    // Claims have moved, too.
+    await expect(t.insert(books, doc({ isbn: 7 }))).rejects.toMatchObject({
+      code: 'UNIQUE_VIOLATION',
+    });
+    await t.insert(books, doc({ isbn: 1 }));
+    await t.commit();
+    await store.refresh({ asOf: before });
+    const past = store.begin({ asOf: before });
+    expect(plain(await past.get(books, idOf(books, 'b1')))).toMatchObject({ isbn: 1 });
+    past.rollback();
+    expect((await verify(...stores.values())).faults).toEqual([]);
+  }));
+
+test('a database of one shard spreads over others that have nothing yet', () =>
+  withShards(
+    8,
+    4,
+    async ({ store, stores }) => {
+      const books = await store.createCollection('default', { name: 'books' });
+      const documents = Array.from({ length: 400 }, (_, n) => doc({ n }));
+      await runTransaction(store, {}, (t) => t.insertMany(books, documents));
+      expect(stores.get(1)!.approximateCount(books)).toBe(400);
+      for (const { start, end, shard } of equalArcs(4).ranges)
+        if (shard !== 1) await moveAll(store, { from: 1, to: shard, range: { start, end } });
+      await store.refresh();
+      expect(store.shardMap.ranges.map(({ start, end, shard }) => ({ start, end, shard }))).toEqual(
+        equalArcs(4).ranges.map(({ start, end, shard }) => ({ start, end, shard })),
+      );
+      for (const each of stores.values()) expect(each.approximateCount(books)).toBeGreaterThan(50);
+      const t = store.begin({ readOnly: true });
+      expect(await t.count(books)).toBe(400);
+      t.rollback();
+    },
+    { map: equalArcs(1) },
+  ));
+
+test('writers do not notice a move, and each write goes to the current owner of its token', () =>
+  withShards(9, 2, async ({ store, env }) => {
+    const counters = await store.createCollection('default', { name: 'counters' });
+    const keys = Array.from({ length: 20 }, (_, n) => `c${n}`);
+    for (const key of keys)
+      await runTransaction(store, {}, (t) => t.insert(counters, doc({ _key: key, n: 0 })));
+    let isOver = false;
+    const counting = keys.map(async (key) => {
+      let n = 0;
+      for (; !isOver; n++) {
+        await runTransaction(store, {}, async (t) => {
+          const { n: before } = plain(await t.get(counters, idOf(counters, key))) as { n: number };
+          await t.update(counters, idOf(counters, key), doc({ n: before + 1 }));
+        });
+        await env.timers.sleep(1);
+      }
+      return n;
+    });
+    for (let round = 0; round < 3; round++) {
+      await moveAll(store, { from: 1, to: 2, range: all });
+      await moveAll(store, { from: 2, to: 1, range: all });
+    }
+    isOver = true;
+    const counts = await Promise.all(counting);
+    await store.refresh();
+    const t = store.begin({ readOnly: true });
+    for (const [i, key] of keys.entries())
+      expect(plain(await t.get(counters, idOf(counters, key)))).toMatchObject({ n: counts[i] });
+    t.rollback();
+  }));
+
+test('an entity that is larger than a step takes a few steps, not one for each bit of its token', () =>
+  withShards(9, 2, async ({ store, stores }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const large = Array.from({ length: 12 }, (_, n) =>
+      doc({ _key: `b${n}`, text: 'x'.repeat(5000) }),
+    );
+    await runTransaction(store, {}, (t) => t.insertMany(books, large));
+    const entities: number[] = [];
+    for await (const part of store.moveRange(
+      { from: 1, to: 2, range: all },
+      { stepBytes: () => 1000 },
+    ))
+      entities.push(part.entities);
+    expect(stores.get(2)!.approximateCount(books)).toBe(large.length);
+    expect(Math.max(...entities)).toBe(1);
+    expect(entities.length).toBeLessThan(30);
+  }));
+
+test('while a step is in doubt, only transactions that use its tokens wait', () =>
+  withShards(10, 2, async ({ store, stores, env }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const tokenOf = await loadTokenHash();
+    const keys = Array.from({ length: 20 }, (_, n) => `b${n}`);
+    const [moving, staying] = keys
+      .map((key) => idOf(books, key))
+      .filter((id) => store.shardMap.shardOf(tokenOf(id)) === 1);
+    await runTransaction(store, {}, (t) =>
+      t.insertMany(
+        books,
+        keys.map((key) => doc({ _key: key, n: 0 })),
+      ),
+    );
+    await store.rememberOwners();
+    await store.refresh();
+    // The source does not hear of the decision, and has to ask for it.
+    vi.spyOn(participantOf(stores.get(1)!), 'commitPrepared').mockRejectedValueOnce(
+      new Error('lost'),
+    );
+    const range = { start: tokenOf(moving!), end: tokenOf(moving!) + 1n };
+    await store.moveRange({ from: 1, to: 2, range }).next();
+    await env.timers.sleep(1);
+
+    await runTransaction(store.near([staying!])!, {}, (t) =>
+      t.update(books, staying!, doc({ n: 1 })),
+    );
+    expect(preparedOn(stores.get(1)!)).toHaveLength(1);
+    await runTransaction(store.near([moving!])!, {}, (t) => t.get(books, moving!));
+    expect(preparedOn(stores.get(1)!)).toHaveLength(0);
+    expect((await verify(...stores.values())).faults).toEqual([]);
+  }));
+
+test('idempotency records move with their expiry entries, and expire on the target shard', () =>
+  withShards(11, 2, async ({ store, stores, env }) => {
+    const keyCount = async (shard: number): Promise<number> => {
+      const { engine, keys } = (stores.get(shard) as ShardStore).context;
+      return (await allOf(engine.scan(rangeOf(keys.whole(space.dedup))))).length;
+    };
+    const records = 20;
+    await runTransaction(store, {}, async (t) => {
+      for (let n = 0; n < records; n++)
+        t.putIdempotencyRecord(`key-${n}`, { fingerprint: 'PUT /x', body: n });
+    });
+    await store.refresh();
+    expect(await keyCount(1)).toBeGreaterThan(0);
+
+    await moveAll(store, { from: 1, to: 2, range: all });
+    await store.refresh();
+    // Each record has two keys: the record itself and its expiry entry.
+    expect(await keyCount(2)).toBe(2 * records);
+
+    await env.timers.sleep(25 * 3_600_000);
+    for (const each of stores.values()) await each.checkpoint();
+    expect([await keyCount(1), await keyCount(2)]).toEqual([0, 0]);
+  }));

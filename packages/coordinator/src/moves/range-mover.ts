@@ -1,0 +1,298 @@
+import { concatBytes, equalBytes, hasCode, type Env } from '@themisdb/base';
+import type { KvOperation } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
+import {
+  withoutRange,
+  type OwnedRanges,
+  type Shard,
+  type ShardSnapshot,
+  type Timestamp,
+} from '@themisdb/storage';
+import {
+  checkEnvelope,
+  decodeIdempotencyRecord,
+  decodeCount,
+  decodeValue,
+  encodeTransfer,
+  envelopeBytes,
+  keyRangesOf,
+  KeySpace,
+  metaName,
+  onShard,
+  ownerOf,
+  ownerOfEntry,
+  writeSetOfTransfer,
+  readsOfTransfer,
+  sinceNothing,
+  space,
+  spaceOf,
+  tokenBytes,
+  withRange,
+  type CatalogView,
+  type ShardWriteSet,
+  type TransactionContext,
+} from '@themisdb/storage/internal';
+
+/** A range of ring tokens to move from one shard to another. */
+export interface RangeMove {
+  readonly from: number;
+  readonly to: number;
+  readonly range: TokenRange;
+}
+
+/** The result of one step of a move. */
+export interface MoveStep {
+  readonly range: TokenRange;
+  readonly entities: number;
+  readonly bytes: number;
+}
+
+export interface RangeMoverDeps {
+  readonly env: Pick<Env, 'timers' | 'random'>;
+  readonly shards: ReadonlyMap<number, Shard>;
+  readonly context: Pick<TransactionContext, 'encoderOf'>;
+  readonly ownedBy: (shard: number, state: ShardSnapshot) => OwnedRanges;
+  /** Resolves with the catalog that has the given checksum, once this node has it. */
+  readonly catalogOf: (number: number) => Promise<CatalogView>;
+  readonly commit: (
+    parts: ReadonlyMap<number, ShardWriteSet>,
+    primaryShard: number,
+  ) => Promise<Timestamp>;
+}
+
+/** The default target size of a step. Reads that span all shards wait while a step commits. */
+export const stepBytesMax: number = 512 * 1024;
+const scansAtOnce = 16;
+const stepsFirst = 256n;
+const attemptsMax = 200;
+const retryMs = 10;
+
+/**
+ * Moves a range of ring tokens between shards in small steps. Each step is one two-phase commit across
+ * both shards, which copies the data of a few tokens to the target, deletes it from the source, and
+ * transfers ownership. A token is therefore never half moved, an interrupted move resumes after its last
+ * step, and a single-shard request waits only if it uses the tokens of the current step.
+ */
+export class RangeMover {
+  readonly #deps: RangeMoverDeps;
+  /** The number of tokens per step, adapted to the size of the previous step. */
+  #width: bigint | undefined;
+  #stepBytes = stepBytesMax;
+
+  constructor(parts: RangeMoverDeps) {
+    this.#deps = parts;
+  }
+
+  /**
+   * Moves the first tokens of the range that the source shard still owns. Returns undefined if none
+   * remain.
+   */
+  async step(
+    { from, to, range }: RangeMove,
+    bytes: number = stepBytesMax,
+  ): Promise<MoveStep | undefined> {
+    this.#stepBytes = bytes;
+    const { env, shards } = this.#deps;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        // The first attempt reads while the previous step may still be committing. Its snapshot omits
+        // tokens that are in doubt, so only a later attempt can conclude that none remain.
+        const shard = shards.get(from)!;
+        const source = await (attempt === 1 ? shard.openNow() : shard.open(await shard.latest()));
+        const found = await this.#tryStep(source!, { from, to, range });
+        if (found === 'too much') this.#halve();
+        else if (found !== undefined || attempt > 1) return found;
+      } catch (error) {
+        if (!hasCode(error, 'WRITE_CONFLICT', 'SNAPSHOT_TOO_OLD') || attempt >= attemptsMax)
+          throw error;
+        // The range is write-heavy, and a smaller step is less likely to conflict.
+        if (attempt % 3 === 0) this.#halve();
+        await env.timers.sleep(retryMs * (0.5 + env.random.float()));
+      }
+    }
+  }
+
+  #halve(): void {
+    this.#width = (this.#width ?? 2n) / 2n || 1n;
+  }
+
+  /** Releases `source`. */
+  async #tryStep(
+    source: ShardSnapshot,
+    { from, to, range }: RangeMove,
+  ): Promise<MoveStep | 'too much' | undefined> {
+    const { shards, ownedBy, catalogOf, commit } = this.#deps;
+    try {
+      const before = ownedBy(from, source);
+      const left = firstWithin(before, range);
+      if (left === undefined) return undefined;
+      this.#width ??= (range.end - range.start) / stepsFirst || 1n;
+      const end = left.start + this.#width;
+      const part = { start: left.start, end: end < left.end ? end : left.end };
+      const catalog = await catalogOf(source.catalog);
+      const content = await this.#read(source, { from, to, range: part, catalog });
+      if (content === 'too much') return 'too much';
+      const target = (await shards.get(to)!.openNow())!;
+      const targetOwned = ownedBy(to, target);
+      target.release();
+      if (target.catalog !== source.catalog)
+        throw themisError('WRITE_CONFLICT', { message: 'the catalog is being changed' });
+      const counts = [...content.counts];
+      const given = encodeTransfer({
+        range: part,
+        before,
+        after: withoutRange(before, part),
+        operations: content.deletes,
+        counts: counts.map(([id, count]) => [id, -count]),
+        addsOwner: targetOwned.length === 0,
+      });
+      const taken = encodeTransfer({
+        range: part,
+        before: targetOwned,
+        after: withRange(targetOwned, part),
+        operations: content.puts,
+        counts,
+      });
+      const ranges = readsOfTransfer(new KeySpace(from), catalog, part);
+      const parts = new Map([
+        [from, writeSetOfTransfer(given, { since: source.index, reads: { keys: [], ranges } })],
+        [to, writeSetOfTransfer(taken, { since: sinceNothing, reads: undefined })],
+      ]);
+      await commit(parts, to);
+      this.#learnWidth(content.bytes);
+      return { range: part, entities: content.entities, bytes: content.bytes };
+    } finally {
+      source.release();
+    }
+  }
+
+  #learnWidth(bytes: number): void {
+    const factor = Math.min(4, Math.max(0.5, this.#stepBytes / Math.max(1, bytes)));
+    this.#width = (this.#width! * BigInt(Math.round(factor * 16))) / 16n || 1n;
+  }
+
+  /** Reads all data that belongs to the tokens of one step. */
+  async #read(source: ShardSnapshot, scope: StepScope): Promise<Content | 'too much'> {
+    const { from, to, range, catalog } = scope;
+    let firstToken: Uint8Array | undefined;
+    // A single token cannot be split, so it moves in one step regardless of its size.
+    let isOneToken = true;
+    const keys = new KeySpace(from);
+    const content: Content = { puts: [], deletes: [], counts: new Map(), entities: 0, bytes: 0 };
+    const isTooMuch = (): boolean => content.bytes > this.#stepBytes * 4 && !isOneToken;
+    const read = async (gte: Uint8Array, lt: Uint8Array): Promise<void> => {
+      let hasPoints = false;
+      for await (const batch of source.scan({ gte, lt }, { batchEntries: 256 })) {
+        for (const { key, value } of batch) {
+          const token = key.subarray(gte.length - tokenBytes, gte.length);
+          isOneToken &&= equalBytes(token, (firstToken ??= token));
+          content.bytes += key.length + value.length;
+          content.puts.push({ type: 'put', key: onShard(key, to), value });
+          if (spaceOf(key) === space.series) {
+            hasPoints = true;
+            continue;
+          }
+          content.deletes.push({ type: 'delete', key });
+          if (spaceOf(key) === space.record) this.#addEntries(content, { key, value }, scope);
+          if (spaceOf(key) === space.dedup) addExpiry(content, { key, value }, scope);
+        }
+        if (isTooMuch()) return;
+      }
+      // The sealer rewrites points in the background, so their keys may differ from those just read.
+      if (hasPoints) content.deletes.push({ type: 'deleteRange', gte, lt });
+    };
+    // There are three ranges for each collection, most of them empty, and each costs a round trip.
+    const empty = await emptyCollections(source, keys, catalog);
+    const waiting = keyRangesOf(keys, catalog, range).filter(
+      ({ gte }) => !(spaceOf(gte) === space.record && empty.has(ownerOf(gte))),
+    );
+    while (waiting.length > 0 && !isTooMuch()) {
+      const reads = waiting.splice(0, scansAtOnce).map(({ gte, lt }) => read(gte, lt));
+      // The snapshot is released after a failure, so all scans must have ended by then.
+      await Promise.allSettled(reads);
+      await Promise.all(reads);
+    }
+    return isTooMuch() ? 'too much' : content;
+  }
+
+  #addEntries(content: Content, record: Entry, { from, to, catalog }: StepScope): void {
+    const { key, value } = record;
+    checkEnvelope(value);
+    const id = ownerOf(key);
+    content.counts.set(id, (content.counts.get(id) ?? 0) + 1);
+    content.entities++;
+    const indexes = catalog.byId(id)?.indexes ?? [];
+    if (indexes.length === 0) return;
+    const document = decodeValue(value, envelopeBytes);
+    for (const index of indexes)
+      for (const entry of this.#deps.context
+        .encoderOf(index)
+        .entriesOf(document, ownerOfEntry(key))) {
+        content.deletes.push({ type: 'delete', key: onShard(entry.key, from) });
+        content.puts.push({ type: 'put', key: onShard(entry.key, to), value: entry.value });
+      }
+  }
+}
+
+interface Entry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+interface StepScope {
+  readonly from: number;
+  readonly to: number;
+  readonly range: TokenRange;
+  readonly catalog: CatalogView;
+}
+
+interface Content {
+  readonly puts: KvOperation[];
+  readonly deletes: KvOperation[];
+  readonly counts: Map<number, number>;
+  entities: number;
+  bytes: number;
+}
+
+/**
+ * Finds the empty collections, so that they are not scanned. A RocksDB scan ends only at the next live
+ * key, so scanning an empty collection would step over all tombstones that earlier steps left in the
+ * next collection, and each step would be slower than the last.
+ */
+async function emptyCollections(
+  state: ShardSnapshot,
+  keys: KeySpace,
+  catalog: CatalogView,
+): Promise<ReadonlySet<number>> {
+  const ids = Array.from(catalog.content.entries, ({ info }) => info.id);
+  const counts = await state.get(ids.map((id) => keys.meta(metaName.count, id)));
+  return new Set(ids.filter((_, i) => decodeCount(counts[i]) === 0));
+}
+
+/**
+ * Moves the expiry entry along with an idempotency record. Without it, the target shard would never
+ * delete the record.
+ */
+function addExpiry(content: Content, { key, value }: Entry, { from, to }: StepScope): void {
+  const suffix = key.subarray(new KeySpace(from).idempotencyRecord(noBytes).length);
+  const { expires } = decodeIdempotencyRecord(value);
+  const expiryOn = (shard: number): Uint8Array =>
+    new KeySpace(shard).idempotencyExpiry(expires, suffix);
+  content.deletes.push({ type: 'delete', key: expiryOn(from) });
+  content.puts.push({ type: 'put', key: expiryOn(to), value: noBytes });
+}
+
+const noBytes: Uint8Array = concatBytes();
+
+/** Returns the first part of `range` that intersects an owned range. */
+function firstWithin(owned: OwnedRanges, range: TokenRange): TokenRange | undefined {
+  for (const { start, end } of owned) {
+    const piece = {
+      start: start > range.start ? start : range.start,
+      end: end < range.end ? end : range.end,
+    };
+    if (piece.start < piece.end) return piece;
+  }
+  return undefined;
+}

@@ -1,0 +1,226 @@
+import { expect, test } from 'vitest';
+import { hasCode } from '@themisdb/base';
+import { equalArcs, loadTokenHash } from '@themisdb/sharding';
+import {
+  runTransaction,
+  type CollectionInfo,
+  type Shard,
+  type Transaction,
+} from '@themisdb/storage';
+import { idempotencySuffix, getU64 } from '@themisdb/storage/internal';
+import { allOf, doc, idOf, ShardGroup } from '@themisdb/storage/testing';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import type { Coordinator } from './coordinator.ts';
+import { openOverGroups } from './testing/coordinators.ts';
+import { checkSettled } from './testing/settled.ts';
+
+// Orders of events that chance hardly ever finds: one call is held up on its way while something else happens.
+
+const tokenOf = await loadTokenHash();
+const map = equalArcs(3);
+
+interface Race {
+  readonly env: SimEnv;
+  readonly store: Coordinator;
+  readonly books: CollectionInfo;
+  /** Holds up the next such call. Resolves, when it has come, to what lets it go on. */
+  readonly hold: (name: keyof Shard) => Promise<() => void>;
+}
+
+/** Runs the body on three shards, and checks all replicas afterwards. */
+async function race(body: (race: Race) => Promise<void>): Promise<void> {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const groups = await Promise.all([1, 2, 3].map((id) => ShardGroup.open(env, id, 2)));
+    const holds = new Map<keyof Shard, (goOn: () => void) => void>();
+    const carry = async <Result>(
+      name: keyof Shard,
+      run: () => Promise<Result>,
+    ): Promise<Result> => {
+      const held = holds.get(name);
+      holds.delete(name);
+      if (held !== undefined) await new Promise<void>(held);
+      return run();
+    };
+    const store = await openOverGroups(groups, 0, ({ name }, run) => carry(name, run));
+    // Changes of the catalogue are decided by the node's own replica, without a call between nodes.
+    const { participant } = groups[0]!.replicas[0]!.store;
+    const decide = participant.decide.bind(participant);
+    participant.decide = (...given) => carry('decide', () => decide(...given));
+    const begin = participant.expect.bind(participant);
+    participant.expect = () => carry('expect', begin);
+    const books = await store.createCollection('default', { name: 'books' });
+    await body({ env, store, books, hold: (name) => new Promise((held) => holds.set(name, held)) });
+    await env.timers.sleep(5000);
+    await checkSettled(groups, store);
+  });
+}
+
+async function moveToken(store: Coordinator, token: bigint, to: number): Promise<void> {
+  const range = { start: token, end: token + 1n };
+  let steps = 0;
+  for await (const _ of store.moveRange({ from: map.shardOf(token), to, range })) steps++;
+  expect(steps).toBe(1);
+}
+
+function otherShard(token: bigint): number {
+  return (map.shardOf(token) % 3) + 1;
+}
+
+function keysOn(shard: number, collection: CollectionInfo): string[] {
+  const keys = Array.from({ length: 60 }, (_, n) => `k${n}`);
+  return keys.filter((key) => map.shardOf(tokenOf(idOf(collection, key))) === shard);
+}
+
+async function isCommitted(transaction: Transaction): Promise<boolean> {
+  try {
+    await transaction.commit();
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'WRITE_CONFLICT')) return false;
+    throw error;
+  }
+}
+
+test('a move takes along a collection that was made after it had read its range', () =>
+  race(async ({ store, hold }) => {
+    const held = hold('expect');
+    const moving = (async (): Promise<void> => {
+      for await (const _ of store.moveRange({ from: 1, to: 2, range: map.rangesOf(1)[0]! }));
+    })();
+    const goOn = await held;
+    const films = await store.createCollection('default', { name: 'films' });
+    // The first step of the move is narrow, so it takes a search to find a key within.
+    let n = 0;
+    while (tokenOf(idOf(films, `f${n}`)) >= 2n ** 53n) n++;
+    await runTransaction(store, {}, (t) => t.insert(films, doc({ _key: `f${n}` })));
+    goOn();
+    await moving;
+    await runTransaction(store, {}, async (t) => {
+      expect(await t.get(films, idOf(films, `f${n}`))).toBeDefined();
+    });
+  }));
+
+test('a move takes along the entries of an index that was built after it had read its range', () =>
+  race(async ({ store, books, hold }) => {
+    await runTransaction(store, {}, (t) => t.insert(books, doc({ _key: 'a', isbn: 1 })));
+    const token = tokenOf(idOf(books, 'a'));
+    const held = hold('expect');
+    const moving = moveToken(store, token, otherShard(token));
+    const goOn = await held;
+    await store.createIndex(books, { type: 'persistent', fields: ['isbn'] });
+    goOn();
+    await moving;
+  }));
+
+test('a shard that takes two ranges in the same instant owns both', () =>
+  race(async ({ store, hold }) => {
+    const tokens = [1, 2].map((shard) => map.rangesOf(shard)[0]!.start);
+    const [moves, goOns]: [Promise<void>[], (() => void)[]] = [[], []];
+    for (const token of tokens) {
+      const held = hold('decide');
+      moves.push(moveToken(store, token, 3));
+      goOns.push(await held);
+    }
+    for (const goOn of goOns) goOn();
+    await Promise.all(moves);
+    await store.refresh();
+    expect(tokens.map((token) => store.shardMap.shardOf(token))).toEqual([3, 3]);
+  }));
+
+test('a shard that takes a range in the instant in which the catalogue changes keeps both', () =>
+  race(async ({ store, hold }) => {
+    const token = map.rangesOf(2)[0]!.start;
+    const first = hold('decide');
+    const moving = moveToken(store, token, 1);
+    const goOns = [await first];
+    const second = hold('decide');
+    const creating = store.createAnalyzer('default', 'plain', doc({ type: 'identity' }));
+    goOns.push(await second);
+    for (const goOn of goOns) goOn();
+    await Promise.all([moving, creating]);
+    await store.refresh();
+    expect(store.shardMap.shardOf(token)).toBe(1);
+    expect(store.catalog().findAnalyzer('default', 'plain')).toBeDefined();
+  }));
+
+test('the answer to an idempotency key is not left behind in a range that is leaving', () =>
+  race(async ({ store, hold }) => {
+    const token = getU64(idempotencySuffix('order-1'), 0);
+    const t = store.begin();
+    expect(await t.findIdempotencyRecord('order-1')).toBeUndefined();
+    t.putIdempotencyRecord('order-1', { fingerprint: 'f', body: 1 });
+    const held = hold('decide');
+    const moving = moveToken(store, token, otherShard(token));
+    const goOn = await held;
+    const isDone = await isCommitted(t);
+    goOn();
+    await moving;
+    expect((await store.findIdempotencyRecord('order-1')) !== undefined).toBe(isDone);
+  }));
+
+test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
+  'a shard that has prepared nothing but a unique value can finish although %s comes between',
+  (change) =>
+    race(async ({ env, store, books, hold }) => {
+      const index = await store.createIndex(books, {
+        type: 'persistent',
+        fields: ['isbn'],
+        unique: true,
+      });
+      const held = hold('expect');
+      void store[change](books, index);
+      const goOnChanging = await held;
+      let goOn: (() => void) | undefined;
+      void hold('commitPrepared').then((given) => (goOn = given));
+      // Sooner or later a value is claimed on another shard than that of its entity.
+      for (let isbn = 0; ; isbn++) {
+        await runTransaction(store, {}, (t) => t.insert(books, doc({ isbn })));
+        if (goOn !== undefined) break;
+      }
+      goOnChanging();
+      await env.timers.sleep(100);
+      goOn();
+    }),
+);
+
+test('of two transactions that each miss what the other writes, one is refused: points, too', () =>
+  race(async ({ env, store, books, hold }) => {
+    const cpu = await store.createCollection('default', { name: 'cpu', model: 'timeseries' });
+    const putPoint = (t: Transaction): Promise<unknown> =>
+      t.putPoints(cpu, [
+        { tags: doc({ host: 'a' }), times: [Math.floor(env.clock.nowMs())], values: [1] },
+      ]);
+    await runTransaction(store, {}, putPoint);
+    await env.timers.sleep(10);
+    await store.refresh();
+    const [writer, reader] = [store.begin(), store.begin()];
+    const series = (await allOf(reader.scan(cpu)))[0]!.uuid;
+    const [a, b] = keysOn(otherShard(tokenOf(series)), books) as [string, string];
+    await writer.get(books, idOf(books, a));
+    await writer.insert(books, doc({ _key: b }));
+    await putPoint(writer);
+    for await (const _ of reader.readPoints(cpu, series));
+    await reader.insert(books, doc({ _key: a }));
+    const held = hold('commitPrepared');
+    await writer.commit();
+    const goOn = await held;
+    expect(await isCommitted(reader)).toBe(false);
+    goOn();
+  }));
+
+test('a read does not wait for ever for a transaction whose deciding shard is silent', () =>
+  race(async ({ store, books, hold }) => {
+    const silent = [hold('decide'), hold('outcome')];
+    const transaction = store.begin();
+    const keys = [...keysOn(2, books).slice(0, 2), keysOn(3, books)[0]!];
+    for (const _key of keys) await transaction.insert(books, doc({ _key }));
+    const committing = isCommitted(transaction);
+    const held = await Promise.all(silent);
+    await expect(store.refresh()).rejects.toMatchObject({
+      code: 'NO_LEADER',
+      details: { shard: 2 },
+    });
+    for (const goOn of held) goOn();
+    await committing;
+  }));

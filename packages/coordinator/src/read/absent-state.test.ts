@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest';
+import { themisError } from '@themisdb/protocol';
+import { equalArcs, loadTokenHash } from '@themisdb/sharding';
+import { participantOf, runTransaction, type Shard } from '@themisdb/storage';
+import { doc, idOf } from '@themisdb/storage/testing';
+import { Coordinator } from '../coordinator.ts';
+import { withShards } from '../testing/with-shards.ts';
+
+test('a node whose first read comes while a shard is down serves the other shards', () =>
+  withShards(1, 2, async ({ store, stores, env }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const keys = Array.from({ length: 20 }, (_, n) => `b${n}`);
+    await runTransaction(store, {}, (t) =>
+      t.insertMany(
+        books,
+        keys.map((key) => doc({ _key: key })),
+      ),
+    );
+    const outage = themisError('NO_LEADER', { message: 'shard 2 is down' });
+    const down: Partial<Shard> = { id: 2, outage, openNow: () => Promise.reject(outage) };
+    const shards = new Map([
+      [1, participantOf(stores.get(1)!)],
+      [2, down as Shard],
+    ]);
+    const map = equalArcs(2);
+    const other = await Coordinator.open({ env, map, shards, stores });
+    const tokenOf = await loadTokenHash();
+    for (const id of keys.map((key) => idOf(books, key))) {
+      const reading = runTransaction(other, { readOnly: true }, (t) => t.get(books, id));
+      if (map.shardOf(tokenOf(id)) === 1) expect((await reading).result?.uuid).toBe(id);
+      else await expect(reading).rejects.toBe(outage);
+    }
+    await other.close();
+  }));

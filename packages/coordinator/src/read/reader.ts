@@ -1,0 +1,171 @@
+import type { Value } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import {
+  mergeSorted,
+  type CollectionInfo,
+  type EdgeLists,
+  type EdgeRequest,
+  type IndexInfo,
+  type InMemoryIndex,
+  type SearchHit,
+  type SearchRequest,
+  type ShardSnapshot,
+  type SlotSet,
+} from '@themisdb/storage';
+import {
+  CommittedRecord,
+  hitOrder,
+  mergeEdges,
+  noShard,
+  onShard,
+  type EntityChange,
+  type IndexKinds,
+  type IndexReader,
+  type KeySpace,
+  type ReadView,
+} from '@themisdb/storage/internal';
+import type { DistributedSnapshot } from './engine.ts';
+
+export interface DistributedReaderDeps {
+  readonly indexKinds: IndexKinds;
+  readonly keys: KeySpace;
+  readonly tokenOf: (uuid: string) => bigint;
+}
+
+/**
+ * Reads resident indexes of which each shard has its own part. Whoever searches gets the hits of all in one order; what
+ * is measured is summed. So scores do not depend on the number of shards.
+ */
+export class DistributedReader implements IndexReader {
+  readonly #deps: DistributedReaderDeps;
+  /** For changed entities: they are scored and measured one by one, without any others. */
+  readonly #empty = new WeakMap<IndexInfo, InMemoryIndex>();
+
+  constructor(parts: DistributedReaderDeps) {
+    this.#deps = parts;
+  }
+
+  async *search(
+    view: ReadView,
+    index: IndexInfo,
+    request: SearchRequest,
+    changes: readonly EntityChange[],
+  ): AsyncGenerator<readonly SearchHit[], void> {
+    const snapshot = view.snapshot() as DistributedSnapshot;
+    const collection = view.catalog.byId(index.collectionId)!;
+    const { among } = request;
+    const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
+    const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
+    const order = hitOrder(this.#deps, collection.id);
+    const bestFirst = (a: RankedHit, b: RankedHit): number => order(a, b);
+    const own = this.#scored(index, request, changed).sort(bestFirst);
+    const wanted = request.wanted && request.wanted + changed.length;
+    const found = this.#requests(snapshot, { ...request, wanted }).map(([state, part]) =>
+      hitsOf(state.search(index.id, part), collection, isChanged),
+    );
+    yield* mergeSorted([listsOf(own), ...found], bestFirst);
+  }
+
+  async *measure(
+    view: ReadView,
+    index: IndexInfo,
+    query: Value,
+    changes: readonly EntityChange[],
+  ): AsyncGenerator<void, readonly number[], void> {
+    const snapshot = view.snapshot() as DistributedSnapshot;
+    const totals: number[] = [];
+    const add = (numbers: readonly number[], sign: number): void =>
+      numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + sign * each));
+    let open = snapshot.shards.map((shard) => snapshot.at(shard).measure(index.id, query));
+    try {
+      while (open.length > 0) {
+        const steps = await Promise.all(open.map((each) => each.next()));
+        for (const step of steps) if (step.done === true) add(step.value, 1);
+        open = open.filter((_, i) => steps[i]!.done !== true);
+        yield;
+      }
+    } finally {
+      await Promise.all(open.map((each) => each.return([])));
+    }
+    const one = this.#emptyOf(index);
+    for (const { committed, after } of changes) {
+      if (committed !== undefined) add(one.measureOf!(query, committed), -1);
+      if (after !== undefined) add(one.measureOf!(query, after), 1);
+    }
+    return totals;
+  }
+
+  async edges(view: ReadView, collectionId: number, request: EdgeRequest): Promise<EdgeLists> {
+    const snapshot = view.snapshot() as DistributedSnapshot;
+    const answers = await Promise.all(
+      snapshot.shards.map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
+    );
+    return request.vertices.map((_, i) => {
+      const parts = answers.map((lists) => lists[i]);
+      return parts.every((part) => part !== undefined) ? mergeEdges(parts) : undefined;
+    });
+  }
+
+  /** What to ask each shard that can have hits. */
+  #requests(
+    snapshot: DistributedSnapshot,
+    request: SearchRequest,
+  ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
+    if (request.among === undefined)
+      return snapshot.shards.map((shard) => [snapshot.at(shard), request]);
+    const byShard = new Map<number, Set<Uuid>>();
+    for (const uuid of request.among) {
+      const shard = snapshot.map.shardOf(this.#deps.tokenOf(uuid));
+      const part = byShard.get(shard);
+      if (part === undefined) byShard.set(shard, new Set([uuid]));
+      else part.add(uuid);
+    }
+    return [...byShard].map(([shard, among]) => [snapshot.at(shard), { ...request, among }]);
+  }
+
+  #scored(index: IndexInfo, request: SearchRequest, changes: readonly EntityChange[]): RankedHit[] {
+    // Made even where nothing has changed: it refuses a request that makes no sense.
+    const search = this.#emptyOf(index).search(request, noSlots);
+    return changes.flatMap(({ uuid, after }) => {
+      const score = after && search.score(after);
+      return score === undefined ? [] : [{ uuid, score, record: after! }];
+    });
+  }
+
+  #emptyOf(index: IndexInfo): InMemoryIndex {
+    let empty = this.#empty.get(index);
+    if (empty === undefined)
+      this.#empty.set(index, (empty = this.#deps.indexKinds.of(index).open!(index)));
+    return empty;
+  }
+}
+
+interface RankedHit extends SearchHit {
+  readonly uuid: Uuid;
+}
+
+const noSlots: SlotSet = {
+  has: () => false,
+  end: 0,
+  isWhole: true,
+  at: undefined,
+  compare: () => 0,
+};
+
+async function* listsOf<T>(all: readonly T[]): AsyncGenerator<readonly T[], void> {
+  yield await Promise.resolve(all);
+}
+
+async function* hitsOf(
+  found: ReturnType<ShardSnapshot['search']>,
+  collection: CollectionInfo,
+  isChanged: ReadonlySet<Uuid>,
+): AsyncGenerator<readonly RankedHit[], void> {
+  for await (const hits of found) {
+    const all = hits.map(({ key, value, score }) => {
+      const record = new CommittedRecord(collection, onShard(key, noShard), value);
+      return { uuid: record.uuid, score, record };
+    });
+    yield all.filter(({ uuid }) => !isChanged.has(uuid));
+  }
+}

@@ -1,0 +1,36 @@
+import type { IndexStatistics, InMemoryStatistics } from '@themisdb/storage';
+
+/**
+ * Combines the statistics of an index across shards.
+ * @param parts The statistics of the shards that have a replica on this node.
+ * @param estimate Extrapolates a total over the local shards to all shards.
+ */
+export function statisticsOver(
+  parts: readonly IndexStatistics[],
+  estimate: (here: number) => number,
+): IndexStatistics {
+  const inMemoryParts = parts.flatMap(({ inMemory }) => inMemory ?? []);
+  return {
+    entries: estimate(parts.reduce((sum, { entries }) => sum + entries, 0)),
+    // Entities are hashed across shards, so each shard sees nearly all frequent values.
+    selectivity: Math.min(...parts.map(({ selectivity }) => selectivity)),
+    ...(inMemoryParts.length === 0 ? {} : { inMemory: inMemoryOver(inMemoryParts, estimate) }),
+  };
+}
+
+function inMemoryOver(
+  parts: readonly InMemoryStatistics[],
+  estimate: (here: number) => number,
+): InMemoryStatistics {
+  const states = parts.map(({ state }) => state);
+  const state = (['over-memory', 'loading'] as const).find((each) => states.includes(each));
+  const sumOf = (name: Exclude<keyof InMemoryStatistics, 'state'>): number =>
+    estimate(parts.reduce((sum, part) => sum + part[name], 0));
+  return {
+    state: state ?? 'ready',
+    entities: sumOf('entities'),
+    expected: sumOf('expected'),
+    waiting: sumOf('waiting'),
+    bytes: sumOf('bytes'),
+  };
+}

@@ -1,0 +1,65 @@
+import type { Env } from '@themisdb/base';
+import { equalArcs } from '@themisdb/sharding';
+import { participantOf, type Shard, type Store } from '@themisdb/storage';
+import type { ShardGroup } from '@themisdb/storage/testing';
+import { Coordinator } from '../coordinator.ts';
+
+/** What a coordinator asks of a shard when it commits. */
+export const commitCalls = [
+  'commit',
+  'expect',
+  'prepare',
+  'decide',
+  'commitPrepared',
+  'abort',
+] as const;
+
+/** Carries a call to a shard, or does not. */
+export type Carry = (
+  call: { readonly shard: number; readonly name: keyof Shard },
+  run: () => Promise<unknown>,
+) => Promise<unknown>;
+
+/** The same shard, whose calls are carried by `carry`. */
+export function carried(shard: Shard, carry: Carry): Shard {
+  return new Proxy(shard, {
+    get(target, name: keyof Shard) {
+      const member = target[name];
+      if (typeof member !== 'function') return member;
+      const call = member.bind(target) as (...given: unknown[]) => Promise<unknown>;
+      return (...given: unknown[]) => carry({ shard: target.id, name }, () => call(...given));
+    },
+  });
+}
+
+/** One more node that runs transactions over the same shards, and reaches them by `carry`. */
+export function openCoordinator(
+  env: Env,
+  stores: ReadonlyMap<number, Store>,
+  carry: Carry,
+): Promise<Coordinator> {
+  const shards = new Map(
+    [...stores].map(([id, store]) => [id, carried(participantOf(store), carry)]),
+  );
+  return Coordinator.open({ env, map: equalArcs(stores.size), shards, stores });
+}
+
+/** The same over replicated shards, on the node with that number. */
+export function openOverGroups(
+  groups: readonly ShardGroup[],
+  node: number,
+  carry: Carry,
+): Promise<Coordinator> {
+  const { env, replicas: ofFirst } = groups[0]!;
+  const reach = (group: ShardGroup): Shard =>
+    group.reach((name, run) => carry({ shard: group.id, name }, run));
+  return Coordinator.open({
+    env,
+    map: equalArcs(groups.length),
+    shards: new Map(groups.map((group) => [group.id, reach(group)])),
+    stores: new Map(groups.map(({ id, replicas }) => [id, replicas[node]!.store])),
+    catchUp: async (timestamp) => {
+      while (ofFirst[node]!.machine.applied.timestamp < timestamp) await env.timers.sleep(1);
+    },
+  });
+}

@@ -1,0 +1,195 @@
+import { expect } from 'vitest';
+import { hasCode } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { loadTokenHash, tokensEnd } from '@themisdb/sharding';
+import { runTransaction, type Shard } from '@themisdb/storage';
+import {
+  attempt,
+  checkHistory,
+  doc,
+  idOf,
+  makeWorkplace,
+  ShardGroup,
+  type Attempt,
+  type Workplace,
+} from '@themisdb/storage/testing';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import type { Coordinator } from '../coordinator.ts';
+import type { RangeMove } from '../moves/range-mover.ts';
+import { openOverGroups, type Carry } from './coordinators.ts';
+import { checkTransfers } from './logged-transfers.ts';
+import { checkSettled } from './settled.ts';
+
+// Strategy: a range goes from one shard to the other while clients run transactions over both. Each call of the mover
+// has up to three steps: it is sent, something is in the log but not committed, and it is done but not answered. The
+// same run is repeated for every step, and there the victims die. Another mover then completes the move. Invariants:
+// 1. Each token has one owner at every version, and each copy equals its source (`checkTransfers`).
+// 2. No lock outlives its transaction, and nothing is left behind (`checkSettled`).
+// 3. The transactions are serializable in the order of their versions (`checkHistory`).
+
+export const victims = [
+  'the mover',
+  'the leader of the source',
+  'the leader of the target',
+] as const;
+
+export interface KillOptions {
+  readonly seed: number;
+  readonly dying: readonly (typeof victims)[number][];
+  /** How much of what a dead leader had not committed the next one has. */
+  readonly keeps: 'all' | 'none';
+  /** The token of an entity that the clients use, or all that its shard has. */
+  readonly moves: 'one token' | 'all';
+}
+
+const tokenOf = await loadTokenHash();
+const writingCalls: readonly (keyof Shard)[] = ['prepare', 'decide', 'commitPrepared', 'forget'];
+const stepsOfAMove = [
+  ...['openNow', 'expect', ...writingCalls].flatMap((name) => [`${name} sent`, `${name} done`]),
+  ...writingCalls.map((name) => `${name} logged`),
+];
+
+export async function killAtEveryStep(options: KillOptions): Promise<void> {
+  const steps: string[] = [];
+  for (;;) {
+    const env = makeSimEnv(options.seed);
+    const step = await env
+      .run(() => runMove(env, options, steps.length))
+      .catch((cause: unknown) => {
+        throw new Error(`the run with a death at step ${steps.length} failed`, { cause });
+      });
+    if (step === undefined) break;
+    steps.push(step);
+  }
+  expect(steps).toEqual(expect.arrayContaining(stepsOfAMove));
+}
+
+/** Returns the name of the fatal step; undefined if the move has fewer. */
+async function runMove(
+  env: SimEnv,
+  options: KillOptions,
+  fatal: number,
+): Promise<string | undefined> {
+  const { timers } = env;
+  const groups = await Promise.all([1, 2].map((id) => ShardGroup.open(env, id, 2)));
+  const open = (node: number): Promise<Coordinator> =>
+    openOverGroups(groups, node, (_, run) => run());
+  const [other, store] = [await open(1), await open(0)];
+  const workplace = await makeWorkplace(store, true);
+  const attempts = await writeHistory(store, workplace);
+  const token = tokenOf(idOf(workplace.collection, 'a'));
+  const from = store.shardMap.shardOf(token);
+  const range =
+    options.moves === 'all' ? { start: 0n, end: tokensEnd } : { start: token, end: token + 1n };
+  const move = { from, to: 3 - from, range };
+  const killer = new Killer(groups, { ...options, move, fatal });
+  const mover = await openOverGroups(groups, 0, killer.carry);
+
+  let isMoved = false;
+  const isOver = (): boolean => isMoved;
+  const clients = [store, other].map(async (node, number) => {
+    const prng = env.prng.fork();
+    // They slow down, as there may be seconds to wait for a dead mover.
+    for (let i = 0; i < 3 || !isOver(); i++) {
+      await attempt(node, workplace, { name: `${number}-${i}`, prng, timers, attempts });
+      await timers.sleep(prng.float() * 2 ** i);
+    }
+  });
+  const moving = async (): Promise<void> => {
+    await Promise.race([tryMove(mover, move), killer.moverDied]);
+    while (!(await tryMove(other, move)));
+    isMoved = true;
+  };
+  await Promise.all([moving(), ...clients]);
+  await timers.sleep(6000);
+
+  await checkSettled(groups, other);
+  const left = checkTransfers(groups).rangesOf(from);
+  expect(left.filter(({ start, end }) => start < range.end && range.start < end)).toEqual([]);
+  expect(other.shardMap.rangesOf(from)).toMatchObject(left);
+  await checkHistory(other, workplace, attempts, true);
+  return killer.fatalStep;
+}
+
+/** Gives the move something of each kind to take along: a record, its past, index entries, claims and answers. */
+async function writeHistory(
+  store: Coordinator,
+  { collection, marks }: Workplace,
+): Promise<Attempt[]> {
+  const attempts: Attempt[] = [];
+  for (const v of [1, 2, 3]) {
+    const name = `before-${v}`;
+    const { timestamp } = await runTransaction(store, {}, async (t) => {
+      await t.put(collection, doc({ _key: 'a', v }));
+      await t.insert(marks, doc({ _key: name }));
+      t.putIdempotencyRecord(name, { fingerprint: name, body: v });
+    });
+    attempts.push({ name, reads: [], writes: new Map([['a', v]]), told: timestamp });
+  }
+  await store.refresh();
+  return attempts;
+}
+
+/** False where a change of leader has interrupted it. */
+async function tryMove(store: Coordinator, move: RangeMove): Promise<boolean> {
+  try {
+    for await (const _ of store.moveRange(move));
+    return true;
+  } catch (error) {
+    if (!hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
+    return false;
+  }
+}
+
+type KillerOptions = KillOptions & { readonly move: RangeMove; readonly fatal: number };
+
+/** Carries the calls of a mover, counts their steps, and kills at one of them. */
+class Killer {
+  readonly #groups: readonly ShardGroup[];
+  readonly #options: KillerOptions;
+  #steps = 0;
+  #isMoverDead = false;
+  #tellDeath!: () => void;
+  readonly moverDied: Promise<void> = new Promise((resolve) => (this.#tellDeath = resolve));
+  fatalStep: string | undefined;
+
+  constructor(groups: readonly ShardGroup[], options: KillerOptions) {
+    this.#groups = groups;
+    this.#options = options;
+  }
+
+  readonly carry: Carry = async ({ shard, name }, run) => {
+    const group = this.#groups[shard - 1]!;
+    this.#step(`${name} sent`);
+    await this.#survive();
+    const isWriting = writingCalls.includes(name);
+    if (isWriting) group.onAppend = () => this.#step(`${name} logged`);
+    const result = await run().finally(() => {
+      if (isWriting) group.onAppend = undefined;
+    });
+    const isAnswerLost = this.#step(`${name} done`).includes(shard);
+    await this.#survive();
+    if (!isAnswerLost) return result;
+    // All other calls are repeated at the next leader.
+    const code = name === 'prepare' || name === 'decide' ? 'UNKNOWN_OUTCOME' : 'NOT_LEADER';
+    throw themisError(code, { message: 'the leader died before it answered' });
+  };
+
+  #survive(): Promise<never> | undefined {
+    return this.#isMoverDead ? new Promise(() => {}) : undefined;
+  }
+
+  /** Returns the shards whose leaders die now. */
+  #step(name: string): readonly number[] {
+    const { fatal, dying, move, keeps } = this.#options;
+    if (this.#steps++ !== fatal) return [];
+    this.fatalStep = name;
+    this.#isMoverDead = dying.includes('the mover');
+    if (this.#isMoverDead) this.#tellDeath();
+    const shards: number[] = [];
+    if (dying.includes('the leader of the source')) shards.push(move.from);
+    if (dying.includes('the leader of the target')) shards.push(move.to);
+    for (const shard of shards) void this.#groups[shard - 1]!.elect(1, keeps);
+    return shards;
+  }
+}

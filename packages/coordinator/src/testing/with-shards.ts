@@ -1,0 +1,25 @@
+import { openWal } from '@themisdb/wal';
+import { makeMemoryEngine } from '@themisdb/kv';
+import type { ShardMap } from '@themisdb/sharding';
+import type { OpenStoreOptions } from '@themisdb/storage';
+import { longTime } from '@themisdb/storage/testing';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { openLocalShards, type LocalShards } from '../local-shards.ts';
+
+/** Runs a test body in simulated time with a fresh store that spans several shards. */
+export async function withShards(
+  seed: number,
+  count: number,
+  body: (test: LocalShards & { readonly env: SimEnv }) => Promise<void>,
+  { map, ...options }: Partial<OpenStoreOptions> & { readonly map?: ShardMap } = {},
+): Promise<void> {
+  const env = makeSimEnv(seed);
+  await env.run(async () => {
+    const wal = await openWal(env, { directory: 'wal' });
+    const engine = makeMemoryEngine();
+    const shards = await openLocalShards({ env, engine, wal, ...options }, count, map);
+    await body({ ...shards, env });
+    await shards.close();
+    await wal.close();
+  }, longTime);
+}

@@ -1,0 +1,97 @@
+import type { CollectionInfo, Transaction } from '@themisdb/storage';
+import { describe, expect, test } from 'vitest';
+import { DecryptingTransaction } from '../encryption/decrypting-transaction.ts';
+import { DocumentCipher } from '../encryption/document-cipher.ts';
+import { AuthorizedTransaction } from './authorized-transaction.ts';
+import type { Authorizer, Permission } from './permission.ts';
+import { anonymous, type Principal } from './principal.ts';
+
+/** The permission that each member needs; null if it touches no collection's data. */
+const required: Record<keyof Transaction, Permission | null> = {
+  get: 'entity:read',
+  getMany: 'entity:read',
+  scan: 'entity:read',
+  scanIndex: 'entity:read',
+  edges: 'entity:read',
+  search: 'entity:read',
+  measure: 'entity:read',
+  runOnShards: 'entity:read',
+  count: 'entity:read',
+  collectionVersion: 'entity:read',
+  readPoints: 'entity:read',
+  readTotals: 'entity:read',
+  insert: 'entity:write',
+  insertMany: 'entity:write',
+  insertRows: 'entity:write',
+  put: 'entity:write',
+  replace: 'entity:write',
+  update: 'entity:write',
+  remove: 'entity:write',
+  putPoints: 'entity:write',
+  removePoints: 'entity:write',
+  readTimestamp: null,
+  provisionalVersion: null,
+  catalog: null,
+  readOnly: null,
+  indexesReadable: null,
+  state: null,
+  writes: null,
+  findIdempotencyRecord: null,
+  putIdempotencyRecord: null,
+  commit: null,
+  rollback: null,
+};
+const guarded = Object.entries(required).filter(([, permission]) => permission !== null);
+
+const collection = { namespace: 'default', name: 'secret' } as CollectionInfo;
+const user: Principal = { type: 'user', name: 'ada' };
+/** Thrown by every method of the wrapped transaction. */
+const reachedStore = new Error('the call reached the store');
+const inner = new Proxy({} as Transaction, {
+  get: (_, name) =>
+    name === 'catalog'
+      ? {}
+      : () => {
+          throw reachedStore;
+        },
+});
+
+const wrappers = {
+  AuthorizedTransaction: (principal: Principal, authorizer: Authorizer) =>
+    new AuthorizedTransaction(inner, { namespace: 'default', principal }, authorizer),
+  DecryptingTransaction: (principal: Principal, authorizer: Authorizer) =>
+    new DecryptingTransaction(inner, {
+      owner: { namespace: 'default', principal },
+      authorizer,
+      cipher: new DocumentCipher(undefined),
+    }),
+};
+
+/** Calls a method on the collection, and starts the iterator if it returns one. */
+async function call(transaction: Transaction, method: string): Promise<void> {
+  const target = method === 'insertRows' ? { collection } : collection;
+  const index = { paths: [] };
+  const result = await Reflect.get(transaction, method).call(transaction, target, index);
+  await result?.next?.();
+}
+
+describe.each(Object.entries(wrappers))('%s', (_name, wrap) => {
+  test('has a row in the table for every member', () => {
+    const members = Object.getOwnPropertyNames(Object.getPrototypeOf(wrap(user, () => true)));
+    expect(members.filter((name) => !Object.hasOwn(required, name))).toEqual(['constructor']);
+  });
+
+  test.each(guarded)('%s needs %s on the collection', async (method, permission) => {
+    const isRequired: Authorizer = (_, request) =>
+      request.permission === permission && request.collection === collection.name;
+    const allOthers: Authorizer = (principal, request) => !isRequired(principal, request);
+    await expect(call(wrap(user, allOthers), method)).rejects.toMatchObject({
+      code: 'PERMISSION_DENIED',
+      details: { permission },
+    });
+    await expect(call(wrap(anonymous, allOthers), method)).rejects.toMatchObject({
+      code: 'UNAUTHENTICATED',
+    });
+    await expect(call(wrap(user, isRequired), method)).rejects.toBe(reachedStore);
+  });
+});

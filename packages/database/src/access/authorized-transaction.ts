@@ -1,0 +1,293 @@
+import type { Value, ValueObject } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type {
+  Catalog,
+  CollectionInfo,
+  EdgeLists,
+  EdgeRequest,
+  EncodedRows,
+  IndexEntry,
+  IndexInfo,
+  IndexRange,
+  InsertOptions,
+  PointRange,
+  Points,
+  PointsOrTotals,
+  PointTotals,
+  PutOptions,
+  RefusedRow,
+  IdempotencyRecord,
+  ScanRequest,
+  SearchHit,
+  SearchRequest,
+  SeriesWrite,
+  SeriesWritten,
+  ShardRows,
+  StoredRecord,
+  Timestamp,
+  Transaction,
+  WriteOptions,
+  WriteResult,
+} from '@themisdb/storage';
+import { withoutHiddenNames } from './hidden-names.ts';
+import { mustBeAllowed, type Authorizer } from './permission.ts';
+import type { Owner } from './principal.ts';
+import { visibleCatalog } from './visible-catalog.ts';
+
+/**
+ * Wraps a transaction and checks the principal's permission on every collection that it reads or writes.
+ * AQL is authorized here rather than at planning time, because a query can name collections at run time,
+ * as in `DOCUMENT(@id)`.
+ * Collection rules, such as cascading foreign keys, run below this wrapper and are not checked.
+ *
+ * Methods that take a collection throw PERMISSION_DENIED (UNAUTHENTICATED for an anonymous principal)
+ * before they reach the store.
+ */
+export class AuthorizedTransaction implements Transaction {
+  /** The wrapped transaction, which performs no permission checks. */
+  readonly inner: Transaction;
+  readonly #owner: Owner;
+  readonly #authorizer: Authorizer;
+
+  constructor(inner: Transaction, owner: Owner, authorizer: Authorizer) {
+    this.inner = inner;
+    this.#owner = owner;
+    this.#authorizer = authorizer;
+  }
+
+  #checkRead({ namespace, name }: CollectionInfo): void {
+    const { principal } = this.#owner;
+    mustBeAllowed({ principal, namespace }, 'entity:read', this.#authorizer, name);
+  }
+
+  #checkWrite({ namespace, name }: CollectionInfo): void {
+    const { principal } = this.#owner;
+    mustBeAllowed({ principal, namespace }, 'entity:write', this.#authorizer, name);
+  }
+
+  #redacted<Result>(collection: CollectionInfo, write: Promise<Result>): Promise<Result> {
+    const { catalog } = this;
+    if (catalog.isPartial !== true) return write;
+    return write.catch((error: unknown) => {
+      throw withoutHiddenNames(error, collection, catalog);
+    });
+  }
+
+  #eachRedacted<Row extends object | undefined>(
+    collection: CollectionInfo,
+    write: Promise<Row[]>,
+  ): Promise<(Row | RefusedRow)[]> {
+    const { catalog } = this;
+    if (catalog.isPartial !== true) return write;
+    return this.#redacted(collection, write).then((rows) =>
+      rows.map((row) =>
+        row !== undefined && 'error' in row
+          ? { error: withoutHiddenNames(row.error, collection, catalog) }
+          : row,
+      ),
+    );
+  }
+
+  get readTimestamp(): Timestamp {
+    return this.inner.readTimestamp;
+  }
+
+  get provisionalVersion(): Timestamp {
+    return this.inner.provisionalVersion;
+  }
+
+  get catalog(): Catalog {
+    return visibleCatalog(this.inner.catalog, this.#owner, this.#authorizer);
+  }
+
+  get readOnly(): boolean {
+    return this.inner.readOnly;
+  }
+
+  get indexesReadable(): boolean {
+    return this.inner.indexesReadable;
+  }
+
+  get state(): Transaction['state'] {
+    return this.inner.state;
+  }
+
+  get writes(): number {
+    return this.inner.writes;
+  }
+
+  get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {
+    this.#checkRead(collection);
+    return this.inner.get(collection, uuid);
+  }
+
+  getMany(
+    collection: CollectionInfo,
+    uuids: readonly Uuid[],
+  ): Promise<(StoredRecord | undefined)[]> {
+    this.#checkRead(collection);
+    return this.inner.getMany(collection, uuids);
+  }
+
+  scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]> {
+    this.#checkRead(collection);
+    return this.inner.scan(collection, request);
+  }
+
+  scanIndex(
+    collection: CollectionInfo,
+    index: IndexInfo,
+    range: IndexRange,
+    request?: ScanRequest,
+  ): AsyncIterableIterator<IndexEntry[]> {
+    this.#checkRead(collection);
+    return this.inner.scanIndex(collection, index, range, request);
+  }
+
+  edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
+    this.#checkRead(collection);
+    return this.inner.edges(collection, request);
+  }
+
+  search(
+    collection: CollectionInfo,
+    index: IndexInfo,
+    request: SearchRequest,
+  ): AsyncIterableIterator<readonly SearchHit[]> {
+    this.#checkRead(collection);
+    return this.inner.search(collection, index, request);
+  }
+
+  measure(
+    collection: CollectionInfo,
+    index: IndexInfo,
+    query: Value,
+  ): AsyncGenerator<void, readonly number[], void> {
+    this.#checkRead(collection);
+    return this.inner.measure(collection, index, query);
+  }
+
+  runOnShards(collection: CollectionInfo, fragment: Value): readonly ShardRows[] {
+    this.#checkRead(collection);
+    return this.inner.runOnShards(collection, fragment);
+  }
+
+  count(collection: CollectionInfo): Promise<number> {
+    this.#checkRead(collection);
+    return this.inner.count(collection);
+  }
+
+  collectionVersion(collection: CollectionInfo): Promise<string | undefined> {
+    this.#checkRead(collection);
+    return this.inner.collectionVersion(collection);
+  }
+
+  insert(
+    collection: CollectionInfo,
+    document: ValueObject,
+    options?: InsertOptions,
+  ): Promise<WriteResult> {
+    this.#checkWrite(collection);
+    return this.#redacted(collection, this.inner.insert(collection, document, options));
+  }
+
+  insertMany(
+    collection: CollectionInfo,
+    documents: readonly ValueObject[],
+  ): Promise<(WriteResult | { readonly error: unknown })[]> {
+    this.#checkWrite(collection);
+    return this.#eachRedacted(collection, this.inner.insertMany(collection, documents));
+  }
+
+  insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
+    this.#checkWrite(rows.collection);
+    return this.#eachRedacted(rows.collection, this.inner.insertRows(rows));
+  }
+
+  put(
+    collection: CollectionInfo,
+    document: ValueObject,
+    options?: PutOptions,
+  ): Promise<WriteResult> {
+    this.#checkWrite(collection);
+    return this.#redacted(collection, this.inner.put(collection, document, options));
+  }
+
+  replace(
+    collection: CollectionInfo,
+    uuid: Uuid,
+    document: ValueObject,
+    options?: WriteOptions,
+  ): Promise<WriteResult> {
+    this.#checkWrite(collection);
+    return this.#redacted(collection, this.inner.replace(collection, uuid, document, options));
+  }
+
+  update(
+    collection: CollectionInfo,
+    uuid: Uuid,
+    patch: ValueObject,
+    options?: WriteOptions,
+  ): Promise<WriteResult> {
+    this.#checkWrite(collection);
+    return this.#redacted(collection, this.inner.update(collection, uuid, patch, options));
+  }
+
+  remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Promise<WriteResult> {
+    this.#checkWrite(collection);
+    return this.#redacted(collection, this.inner.remove(collection, uuid, options));
+  }
+
+  putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {
+    this.#checkWrite(collection);
+    return this.inner.putPoints(collection, series);
+  }
+
+  readPoints(
+    collection: CollectionInfo,
+    series: Uuid,
+    range?: PointRange,
+  ): AsyncIterableIterator<Points> {
+    this.#checkRead(collection);
+    return this.inner.readPoints(collection, series, range);
+  }
+
+  readTotals(
+    collection: CollectionInfo,
+    series: Uuid,
+    range: Omit<PointRange, 'reverse'>,
+    suffices: (totals: PointTotals) => boolean,
+  ): AsyncIterableIterator<PointsOrTotals> {
+    this.#checkRead(collection);
+    return this.inner.readTotals(collection, series, range, suffices);
+  }
+
+  removePoints(
+    collection: CollectionInfo,
+    points: readonly Value[],
+  ): ReturnType<Transaction['removePoints']> {
+    this.#checkWrite(collection);
+    return this.inner.removePoints(collection, points);
+  }
+
+  findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
+    return this.inner.findIdempotencyRecord(key);
+  }
+
+  putIdempotencyRecord(key: string, record: IdempotencyRecord): void {
+    this.inner.putIdempotencyRecord(key, record);
+  }
+
+  commit(): Promise<Timestamp> {
+    return this.inner.commit();
+  }
+
+  rollback(): void {
+    this.inner.rollback();
+  }
+}
+
+/** Returns the underlying storage transaction, without permission checks or decryption. */
+export function withoutAuthorization(transaction: Transaction): Transaction {
+  return transaction instanceof AuthorizedTransaction ? transaction.inner : transaction;
+}

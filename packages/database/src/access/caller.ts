@@ -1,0 +1,54 @@
+import { type Abortable } from '@themisdb/base';
+import type { Principal } from './principal.ts';
+
+/**
+ * The identity, transaction and deadline of a request, whether it came over HTTP, from another node, or
+ * from a program that embeds the database.
+ */
+export interface Caller {
+  readonly namespace: string;
+  readonly principal: Principal;
+  /** The open transaction that operations join. If undefined, each operation commits on its own. */
+  readonly transactionId: string | undefined;
+  /** Set when the request must take effect only once, however often it is sent. */
+  readonly idempotency: IdempotencyKey | undefined;
+  /**
+   * The request's arrival time on the monotonic clock. It must see every write acknowledged before then.
+   * Default: now.
+   */
+  readonly arrivedMs?: number | undefined;
+  /** Aborts when the caller no longer waits for the result. */
+  readonly signal: AbortSignal;
+  /** A cheaper equivalent of `signal`, if the caller has one. */
+  readonly cancellation?: Abortable;
+  /** Called before anything that cannot be undone; throws once the deadline has passed. */
+  checkDeadline(): void;
+  /** Awaits a promise that depends on other requests, and rejects if the deadline passes first. */
+  wait<Result>(turn: Promise<Result>): Promise<Result>;
+}
+
+export interface IdempotencyKey {
+  /** The key as the client sent it; keys are unique within a namespace. */
+  readonly key: string;
+  /** Identifies the content of the request: a different request with the same key is refused. */
+  readonly fingerprint: string;
+}
+
+const neverAborts: AbortSignal = new AbortController().signal;
+
+/** Creates the caller for an embedded database, which has no deadline. */
+export function embeddedCaller(
+  namespace: string,
+  principal: Principal,
+  signal: AbortSignal = neverAborts,
+): Caller {
+  return {
+    namespace,
+    principal,
+    transactionId: undefined,
+    idempotency: undefined,
+    signal,
+    checkDeadline: () => signal.throwIfAborted(),
+    wait: (turn) => turn,
+  };
+}

@@ -1,0 +1,47 @@
+import {
+  expectSameResults,
+  scriptFiles,
+  type ScriptTarget,
+} from '@themisdb/testing/encrypted-copies';
+import { expect, test } from 'vitest';
+import type { Database } from '../embedded/types.ts';
+import { openTestDatabase, testRootKeys, withDatabase } from '../testing/test-database.ts';
+import { KeyManager } from './key-rotation.ts';
+
+const options = { rootKeys: () => testRootKeys(7) };
+
+test.each(scriptFiles)('%s returns the same results when every attribute is encrypted', (file) =>
+  withDatabase(options, async ({ env, open, database }) => {
+    const { database: plain } = await openTestDatabase(env);
+    // Re-encryption is off, so old and new keys stay mixed.
+    const keys = new KeyManager(open, () => false);
+    await expectSameResults(file, targetOf(plain), targetOf(database), async () => {
+      if (keys.collections().length > 0) await keys.rotate('default');
+    });
+    keys.close();
+    await plain.close();
+  }),
+);
+
+test('decrypted results are not stored in the result cache', () =>
+  withDatabase(options, async ({ database }) => {
+    const encryption = { fields: { pin: ['equality'] as const } };
+    for (const spec of [{ name: 'plain' }, { name: 'secret', encryption }])
+      await (await database.createCollection(spec)).insertMany([{ _key: 'k', pin: 1234 }]);
+    const uses: unknown[] = [];
+    for (const id of ['plain/k', 'plain/k', 'secret/k', 'secret/k']) {
+      const run = await database.query('RETURN DOCUMENT(@id).pin', { id }, { cache: true }).run();
+      expect(await run.all()).toEqual([1234]);
+      uses.push(run.stats.resultCache);
+    }
+    expect(uses).toEqual(['miss', 'hit', 'bypass', 'bypass']);
+  }));
+
+function targetOf(database: Database): ScriptTarget {
+  return {
+    load: async (spec, rows) => (await database.createCollection(spec)).insertMany(rows),
+    createGraph: (spec) => database.createGraph(spec),
+    createIndex: (collection, spec) => database.collection(collection).createIndex(spec),
+    query: (text, params, options) => database.query(text, params, options).all(),
+  };
+}

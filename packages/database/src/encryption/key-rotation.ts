@@ -1,0 +1,160 @@
+// Online key rotation with envelope encryption. Each collection has a keyring of data keys, which is
+// stored in the catalog, wrapped by a root key.
+//
+// 1. `rotate` appends a data key and sets the keyring's state to `rewriting`, in one catalog change per
+// collection. This is the commit point: later writes use the new key, and a writer that began earlier
+// fails with WRITE_CONFLICT.
+// 2. The leader polls for keyrings in that state, and re-encrypts stale entities in small transactions.
+// Meanwhile, index scans and unique checks cover the tokens of every key in `tokenKeys`
+// (`mixed-tokens.ts`).
+// 3. After a pass that finds no stale entity, the state returns to `ready`, and `tokenKeys` shrinks to
+// the newest key.
+//
+// A crash before step 1 commits leaves that collection unchanged. After a later crash, the next leader
+// finds the state `rewriting` and repeats step 2, which is idempotent.
+//
+// Invariants:
+// K1. Rotation never removes a data key, so old versions and backups stay readable.
+// K2. The last entry of `tokenKeys` is the newest key, and writes use only that key.
+// K3. A keyring becomes `ready` only if no rotation happened during the final pass.
+
+import { hasCode, type Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { hasServerKeys, type CollectionInfo, type Keyring } from '@themisdb/storage';
+import { tokenKeysOf } from './keyrings.ts';
+import { isUniqueByTokens } from './mixed-tokens.ts';
+import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';
+
+const pollMs = 500;
+const retryMs = 10_000;
+
+/**
+ * Rotates and destroys the data keys of a namespace, and runs re-encryption in the background while this
+ * node is the leader.
+ */
+export class KeyManager {
+  readonly #database: ReencryptionDeps;
+  readonly #isLeading: () => boolean;
+  #isClosed = false;
+  #pendingChange: Promise<unknown> = Promise.resolve();
+
+  constructor(database: ReencryptionDeps, isLeading: () => boolean) {
+    this.#database = database;
+    this.#isLeading = isLeading;
+    this.#poll(pollMs);
+  }
+
+  /** Returns the server-side encrypted collections of all namespaces. */
+  collections(): readonly CollectionInfo[] {
+    const catalog = this.#database.store.catalog();
+    return catalog.namespaces().flatMap((name) => catalog.collections(name).filter(hasServerKeys));
+  }
+
+  /**
+   * Adds a data key to each encrypted collection of the namespace. Writes use the new keys as soon as
+   * this resolves.
+   *
+   * @throws COLLECTION_NOT_FOUND if the namespace has no server-side encrypted collection.
+   * @throws WRITE_CONFLICT while a unique index on an encrypted attribute is being built.
+   */
+  async rotate(namespace: string): Promise<void> {
+    const { keyrings } = this.#database.cipher;
+    for (const { id } of this.#mustFind(namespace)) {
+      await this.#change(id, (collection) => keyrings.rotated(mustNotBeBuilding(collection)));
+    }
+  }
+
+  /**
+   * Destroys the namespace's data keys, which makes its encrypted attributes unreadable. @throws
+   * COLLECTION_NOT_FOUND
+   */
+  async destroy(namespace: string): Promise<void> {
+    for (const { id, encryption } of this.#mustFind(namespace)) {
+      const ring = { id: '', version: 0, ...encryption?.keyring };
+      await this.#change(id, () => ({ ...ring, wrapped: '', state: 'destroyed' }));
+    }
+  }
+
+  /** Stops after the batch in progress, which the closing store waits for. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #mustFind(namespace: string): readonly CollectionInfo[] {
+    const found = this.collections().filter((one) => one.namespace === namespace);
+    if (found.length > 0) return found;
+    throw themisError('COLLECTION_NOT_FOUND', {
+      message: `the namespace ${JSON.stringify(namespace.slice(0, 100))} has no collection that the server encrypts`,
+    });
+  }
+
+  /**
+   * Applies keyring changes one at a time, each to the latest catalog, because a lost update would lose
+   * a key (K1).
+   */
+  #change(id: number, next: (current: CollectionInfo) => Keyring | undefined): Promise<void> {
+    const { store } = this.#database;
+    const changed = this.#pendingChange.then(async () => {
+      const current = store.catalog().byId(id);
+      const keyring = current && next(current);
+      if (keyring === undefined) return;
+      await store.alterCollection(current!, { encryption: { ...current!.encryption!, keyring } });
+    });
+    this.#pendingChange = changed.catch(() => undefined);
+    return changed;
+  }
+
+  #poll(delayMs: number): void {
+    this.#database.env.timers.after(delayMs, () => {
+      if (this.#isClosed) return;
+      void this.#rewriteAll().then((succeeded) => this.#poll(succeeded ? pollMs : retryMs));
+    });
+  }
+
+  async #rewriteAll(): Promise<boolean> {
+    let succeeded = true;
+    for (const collection of this.#isLeading() ? this.collections() : []) {
+      if (collection.encryption?.keyring?.state !== 'rewriting') continue;
+      try {
+        await this.#rewrite(collection, collection.encryption.keyring);
+      } catch (error) {
+        if (this.#isClosed || hasCode(error, 'NOT_LEADER', 'NO_LEADER')) break;
+        succeeded = false;
+        // A message might repeat a value, so only the code is logged.
+        this.#database.env.log.write('warn', 'entities could not be encrypted with the new key', {
+          collection: `${collection.namespace}/${collection.name}`,
+          code: (error as { code?: Value }).code ?? String(error),
+        });
+      }
+    }
+    return succeeded;
+  }
+
+  /** Runs one re-encryption pass, and completes the rotation if the pass found no stale entity. */
+  async #rewrite(collection: CollectionInfo, keyring: Keyring): Promise<void> {
+    if (!(await rewriteStale(this.#database, collection, () => this.#isClosed))) return;
+    const ready = {
+      ...keyring,
+      state: 'ready',
+      tokenKeys: tokenKeysOf(collection).slice(-1),
+    } as const;
+    // K3: a rotation during the pass has changed `wrapped`.
+    await this.#change(collection.id, ({ encryption }) =>
+      encryption?.keyring?.wrapped === keyring.wrapped ? ready : undefined,
+    );
+  }
+}
+
+/**
+ * Rejects a rotation during a unique index build, which would miss duplicates whose tokens come from
+ * different keys.
+ */
+function mustNotBeBuilding(collection: CollectionInfo): CollectionInfo {
+  const index = collection.indexes.find(
+    (one) => one.state !== 'ready' && isUniqueByTokens(collection, one),
+  );
+  if (index === undefined) return collection;
+  throw themisError('WRITE_CONFLICT', {
+    message: `the unique index ${index.name} of ${collection.name} is being built; rotate when it is ready`,
+  });
+}

@@ -1,0 +1,190 @@
+import type { Env, TimerHandle, Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { QueryRun } from '@themisdb/query';
+import type { MayTakeOver } from '../access/may-take-over.ts';
+import type { Owner } from '../access/principal.ts';
+
+export interface CursorsOptions {
+  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly openMax: number;
+  readonly idleMs: number;
+  readonly mayTakeOver: MayTakeOver;
+  readonly makeId: () => string;
+  /** Called when closing an idle cursor fails, because no request exists to receive the error. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** One page of a query's results. `cursor` is set while there are more. */
+export interface Page {
+  readonly run: QueryRun;
+  readonly rows: readonly Value[];
+  readonly cursor: string | undefined;
+}
+
+interface Cursor {
+  readonly id: string;
+  readonly owner: Owner;
+  readonly run: QueryRun;
+  readonly batches: AsyncIterator<Value[]>;
+  /** The next page, read ahead so that the last page can be marked as the last. */
+  next: Value[];
+  isBusy: boolean;
+  timer: TimerHandle | undefined;
+}
+
+/**
+ * Query results that stay on the server between requests. Each cursor holds its query's snapshot, so
+ * their number is limited and idle ones are closed. One page is read ahead.
+ */
+export class Cursors {
+  readonly #options: CursorsOptions;
+  readonly #open = new Map<string, Cursor>();
+
+  constructor(options: CursorsOptions) {
+    this.#options = options;
+  }
+
+  get count(): number {
+    return this.#open.size;
+  }
+
+  get #isFull(): boolean {
+    return this.#open.size >= this.#options.openMax;
+  }
+
+  /** Returns the first page of a run. The run is closed if there are no more pages, or on failure. */
+  async start(run: QueryRun, owner: Owner): Promise<Page> {
+    try {
+      const batches = run.batches();
+      const first = await batches.next();
+      if (first.done === true) return await lastPage(run, []);
+      const second = await batches.next();
+      if (second.done === true) return await lastPage(run, first.value);
+      if (run.commitTimestamp !== undefined && this.#isFull) {
+        // The query has already committed its writes, so it cannot be refused; its results are all in
+        // memory.
+        return await lastPage(run, first.value.concat(second.value, await rest(batches)));
+      }
+      const cursor = this.#keep(run, owner, batches, second.value);
+      return { run, rows: first.value, cursor: cursor.id };
+    } catch (error) {
+      await run.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the next page. Aborting the signal kills the query.
+   *
+   * @throws CURSOR_NOT_FOUND, or CURSOR_BUSY while another request is reading the cursor.
+   */
+  async next(id: string, owner: Owner, signal: AbortSignal): Promise<Page> {
+    const cursor = this.#find(id, owner);
+    if (cursor.isBusy) {
+      throw themisError('CURSOR_BUSY', {
+        message: `another request is reading cursor ${id}`,
+        retryAfterMs: 10,
+      });
+    }
+    cursor.isBusy = true;
+    cursor.timer?.cancel();
+    const rows = cursor.next;
+    const kill = (): void => cursor.run.kill();
+    signal.addEventListener('abort', kill);
+    try {
+      const following = await cursor.batches.next();
+      // Another request closed the cursor in the meantime.
+      if (this.#open.get(id) !== cursor) throw this.#notFound(id);
+      if (following.done === true) {
+        this.#open.delete(id);
+        return await lastPage(cursor.run, rows);
+      }
+      cursor.next = following.value;
+    } catch (error) {
+      await this.#close(cursor);
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', kill);
+    }
+    cursor.isBusy = false;
+    this.#startIdleTimer(cursor);
+    return { run: cursor.run, rows, cursor: id };
+  }
+
+  async close(id: string, owner: Owner): Promise<void> {
+    await this.#close(this.#find(id, owner));
+  }
+
+  async closeAll(): Promise<void> {
+    for (const cursor of this.#open.values()) await this.#close(cursor);
+  }
+
+  /** Closes the cursors whose owner matches. */
+  async closeOf(matches: (owner: Owner) => boolean): Promise<void> {
+    for (const cursor of this.#open.values()) {
+      if (matches(cursor.owner)) await this.#close(cursor);
+    }
+  }
+
+  #keep(
+    run: QueryRun,
+    { namespace, principal }: Owner,
+    batches: AsyncIterator<Value[]>,
+    next: Value[],
+  ): Cursor {
+    const { openMax, makeId } = this.#options;
+    if (this.#isFull) {
+      throw themisError('TOO_MANY_REQUESTS', {
+        message: `${openMax} cursors are open already (setting limits.cursorsMax); read or close some, or stream with Accept: application/x-ndjson`,
+        details: { limit: 'cursors', max: openMax },
+        retryAfterMs: 1000,
+      });
+    }
+    const id = makeId();
+    const owner = { namespace, principal };
+    const cursor: Cursor = { id, owner, run, batches, next, isBusy: false, timer: undefined };
+    this.#open.set(id, cursor);
+    this.#startIdleTimer(cursor);
+    return cursor;
+  }
+
+  #find(id: string, owner: Owner): Cursor {
+    const cursor = this.#open.get(id);
+    // Report another principal's cursor as missing, so that its existence is not revealed.
+    if (cursor !== undefined && this.#options.mayTakeOver(cursor.owner, owner)) return cursor;
+    throw this.#notFound(id);
+  }
+
+  #notFound(id: string): Error {
+    return themisError('CURSOR_NOT_FOUND', {
+      message: `there is no cursor ${JSON.stringify(id.slice(0, 100))}: it was read to the end, closed, idle for ${this.#options.idleMs} ms, or never existed`,
+    });
+  }
+
+  #startIdleTimer(cursor: Cursor): void {
+    const { env, idleMs, onFailure } = this.#options;
+    cursor.timer = env.timers.after(idleMs, () => {
+      if (!cursor.isBusy) void this.#close(cursor).catch(onFailure);
+    });
+  }
+
+  async #close(cursor: Cursor): Promise<void> {
+    this.#open.delete(cursor.id);
+    cursor.timer?.cancel();
+    await cursor.run.close();
+  }
+}
+
+async function rest(batches: AsyncIterator<Value[]>): Promise<Value[]> {
+  const rows: Value[] = [];
+  for (;;) {
+    const next = await batches.next();
+    if (next.done === true) return rows;
+    for (const row of next.value) rows.push(row);
+  }
+}
+
+async function lastPage(run: QueryRun, rows: readonly Value[]): Promise<Page> {
+  await run.close();
+  return { run, rows, cursor: undefined };
+}

@@ -1,0 +1,136 @@
+import type { Env } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { QueryEngine } from '@themisdb/query';
+import type { CollectionSpec, Store } from '@themisdb/storage';
+import { takeOverRule } from '../access/may-take-over.ts';
+import { isAllowed, type Authorizer } from '../access/permission.ts';
+import { DocumentCipher } from '../encryption/document-cipher.ts';
+import { Idempotency } from '../idempotency/idempotency.ts';
+import { Cursors } from './cursors.ts';
+import { KeyedLock } from './keyed-lock.ts';
+import { OpenTransactions } from './open-transactions.ts';
+
+/** The components of a database. The program that assembles them opens them, and supplies `close`. */
+export interface DatabaseDeps {
+  readonly env: Env;
+  /** All data, across all shards. */
+  readonly store: Store;
+  readonly queries: QueryEngine;
+  /** Encrypts document attributes. Without it, operations on encrypted attributes fail. */
+  readonly cipher?: DocumentCipher | undefined;
+  /** Throws if the declaration of a collection is not supported, before it reaches the store. */
+  checkSpec(namespace: string, spec: CollectionSpec): void;
+  close(): Promise<void>;
+}
+
+export interface DatabaseOptions {
+  /** How many transactions and cursors may be open at once, and how long they may be idle. */
+  readonly limits: DatabaseLimits;
+  /** Generates transaction and cursor ids, which must be unique and unguessable. */
+  readonly makeId: () => string;
+  /** Called with an error for which no caller is waiting. */
+  readonly onFailure: (error: unknown) => void;
+  /** Decides what a principal may do. Default: only the unrestricted principal has access. */
+  readonly isAllowed?: Authorizer | undefined;
+}
+
+export interface DatabaseLimits {
+  readonly cursorsMax: number;
+  readonly cursorIdleMs: number;
+  readonly transactionsMax: number;
+  readonly transactionIdleMs: number;
+  readonly transactionLifeMs: number;
+}
+
+/**
+ * An open database: its components, and the state that requests share. Operations go through a
+ * `Session`.
+ */
+export class OpenDatabase {
+  readonly env: Env;
+  readonly store: Store;
+  readonly queries: QueryEngine;
+  readonly cipher: DocumentCipher;
+  readonly limits: DatabaseLimits;
+  readonly transactions: OpenTransactions;
+  readonly cursors: Cursors;
+  readonly idempotency: Idempotency;
+  readonly isAllowed: Authorizer;
+  /** Serialises writes to the same entity, which would otherwise conflict. */
+  readonly entityLocks: KeyedLock = new KeyedLock();
+  readonly #deps: DatabaseDeps;
+  readonly #closing = new AbortController();
+  #closed: Promise<void> | undefined;
+
+  constructor(parts: DatabaseDeps, options: DatabaseOptions) {
+    const { limits, makeId, onFailure } = options;
+    const { env, store, queries, cipher = new DocumentCipher(undefined) } = parts;
+    this.#deps = parts;
+    this.env = env;
+    this.store = store;
+    this.queries = queries;
+    this.cipher = cipher;
+    this.limits = limits;
+    this.isAllowed = options.isAllowed ?? isAllowed;
+    const mayTakeOver = takeOverRule(() => store.catalog(), this.isAllowed);
+    this.transactions = new OpenTransactions({
+      env,
+      store,
+      openMax: limits.transactionsMax,
+      idleMs: limits.transactionIdleMs,
+      lifeMs: limits.transactionLifeMs,
+      mayTakeOver,
+      makeId,
+    });
+    this.cursors = new Cursors({
+      env,
+      openMax: limits.cursorsMax,
+      idleMs: limits.cursorIdleMs,
+      mayTakeOver,
+      makeId,
+      onFailure,
+    });
+    this.idempotency = new Idempotency(store, cipher, this.isAllowed);
+  }
+
+  checkSpec(namespace: string, spec: CollectionSpec): void {
+    this.#deps.checkSpec(namespace, spec);
+  }
+
+  /** Ends the cursors and open transactions of principals who may no longer use them. */
+  async closeUnauthorized(authorizer: Authorizer): Promise<void> {
+    this.transactions.rollbackOf(
+      ({ principal, namespace }) =>
+        !authorizer(principal, { permission: 'transaction:use', namespace }),
+    );
+    await this.cursors.closeOf(
+      ({ principal, namespace }) => !authorizer(principal, { permission: 'query:run', namespace }),
+    );
+  }
+
+  /** Aborts when the database begins to close. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** @throws SHUTTING_DOWN once the database has begun to close. */
+  mustBeOpen(): void {
+    if (!this.#closing.signal.aborted) return;
+    throw themisError('SHUTTING_DOWN', { message: 'the database is closed' });
+  }
+
+  /**
+   * Rolls back open transactions, closes cursors and waits for running operations. Every call returns
+   * the same promise.
+   */
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.#closing.abort(themisError('SHUTTING_DOWN', { message: 'the database is closing' }));
+    this.transactions.rollbackAll();
+    await this.cursors.closeAll();
+    await this.#deps.close();
+  }
+}

@@ -1,0 +1,329 @@
+import { hasCode, isThemisError, type Env, type TimerHandle } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type {
+  Store,
+  Timestamp,
+  Transaction,
+  TransactionOptions,
+  PriorityLock,
+} from '@themisdb/storage';
+import type { MayTakeOver } from '../access/may-take-over.ts';
+import { isOwner, type Owner } from '../access/principal.ts';
+import type { Caller } from '../access/caller.ts';
+import type { Waiter } from './keyed-lock.ts';
+
+export interface OpenTransactionsOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly store: Store;
+  readonly openMax: number;
+  readonly idleMs: number;
+  readonly lifeMs: number;
+  readonly mayTakeOver: MayTakeOver;
+  readonly makeId: () => string;
+}
+
+type EndedState = 'committed' | 'rolled-back' | 'expired' | 'lost' | 'unknown';
+
+/** The part of a caller that a transaction needs. */
+export type TransactionUser = Pick<Caller, 'namespace' | 'principal' | 'wait' | 'signal'>;
+
+/** A transaction that several requests share by its id, and its state. */
+export interface OpenTransaction {
+  readonly id: string;
+  readonly owner: Owner;
+  readonly transaction: Transaction;
+  readonly idleMs: number;
+  state: 'open' | EndedState;
+  /** Set when the commit begins; the outcome is unknown until `state` changes. */
+  isCommitting: boolean;
+  /** The transaction ended in WRITE_CONFLICT, and the client may try again. */
+  hasConflicted: boolean;
+  commitTimestamp: Timestamp | undefined;
+  /** Monotonic time at which the transaction expires unless it is used before. */
+  expiresMs: number;
+}
+
+interface Entry extends OpenTransaction {
+  /** The retry priority that was granted after the previous attempt conflicted. */
+  readonly turn: PriorityLock | undefined;
+  /** The caller of the commit; when it gives up, the commit stops waiting for other transactions. */
+  committer: TransactionUser | undefined;
+  readonly deadlineMs: number;
+  timer: TimerHandle | undefined;
+  /** The number of requests running or waiting; `tail` settles when the last of them ends. */
+  users: number;
+  queueTail: Promise<unknown>;
+}
+
+/**
+ * The number of ended transactions that are remembered, so that a late request learns how its
+ * transaction ended.
+ */
+const endedMax = 1000;
+
+/**
+ * Transactions held open between requests. Requests in one transaction run one after the other, as the
+ * storage contract demands. Because each transaction holds a snapshot, it is rolled back once it has
+ * been idle for too long or exceeds its lifetime.
+ */
+export class OpenTransactions {
+  readonly #options: OpenTransactionsOptions;
+  readonly #open = new Map<string, Entry>();
+  readonly #ended = new Map<string, Entry>();
+
+  constructor(options: OpenTransactionsOptions) {
+    this.#options = options;
+  }
+
+  get count(): number {
+    return this.#open.size;
+  }
+
+  /**
+   * Retries a transaction that ended in WRITE_CONFLICT: waits for retry priority, then begins with priority
+   * on everything the failed attempt read and wrote. If the failed attempt is no longer remembered,
+   * this is a plain `begin`.
+   */
+  async beginRetry(
+    user: TransactionUser,
+    conflicted: string,
+    options: TransactionOptions,
+    idleMs: number | undefined,
+  ): Promise<OpenTransaction> {
+    const last = this.#ended.get(conflicted);
+    const isKnown = last !== undefined && isOwner(last.owner, user) && last.hasConflicted;
+    if (!isKnown) return this.begin(user, options, idleMs);
+    const signal = (): AbortSignal => user.signal;
+    const turn = await this.#options.store.acquirePriority(last.transaction, last.turn, signal);
+    try {
+      await this.#options.store.refresh();
+      return this.begin(user, options, idleMs, turn);
+    } catch (error) {
+      turn.end();
+      throw error;
+    }
+  }
+
+  begin(
+    { namespace, principal }: Owner,
+    options: TransactionOptions,
+    idleMs: number | undefined,
+    turn?: PriorityLock,
+  ): OpenTransaction {
+    const { openMax, lifeMs, store, makeId, env } = this.#options;
+    if (this.#open.size >= openMax) {
+      throw themisError('TOO_MANY_REQUESTS', {
+        message: `${openMax} transactions are open already (setting limits.transactionsMax)`,
+        details: { limit: 'transactions', max: openMax },
+        retryAfterMs: 1000,
+      });
+    }
+    const now = env.clock.monotonicMs();
+    const entry: Entry = {
+      id: makeId(),
+      owner: { namespace, principal },
+      transaction: store.begin({
+        ...options,
+        priorityLock: turn,
+        signal: () => entry.committer?.signal,
+      }),
+      turn,
+      committer: undefined,
+      hasConflicted: false,
+      idleMs: Math.min(idleMs ?? this.#options.idleMs, lifeMs),
+      state: 'open',
+      commitTimestamp: undefined,
+      expiresMs: 0,
+      deadlineMs: now + lifeMs,
+      timer: undefined,
+      users: 0,
+      queueTail: Promise.resolve(),
+      isCommitting: false,
+    };
+    this.#open.set(entry.id, entry);
+    this.#startIdleTimer(entry);
+    return entry;
+  }
+
+  /** Whether the transaction is open on this node and has not begun to commit. */
+  isUncommitted(id: string): boolean {
+    return this.#open.get(id)?.isCommitting === false;
+  }
+
+  /** Finds an open or recently ended transaction. @throws TRANSACTION_NOT_FOUND or NAMESPACE_MISMATCH. */
+  find(id: string, user: Owner): OpenTransaction {
+    return this.#find(id, user);
+  }
+
+  /** Runs `work` after all earlier requests in this transaction have finished. @throws TRANSACTION_ENDED */
+  async use<Result>(
+    user: TransactionUser,
+    id: string,
+    work: (transaction: Transaction, open: OpenTransaction) => Promise<Result>,
+  ): Promise<Result> {
+    const entry = this.#find(id, user);
+    mustBeOpen(entry);
+    entry.users++;
+    entry.timer?.cancel();
+    const before = entry.queueTail;
+    const turn = (async () => {
+      await (entry.users === 1 ? before : waitFor(entry, user, before));
+      mustBeOpen(entry);
+      return work(entry.transaction, entry);
+    })();
+    entry.queueTail = before.then(() => turn).catch(() => undefined);
+    try {
+      return await turn;
+    } finally {
+      entry.users--;
+      if (entry.users === 0 && entry.state === 'open') this.#startIdleTimer(entry);
+    }
+  }
+
+  /**
+   * When the outcome of the commit is unknown, the transaction ends in state `unknown`, and later
+   * requests get UNKNOWN_OUTCOME.
+   */
+  commit(
+    user: TransactionUser,
+    id: string,
+    before?: (transaction: Transaction, open: OpenTransaction) => void,
+  ): Promise<OpenTransaction> {
+    return this.use(user, id, async (transaction, open) => {
+      try {
+        (open as Entry).committer = user;
+        open.isCommitting = true;
+        before?.(transaction, open);
+        open.commitTimestamp = await transaction.commit();
+        this.#end(open as Entry, 'committed');
+      } catch (error) {
+        open.hasConflicted = hasCode(error, 'WRITE_CONFLICT');
+        const state = stateAfter(error);
+        this.#end(open as Entry, state);
+        throw state === 'lost' ? transactionLost(open.id) : error;
+      }
+      return open;
+    });
+  }
+
+  /** Rolling back a transaction that was rolled back, has expired or is lost is not an error. */
+  async rollback(user: TransactionUser, id: string): Promise<OpenTransaction> {
+    const entry = this.#find(id, user);
+    if (entry.state === 'open' && entry.isCommitting) throw outcomeUnknown(id);
+    if (['rolled-back', 'expired', 'lost'].includes(entry.state)) return entry;
+    return this.use(user, id, async (_, open) => {
+      this.#end(open as Entry, 'rolled-back');
+      return open;
+    });
+  }
+
+  /**
+   * Ends all writing transactions when this node stops leading, because they can no longer commit here.
+   */
+  abortWriters(): void {
+    for (const entry of this.#open.values()) {
+      // A commit in progress reports its own outcome.
+      if (!entry.transaction.readOnly && !entry.isCommitting) this.#end(entry, 'lost');
+    }
+  }
+
+  /** Rolls back the transactions whose owner matches. */
+  rollbackOf(matches: (owner: Owner) => boolean): void {
+    for (const entry of this.#open.values()) {
+      // A commit in progress reports its own outcome.
+      if (!entry.isCommitting && matches(entry.owner)) this.#end(entry, 'rolled-back');
+    }
+  }
+
+  /** Called when the server stops. */
+  rollbackAll(): void {
+    for (const entry of this.#open.values()) {
+      this.#end(entry, entry.isCommitting ? 'unknown' : 'rolled-back');
+    }
+  }
+
+  #find(id: string, user: Owner): Entry {
+    const entry = this.#open.get(id) ?? this.#ended.get(id);
+    const { namespace, principal } = user;
+    // Report another user's transaction as missing, so that its existence is not revealed.
+    if (
+      entry === undefined ||
+      !this.#options.mayTakeOver(entry.owner, { ...entry.owner, principal })
+    ) {
+      throw themisError('TRANSACTION_NOT_FOUND', {
+        message: `there is no open transaction ${JSON.stringify(id.slice(0, 100))}: it ended, expired or never existed`,
+      });
+    }
+    if (entry.owner.namespace === namespace) return entry;
+    throw themisError('NAMESPACE_MISMATCH', {
+      message: `the transaction belongs to another namespace than ${namespace} (header X-Themis-Namespace)`,
+    });
+  }
+
+  #startIdleTimer(entry: Entry): void {
+    const { clock, timers } = this.#options.env;
+    const now = clock.monotonicMs();
+    entry.expiresMs = Math.min(now + entry.idleMs, entry.deadlineMs);
+    entry.timer = timers.after(Math.max(0, entry.expiresMs - now), () => {
+      if (entry.users === 0) this.#end(entry, 'expired');
+    });
+  }
+
+  #end(entry: Entry, state: EndedState): void {
+    if (entry.state !== 'open') return;
+    entry.state = state;
+    entry.timer?.cancel();
+    if (state !== 'committed') entry.transaction.rollback();
+    // After a conflict, the next attempt inherits the retry priority.
+    if (!entry.hasConflicted) entry.turn?.end();
+    this.#open.delete(entry.id);
+    this.#ended.set(entry.id, entry);
+    if (this.#ended.size > endedMax) {
+      const [oldest] = this.#ended.keys();
+      this.#ended.delete(oldest!);
+    }
+  }
+}
+
+/**
+ * Maps a commit error to the transaction's final state. A rejected commit has had no effect and never
+ * will.
+ */
+function stateAfter(error: unknown): EndedState {
+  if (hasCode(error, 'NOT_LEADER')) return 'lost';
+  const isKnown = isThemisError(error) && !hasCode(error, 'UNKNOWN_OUTCOME', 'STORE_FAILED');
+  return isKnown ? 'rolled-back' : 'unknown';
+}
+
+/** Waits for earlier requests. When the caller gives up during a commit, the outcome is unknown. */
+async function waitFor(entry: Entry, user: Waiter, before: Promise<unknown>): Promise<void> {
+  try {
+    await user.wait(before);
+  } catch (error) {
+    throw entry.isCommitting ? outcomeUnknown(entry.id, error) : error;
+  }
+}
+
+function outcomeUnknown(id: string, cause?: unknown): Error {
+  return themisError('UNKNOWN_OUTCOME', {
+    message: `the commit of transaction ${id} was started, and its outcome is unknown`,
+    ...(cause === undefined ? {} : { cause }),
+  });
+}
+
+function mustBeOpen(entry: Entry): void {
+  if (entry.state === 'open') return;
+  if (entry.state === 'lost') throw transactionLost(entry.id);
+  if (entry.state === 'unknown') throw outcomeUnknown(entry.id);
+  const how = entry.state === 'expired' ? 'expired and was rolled back' : `was ${entry.state}`;
+  throw themisError('TRANSACTION_ENDED', {
+    message: `transaction ${entry.id} ${how}`,
+    details: { state: entry.state },
+  });
+}
+
+function transactionLost(id: string): Error {
+  return themisError('TRANSACTION_LOST', {
+    message: `transaction ${id} is lost and will not commit: its node is no longer the leader; begin it again`,
+  });
+}

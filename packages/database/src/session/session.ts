@@ -1,0 +1,283 @@
+import { isThemisError, type Value } from '@themisdb/base';
+import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
+import {
+  formatTimestamp,
+  runTransaction,
+  type TransactionSource,
+  type Catalog,
+  type RetryOptions,
+  type Timestamp,
+  type Transaction,
+  type TransactionOptions,
+} from '@themisdb/storage';
+import { AuthorizedTransaction, withoutAuthorization } from '../access/authorized-transaction.ts';
+import { visibleCatalog } from '../access/visible-catalog.ts';
+import type { Caller } from '../access/caller.ts';
+import {
+  DecryptingTransaction,
+  encryptedNamespaces,
+} from '../encryption/decrypting-transaction.ts';
+import { resolveReference, type EntityReference, type Target } from '../lookup/reference.ts';
+import type { IdempotentWrite } from '../idempotency/idempotency.ts';
+import type { OpenDatabase } from './open-database.ts';
+
+/**
+ * Makes the result of a write for the version it created: `rev` is provisional while the transaction is
+ * open, and final after the commit.
+ */
+export type ResultForRev<Result> = (rev: string) => Result;
+
+/** The result of a write. */
+export interface Written<Result> {
+  readonly value: Result;
+  /** The timestamp of the commit; undefined inside a transaction that is still open. */
+  readonly commit: Timestamp | undefined;
+  /**
+   * True if a log entry was committed, which proves that this node was the leader. Any other result may
+   * have been read from a deposed leader, and needs a leadership check.
+   */
+  readonly isLeadershipConfirmed: boolean;
+  /** True when an earlier request with the same idempotency key did the write. */
+  readonly isReplayed: boolean;
+}
+
+export interface WriteOptions {
+  /** The only entity that the work writes. Writes to the same entity queue up instead of conflicting. */
+  readonly entity?: EntityReference | undefined;
+}
+
+/**
+ * Access to the database for one caller. Operations join the caller's open transaction if it names one;
+ * otherwise each is a transaction of its own, which is on disk when its promise resolves. The
+ * operations are in the folders `entities`, `collections`, `queries`, `transactions`, `changes` and
+ * `import`.
+ *
+ * @example
+ * const session = new Session(database, embeddedCaller('default', unrestricted));
+ * await insertEntity(session, 'users', { _key: 'ada' });
+ * const record = await getEntity(session, 'users/ada');
+ */
+export class Session implements TransactionSource {
+  readonly database: OpenDatabase;
+  readonly caller: Caller;
+  readonly #joined: Transaction | undefined;
+
+  constructor(database: OpenDatabase, caller: Caller, joined?: Transaction) {
+    this.database = database;
+    this.caller = caller;
+    this.#joined = joined;
+  }
+
+  get namespace(): string {
+    return this.caller.namespace;
+  }
+
+  /** Returns a session of the same caller that joins `transaction` and does not commit it. */
+  within(transaction: Transaction): Session {
+    return new Session(this.database, this.caller, transaction);
+  }
+
+  /** The transaction that operations join, when this session was made by `within`. */
+  get joined(): Transaction | undefined {
+    return this.#joined;
+  }
+
+  /** Begins an authorized transaction. Call `refresh` first. @throws SHUTTING_DOWN */
+  begin(options?: TransactionOptions): Transaction {
+    this.database.mustBeOpen();
+    return this.gate(this.database.store.begin(options));
+  }
+
+  refresh: TransactionSource['refresh'] = (options) => this.database.store.refresh(options);
+
+  *#uuidsOf(references: readonly EntityReference[]): Iterable<Target['uuid']> {
+    const catalog = this.database.store.catalog();
+    for (const each of references) yield resolveReference(catalog, this.namespace, each).uuid;
+  }
+
+  /** Returns a source of transactions that is optimized for accessing only these entities. */
+  #near(references: readonly EntityReference[]): TransactionSource {
+    const { store } = this.database;
+    if (store.near === undefined) return this;
+    let near: TransactionSource | undefined;
+    try {
+      near = store.near(this.#uuidsOf(references));
+    } catch (error) {
+      // The collection may be new and appear only after `refresh`. If it does not exist, the
+      // transaction reports that.
+      if (!isThemisError(error)) throw error;
+      return this;
+    }
+    if (near === undefined) return this;
+    return {
+      refresh: (options) => near.refresh(options),
+      begin: (options) => {
+        this.database.mustBeOpen();
+        return this.gate(near.begin(options));
+      },
+      acquirePriority: this.acquirePriority,
+    };
+  }
+
+  acquirePriority: TransactionSource['acquirePriority'] = (conflicted, ...more) =>
+    this.database.store.acquirePriority(withoutAuthorization(conflicted), ...more);
+
+  /**
+   * Wraps a transaction so that it checks the principal's permissions and decrypts the records it reads.
+   */
+  gate = (transaction: Transaction): Transaction => {
+    const { caller, database } = this;
+    const { isAllowed: authorizer, cipher } = database;
+    const isUnrestricted = caller.principal.type === 'unrestricted';
+    if (encryptedNamespaces(transaction.catalog).size > 0) {
+      // The server reads its system namespace as the unrestricted principal, even when it has users.
+      return new DecryptingTransaction(transaction, {
+        owner: caller,
+        authorizer: isUnrestricted ? () => true : authorizer,
+        cipher,
+      });
+    }
+    if (isUnrestricted) return transaction;
+    return new AuthorizedTransaction(transaction, caller, authorizer);
+  };
+
+  /** The catalog as the caller may see it. */
+  get catalog(): Catalog {
+    this.database.mustBeOpen();
+    return this.visibleCatalog(this.database.store.catalog());
+  }
+
+  /** Hides the collections of a catalog that the caller may not read. */
+  visibleCatalog = (catalog: Catalog): Catalog =>
+    visibleCatalog(catalog, this.caller, this.database.isAllowed);
+
+  /**
+   * Runs `work` on one snapshot, or in the caller's open transaction. If given, `entities` lists
+   * everything that `work` reads.
+   */
+  async read<Result>(
+    work: (transaction: Transaction) => Promise<Result>,
+    { entities }: { readonly entities?: readonly EntityReference[] } = {},
+  ): Promise<Result> {
+    if (this.#joined !== undefined) return work(this.#joined);
+    const { transactionId } = this.caller;
+    if (transactionId !== undefined) {
+      return this.database.transactions.use(this.caller, transactionId, (transaction) =>
+        work(this.gate(transaction)),
+      );
+    }
+    const from = entities === undefined ? this : this.#near(entities);
+    const refreshing = from.refresh({ sinceMs: this.caller.arrivedMs });
+    if (refreshing !== undefined) await refreshing;
+    const transaction = from.begin({ readOnly: true });
+    try {
+      return await work(transaction);
+    } finally {
+      transaction.rollback();
+    }
+  }
+
+  /**
+   * Runs `work` in the transaction the caller joins, or else in one of its own: that one is committed,
+   * retried on conflict, and its result stored under the caller's idempotency key. `work` must have no
+   * effects outside the transaction, and with a key its result must be JSON.
+   */
+  async write<Result>(
+    work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
+    { entity }: WriteOptions = {},
+  ): Promise<Written<Result>> {
+    if (this.#joined !== undefined) return uncommitted(this.#joined, await work(this.#joined));
+    const { transactionId } = this.caller;
+    const { transactions, idempotency, entityLocks } = this.database;
+    if (transactionId !== undefined) {
+      refuseIdempotencyKey(this.caller);
+      return transactions.use(this.caller, transactionId, async (transaction) =>
+        uncommitted(transaction, await work(this.gate(transaction))),
+      );
+    }
+    const run = async (key: IdempotentWrite | undefined): Promise<Written<Result>> => {
+      if (entity === undefined) return this.#commit(this, work, key);
+      const name = typeof entity === 'string' ? entity : `${entity.collection}/${entity.key}`;
+      const release = await entityLocks.acquire(`${this.namespace}/${name}`, this.caller);
+      try {
+        return await this.#commit(this.#near([entity]), work, key);
+      } finally {
+        release();
+      }
+    };
+    return await idempotency.once(this.caller, run, ({ text, commit }) =>
+      replayed(parseJson(text) as Result, commit),
+    );
+  }
+
+  /** Retry options that stop attempts, commits and waiting once the caller's deadline has passed. */
+  get retryOptions(): RetryOptions {
+    const { caller } = this;
+    const { arrivedMs: sinceMs } = caller;
+    return { check: () => caller.checkDeadline(), signal: () => caller.signal, sinceMs };
+  }
+
+  async #commit<Result>(
+    from: TransactionSource,
+    work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
+    key: IdempotentWrite | undefined,
+  ): Promise<Written<Result>> {
+    let isLeadershipConfirmed = false;
+    const { result, timestamp } = await runTransaction(
+      from,
+      this.retryOptions,
+      async (transaction) => {
+        const makeResult = await unlessAlreadyExecuted(key, transaction, work(transaction));
+        const rev = formatTimestamp(transaction.provisionalVersion);
+        key?.putRecord(transaction, stringifyJson(makeResult(rev) as Value));
+        isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
+        return makeResult;
+      },
+    );
+    const value = result(formatTimestamp(timestamp));
+    return { value, commit: timestamp, isLeadershipConfirmed, isReplayed: false };
+  }
+}
+
+export function replayed<Result>(value: Result, commit: Timestamp): Written<Result> {
+  return { value, commit, isLeadershipConfirmed: true, isReplayed: true };
+}
+
+/** The result of a write inside an open transaction, which only that transaction sees. */
+function uncommitted<Result>(
+  transaction: Transaction,
+  makeResult: ResultForRev<Result>,
+): Written<Result> {
+  const value = makeResult(formatTimestamp(transaction.provisionalVersion));
+  return { value, commit: undefined, isLeadershipConfirmed: false, isReplayed: false };
+}
+
+/**
+ * Looks up the idempotency record while the work runs, to save a round trip; both read the same
+ * snapshot. An existing record takes precedence over the work's result or error.
+ */
+async function unlessAlreadyExecuted<Result>(
+  key: IdempotentWrite | undefined,
+  transaction: Transaction,
+  work: Promise<Result>,
+): Promise<Result> {
+  if (key === undefined) return work;
+  const settled = work.catch(() => undefined);
+  try {
+    await key.check(transaction);
+  } catch (error) {
+    await settled;
+    throw error;
+  }
+  return await work;
+}
+
+/** Inside a transaction, only the commit may have an idempotency key. @throws BAD_REQUEST */
+export function refuseIdempotencyKey({ idempotency }: Caller): void {
+  if (idempotency === undefined) return;
+  throw themisError('BAD_REQUEST', {
+    message:
+      'Idempotency-Key is not allowed on requests inside a transaction: send it with POST /transaction/commit',
+    details: { header: 'Idempotency-Key' },
+  });
+}

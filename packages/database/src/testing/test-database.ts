@@ -1,0 +1,100 @@
+import { makeMemoryEngine } from '@themisdb/kv';
+import { checkCollectionSpec, collectionRules, indexKinds } from '@themisdb/models';
+import { RootKeys } from '@themisdb/pki';
+import { defaultNamespace } from '@themisdb/protocol';
+import { makeQueryEngine } from '@themisdb/query';
+import { loadTokenHash } from '@themisdb/sharding';
+import { openLocalShards } from '@themisdb/coordinator';
+import { openStore, type OpenStoreOptions, type Store } from '@themisdb/storage';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { openWal } from '@themisdb/wal';
+import type { Authorizer } from '../access/permission.ts';
+import { makeDatabase } from '../embedded/embedded-database.ts';
+import type { Database } from '../embedded/types.ts';
+import { DocumentCipher } from '../encryption/document-cipher.ts';
+import { OpenDatabase } from '../session/open-database.ts';
+
+// Compiling WebAssembly takes real time, which simulated time does not wait for.
+await loadTokenHash();
+
+export interface TestDatabaseOptions {
+  /** Default 1. */
+  readonly shards?: number;
+  readonly rootKeys?: () => RootKeys;
+  readonly isAllowed?: Authorizer;
+}
+
+export interface TestDatabase {
+  readonly env: SimEnv;
+  readonly open: OpenDatabase;
+  /** The embedded API for the default namespace, with every permission. */
+  readonly database: Database;
+}
+
+/** Opens an empty database on the simulated `Env`. Call it inside `env.run`. */
+export async function openTestDatabase(
+  env: SimEnv,
+  { shards = 1, rootKeys, isAllowed }: TestDatabaseOptions = {},
+): Promise<TestDatabase> {
+  const cipher = new DocumentCipher(rootKeys);
+  const wal = await openWal(env, { directory: `wal-${env.prng.between(0, 1e9)}` });
+  const rules = cipher.rules(collectionRules);
+  const storage = await openShards(
+    { env, wal, engine: makeMemoryEngine(), rules, indexKinds },
+    shards,
+  );
+  const { store } = storage;
+  cipher.keyrings.followCatalogOf(store);
+  let ids = 0;
+  const open = new OpenDatabase(
+    {
+      env,
+      store,
+      cipher,
+      queries: makeQueryEngine({ store, env }),
+      checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
+      close: () => storage.close().then(() => wal.close()),
+    },
+    {
+      limits: {
+        cursorsMax: 10,
+        cursorIdleMs: 60_000,
+        transactionsMax: 10,
+        transactionIdleMs: 60_000,
+        transactionLifeMs: 600_000,
+      },
+      makeId: () => `id-${++ids}`,
+      onFailure: (error) => env.log.write('error', 'a cursor could not be closed', { error }),
+      isAllowed,
+    },
+  );
+  return { env, open, database: makeDatabase(open, defaultNamespace) };
+}
+
+/** Runs `body` in simulated time with an empty database, which is closed afterwards. */
+export function withDatabase(
+  options: TestDatabaseOptions,
+  body: (test: TestDatabase) => Promise<void>,
+): Promise<void> {
+  const env = makeSimEnv(1);
+  return env.run(async () => {
+    const test = await openTestDatabase(env, options);
+    await body(test);
+    await test.open.close();
+  });
+}
+
+/** Root keys for tests. Each key consists of one repeated byte. */
+export function testRootKeys(...bytes: number[]): RootKeys {
+  const lines = bytes.map((byte) => btoa(String.fromCharCode(byte).repeat(32)));
+  return RootKeys.parse(lines.join('\n')) as RootKeys;
+}
+
+async function openShards(
+  options: OpenStoreOptions,
+  count: number,
+): Promise<{ readonly store: Store; close(): Promise<void> }> {
+  if (count > 1) return openLocalShards(options, count);
+  const store = await openStore(options);
+  return { store, close: () => store.close() };
+}

@@ -1,0 +1,78 @@
+import type { Expression } from '@themisdb/aql';
+import type { Value } from '@themisdb/base';
+import type {
+  IndexEntry,
+  IndexInfo,
+  IndexKind,
+  IndexRange,
+  ScanRequest,
+  SearchRequest,
+  StoredRecord,
+} from '@themisdb/storage';
+
+/** An index type with both its storage format and its query planner. */
+export interface PlannedIndexKind extends IndexKind {
+  readonly planner?: IndexPlanner;
+}
+
+/**
+ * Tells the query engine which conditions and orders an index can serve, and reads it. From this the engine makes
+ * the optimizer rules `use-TYPE-index` and `use-TYPE-index-for-sort`, estimates, EXPLAIN and PROFILE, and runs the
+ * scan on the shards.
+ */
+export interface IndexPlanner {
+  /** A plan that finds at least the rows for which a condition holds. The engine still tests the condition. */
+  forFilter?(condition: Expression, scope: IndexScope): IndexPlan | undefined;
+  /**
+   * A plan that returns rows in the exact order of a SORT before a LIMIT, so that the SORT can be
+   * removed. It must find all rows, or those of `filtered` if `forFilter` produced that plan for the
+   * same index.
+   */
+  forSort?(key: SortKey, scope: IndexScope, filtered: IndexPlan | undefined): IndexPlan | undefined;
+  /** Executes a plan with the values of its inputs, and yields each record once. */
+  read(inputs: Readonly<Record<string, Value>>, source: IndexSource): RecordBatches;
+}
+
+export interface SortKey {
+  readonly expression: Expression;
+  readonly descending: boolean;
+}
+
+/** One index of the collection that a FOR reads. */
+export interface IndexScope {
+  readonly index: IndexInfo;
+  /** Whether the expressions are the indexed attributes of the row, in their order. */
+  areFields(expressions: readonly Expression[]): boolean;
+  /** Whether the value of an expression is known before the scan begins. Only these can be inputs. */
+  isKnown(expression: Expression): boolean;
+  /** The expression as EXPLAIN prints it. */
+  show(expression: Expression): string;
+}
+
+/** Plain data, so that it can be sent to other shards. */
+export interface IndexPlan {
+  readonly inputs: Readonly<Record<string, Expression>>;
+  /** The estimated share of the collection that is read, from 0 to 1. */
+  readonly share: number;
+  /** What EXPLAIN prints after the name of the index. */
+  readonly text: string;
+}
+
+/**
+ * A query's access to an index. The methods count reads, yield to the event loop, and throw if the query
+ * is killed.
+ */
+export interface IndexSource {
+  readonly index: IndexInfo;
+  /** The number of records that the query needs, if known. */
+  readonly limit: number | undefined;
+  /** Scans an index whose entries are stored in the key-value engine. */
+  entries(range: IndexRange, request?: ScanRequest): AsyncIterable<readonly IndexEntry[]>;
+  recordsOf(entries: readonly IndexEntry[]): Promise<readonly StoredRecord[]>;
+  /** Searches an in-memory index. */
+  search(request: SearchRequest): RecordBatches;
+  /** Scans the whole collection, for inputs that the index cannot use. */
+  all(): RecordBatches;
+}
+
+export type RecordBatches = AsyncIterable<readonly StoredRecord[]>;

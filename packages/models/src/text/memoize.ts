@@ -1,0 +1,30 @@
+/**
+ * About 10 MB, enough for the vocabulary of a language. Stemming a word takes a hundred times as long as
+ * a lookup.
+ */
+const memoizedUnitsMax = 5_000_000;
+const entryUnits = 24;
+
+/** Memoizes a function of words, which texts repeat often. The whole cache is cleared when it is full. */
+export function memoize(compute: (word: string) => string): (word: string) => string {
+  const known = new Map<string, string>();
+  let units = 0;
+  return (word) => {
+    let result = known.get(word);
+    if (result === undefined) {
+      result = compute(word);
+      units += entryUnits + word.length;
+      if (units > memoizedUnitsMax) {
+        known.clear();
+        units = 0;
+      }
+      known.set(detached(word), detached(result));
+    }
+    return result;
+  };
+}
+
+/** Copies a substring, so that it does not keep the whole original string in memory. */
+export function detached(piece: string): string {
+  return ` ${piece}`.slice(1);
+}

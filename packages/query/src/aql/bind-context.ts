@@ -1,0 +1,188 @@
+import { isThemisError, suggest, ThemisError, type TextPosition, type Value } from '@themisdb/base';
+import { positionAt, type CollectionRef, type Expression, type Span } from '@themisdb/aql';
+import { themisError, type ErrorCode } from '@themisdb/protocol';
+import type { Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
+import type { PlanWarning } from '../plan/node.ts';
+import { Names } from './scope.ts';
+import type { Loop } from '../plan/search/search-term.ts';
+
+export interface BindInput {
+  readonly text: string;
+  readonly namespace: string;
+  readonly catalog: Catalog;
+  readonly params: Readonly<Record<string, Value>>;
+}
+
+const subqueriesMax = 1_000;
+
+/** The state shared while binding one query. */
+export class BindContext {
+  readonly input: BindInput;
+  readonly names: Names = new Names();
+  readonly reads: Map<string, CollectionInfo> = new Map();
+  readonly writes: Map<string, CollectionInfo> = new Map();
+  readonly warnings: PlanWarning[] = [];
+  /** The FOR loops over collections, keyed by loop variable. */
+  readonly loops: Map<string, Loop> = new Map();
+  /** Parameters that are read at run time. Structural parameters, in contrast, are embedded in the plan. */
+  readonly runtimeParams: Set<string> = new Set();
+  readonly structuralParams: Set<string> = new Set();
+  /** Long literals, which the plan references like parameters. */
+  readonly literals: Map<string, Value> = new Map();
+  /** LET variables that depend only on parameters and other constants, not on rows. */
+  readonly constants: Map<string, Expression> = new Map();
+  #nextId = 1;
+  #subqueries = 0;
+
+  constructor(input: BindInput) {
+    this.input = input;
+  }
+
+  id(): number {
+    return this.#nextId++;
+  }
+
+  position(span: Span): TextPosition {
+    return positionAt(this.input.text, span.start);
+  }
+
+  error(
+    code: ErrorCode,
+    span: Span,
+    message: string,
+    details?: Readonly<Record<string, unknown>>,
+  ): ThemisError {
+    return themisError(code, {
+      message,
+      position: this.position(span),
+      ...(details === undefined ? {} : { details }),
+    });
+  }
+
+  notImplemented(span: Span, what: string): ThemisError {
+    return this.error('NOT_IMPLEMENTED', span, `${what} is not supported by this version.`, {
+      clause: what,
+    });
+  }
+
+  /** Adds line and column to an error from the expression compiler, which only knows spans. */
+  positioned(error: unknown, span?: Span): unknown {
+    if (!isThemisError(error) || error.position !== undefined) return error;
+    const site = (error.details['span'] as Span | undefined) ?? span;
+    if (site === undefined) return error;
+    const { span: _, ...details } = error.details;
+    return new ThemisError({
+      ...error,
+      message: error.message,
+      details,
+      position: this.position(site),
+    });
+  }
+
+  warn(code: string, message: string): void {
+    this.warnings.push({ code, message });
+  }
+
+  /** The value of a parameter, by its key (`@name` for `@@name`). */
+  param(key: string, span: Span, use: 'runtime' | 'structural'): Value {
+    const value = Object.hasOwn(this.input.params, key) ? this.input.params[key] : undefined;
+    if (value === undefined) {
+      const near = suggest(key, Object.keys(this.input.params));
+      const hint = near === undefined ? '' : ` Did you mean @${near}?`;
+      throw this.error(
+        'AQL_BIND_MISSING',
+        span,
+        `No value was given for bind parameter @${key}.${hint}`,
+        { parameter: key, ...(near === undefined ? {} : { suggestion: near }) },
+      );
+    }
+    (use === 'runtime' ? this.runtimeParams : this.structuralParams).add(key);
+    return value;
+  }
+
+  /** Enforces the subquery limit, because planning time is quadratic in the number of subqueries. */
+  noteSubquery(span: Span): void {
+    if (++this.#subqueries <= subqueriesMax) return;
+    throw this.error(
+      'AQL_TOO_DEEP',
+      span,
+      `The query has more than the ${subqueriesMax} subqueries allowed.`,
+      { subqueriesMax },
+    );
+  }
+
+  /** Registers a long literal and returns its parameter name in the plan. */
+  literal(value: Value): string {
+    const name = `#${this.literals.size + 1}`;
+    this.literals.set(name, value);
+    return `@${name}`;
+  }
+
+  collectionName(ref: CollectionRef): string {
+    if (ref.type === 'CollectionName') return ref.name;
+    const value = this.param(ref.key, ref.span, 'structural');
+    if (typeof value === 'string') return value;
+    throw this.error(
+      'AQL_BIND_TYPE',
+      ref.span,
+      `Bind parameter @${ref.key} must be the name of a collection (a string).`,
+      { parameter: ref.key },
+    );
+  }
+
+  findCollection(name: string): CollectionInfo | undefined {
+    return this.input.catalog.find(this.input.namespace, name);
+  }
+
+  mustCollection(name: string, span: Span): CollectionInfo {
+    const found = this.findCollection(name);
+    if (found !== undefined) return found;
+    const near = suggest(name, this.collectionNames());
+    const hint = near === undefined ? '' : ` Did you mean ${near}?`;
+    throw this.error(
+      'COLLECTION_NOT_FOUND',
+      span,
+      `There is no collection ${name} in namespace ${this.input.namespace}.${hint}`,
+      { collection: name, ...(near === undefined ? {} : { suggestion: near }) },
+    );
+  }
+
+  mustGraph(name: string, span: Span): GraphInfo {
+    const { catalog, namespace } = this.input;
+    const found = catalog.findGraph(namespace, name);
+    if (found !== undefined) return found;
+    const names = catalog.graphs(namespace).map((graph) => graph.name);
+    const near = suggest(name, names);
+    const hint = near === undefined ? '' : ` Did you mean ${near}?`;
+    throw this.error(
+      'GRAPH_NOT_FOUND',
+      span,
+      `There is no graph ${name} in namespace ${namespace}.${hint}`,
+      { graph: name, ...(near === undefined ? {} : { suggestion: near }) },
+    );
+  }
+
+  collectionNames(): string[] {
+    return this.input.catalog.collections(this.input.namespace).map((info) => info.name);
+  }
+
+  noteRead(collection: CollectionInfo, span: Span): void {
+    if (this.writes.has(collection.name)) throw this.#accessAfterModification(collection, span);
+    this.reads.set(collection.name, collection);
+  }
+
+  /** Records a write. A query may modify each collection in at most one clause. */
+  noteWrite(collection: CollectionInfo, span: Span): void {
+    if (this.writes.has(collection.name)) throw this.#accessAfterModification(collection, span);
+    this.writes.set(collection.name, collection);
+  }
+
+  #accessAfterModification(collection: CollectionInfo, span: Span): ThemisError {
+    return this.error(
+      'AQL_ACCESS_AFTER_MODIFICATION',
+      span,
+      `The query uses collection ${collection.name} after having modified it: split the query.`,
+      { collection: collection.name },
+    );
+  }
+}

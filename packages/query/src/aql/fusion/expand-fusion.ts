@@ -1,0 +1,197 @@
+import type {
+  Clause,
+  Expression,
+  Filter,
+  For,
+  FunctionCall,
+  Let,
+  Limit,
+  Variable,
+} from '@themisdb/aql';
+import { isArray, isNumber, type Numeric, type Value } from '@themisdb/base';
+import type { BindContext } from '../bind-context.ts';
+import { mustBeConstant } from '../search/analyzer.ts';
+import { call, list, literal } from '../../plan/search/search-term.ts';
+import { misplacedFuse } from './misplaced-fuse.ts';
+import { rankingOf, type NamedLoop } from './ranking.ts';
+
+/**
+ * Rewrites `FOR d IN c … LET score = FUSE(a, b) SORT score DESC LIMIT n` to a query without FUSE (hybrid search). Each
+ * ranking becomes a top-k subquery with the same filters, so that it can use its own index. `fuse` merges the rankings,
+ * and the entities are then read in the merged order.
+ *
+ *     LET ranking1 = (FOR d IN c … LET value = a FILTER value != null SORT value DESC LIMIT depth RETURN [d._id, value])
+ *     LET ranking2 = (…)
+ *     FOR fused IN fuse(options, ranking1, ranking2)
+ *       FOR d IN c FILTER d._id == fused.id … LET score = fused.score LIMIT n
+ */
+export function expandFusion(clauses: readonly Clause[], context: BindContext): readonly Clause[] {
+  const fusion = findFusion(clauses, context);
+  if (fusion === undefined) return clauses;
+  const { before, loop, between, named, limit, after, fuse } = fusion;
+  const { span } = fuse;
+  const options = readOptions(fuse, context);
+  const depth = literalOr(options.depth, limit);
+  const rest = between.filter((clause) => clause !== named);
+  const names = options.rankings.map((_, i) => `#ranking${i + 1}`);
+  const rankings = options.rankings.map((node, i): Let => {
+    const value = rankingOf(node, { loop, between: rest, depth });
+    return { type: 'Let', span, target: variable(names[i]!), value };
+  });
+  const fused = variable('#fused');
+  const given = names.map((name) => reference(name));
+  const source = call('fuse', span, [literal(options.settings, span), ...given]);
+  const sameEntity: Filter = {
+    type: 'Filter',
+    span,
+    condition: {
+      type: 'Binary',
+      span,
+      operator: '==',
+      left: member(reference(loop.target.name), '_id'),
+      right: member(reference(fused.name), 'id'),
+    },
+  };
+  const score = member(reference(fused.name), 'score');
+  return [
+    ...before,
+    ...rankings,
+    { type: 'For', span, target: fused, source, search: undefined, options: undefined },
+    loop,
+    sameEntity,
+    ...between.map((clause) => (clause === named ? { ...named, value: score } : clause)),
+    limit,
+    ...after,
+  ] satisfies readonly Clause[];
+
+  function variable(name: string): Variable {
+    return { type: 'Variable', span, name };
+  }
+  function reference(name: string): Expression {
+    return { type: 'Reference', span, name };
+  }
+  function member(object: Expression, name: string): Expression {
+    return { type: 'Member', span, object, name };
+  }
+}
+
+interface Fusion {
+  readonly before: readonly Clause[];
+  readonly loop: NamedLoop;
+  readonly between: readonly (Filter | Let)[];
+  /** The LET that names the score, if there is one. */
+  readonly named: Let | undefined;
+  readonly limit: Limit;
+  readonly after: readonly Clause[];
+  readonly fuse: FunctionCall;
+}
+
+function findFusion(clauses: readonly Clause[], context: BindContext): Fusion | undefined {
+  const at = clauses.findIndex((clause) => clause.type === 'Sort');
+  const sort = clauses[at];
+  if (sort?.type !== 'Sort') return undefined;
+  const key = sort.keys[0]!;
+  const { expression } = key;
+  const named = clauses
+    .slice(0, at)
+    .find((clause): clause is Let => clause.type === 'Let' && isNamed(expression, clause));
+  const fuse = named?.value ?? expression;
+  if (!isFuse(fuse)) return undefined;
+  const first = clauses.findIndex(({ type }) => type !== 'Let');
+  const loop = clauses[first];
+  const between = clauses.slice(first + 1, at);
+  const limit = clauses[at + 1];
+  const isPlain = between.every(
+    (clause): clause is Filter | Let => clause.type === 'Filter' || clause.type === 'Let',
+  );
+  const isFirst = sort.keys.length === 1 && key.direction === 'DESC';
+  if (loop?.type !== 'For' || !isNamedLoop(loop) || !isPlain || !isFirst || limit?.type !== 'Limit')
+    throw misplacedFuse(fuse, context);
+  const before = clauses.slice(0, first);
+  return { before, loop, between, named, limit, after: clauses.slice(at + 2), fuse };
+}
+
+function isNamedLoop(loop: For): loop is NamedLoop {
+  return loop.target.type === 'Variable';
+}
+
+function isNamed(expression: Expression, { target }: Let): boolean {
+  if (expression.type !== 'Reference' || target.type !== 'Variable') return false;
+  return expression.name === target.name;
+}
+
+function isFuse(node: Expression): node is FunctionCall {
+  return node.type === 'FunctionCall' && node.name === 'FUSE';
+}
+
+interface Options {
+  readonly rankings: readonly Expression[];
+  /** The options in the form that the `fuse` function expects. */
+  readonly settings: Value;
+  readonly depth: number | undefined;
+}
+
+const methods = ['rrf', 'weighted'];
+
+function readOptions(fuse: FunctionCall, context: BindContext): Options {
+  const last = fuse.arguments.at(-1);
+  const hasOptions = last?.type === 'Object' || last?.type === 'BindParameter';
+  const rankings = hasOptions ? fuse.arguments.slice(0, -1) : fuse.arguments;
+  const given = hasOptions ? mustBeConstant(last, 'The options of FUSE()', context) : {};
+  const {
+    method = 'rrf',
+    k = 60,
+    weights = rankings.map(() => 1),
+    depth,
+    ...unknown
+  } = given as Readonly<Record<string, Value>>;
+  const [other] = Object.keys(unknown);
+  const faults: readonly (readonly [boolean, string])[] = [
+    [
+      rankings.length === 0,
+      'FUSE() needs rankings: FUSE(FULLTEXT(d.text, @words), APPROX_NEAR_COSINE(d.embedding, @q)).',
+    ],
+    [other !== undefined, `FUSE() has no option ${other}; it has method, k, weights and depth.`],
+    [!methods.includes(method as string), 'Option method of FUSE() must be "rrf" or "weighted".'],
+    [!isPositive(k), 'Option k of FUSE() must be a non-negative number.'],
+    [
+      !isArray(weights) ||
+        weights.length !== rankings.length ||
+        !weights.every(isPositive) ||
+        weights.every((weight) => Number(weight) === 0),
+      'Option weights of FUSE() must be an array with one non-negative number per ranking, not all 0.',
+    ],
+    [
+      depth !== undefined && !(isPositive(depth) && Number.isInteger(depth) && depth > 0),
+      'Option depth of FUSE() must be a positive integer.',
+    ],
+  ];
+  const fault = faults.find(([isWrong]) => isWrong);
+  if (fault !== undefined) throw context.error('AQL_INVALID_ARGUMENT', fuse.span, fault[1]);
+  const settings = { method, k, weights } as Value;
+  return { rankings, settings, depth: depth as number | undefined };
+}
+
+function isPositive(value: Value): value is Numeric {
+  return isNumber(value) && value >= 0;
+}
+
+const depthMin = 100;
+
+/** The number of candidates per ranking. Defaults to ten times the requested rows, and at least 100. */
+function literalOr(depth: number | undefined, { offset, count }: Limit): Expression {
+  const { span } = count;
+  if (depth !== undefined) return literal(depth, span);
+  const wanted: Expression =
+    offset === undefined
+      ? count
+      : { type: 'Binary', span, operator: '+', left: offset, right: count };
+  const tenfold: Expression = {
+    type: 'Binary',
+    span,
+    operator: '*',
+    left: wanted,
+    right: literal(10, span),
+  };
+  return call('MAX', span, [list(span, [literal(depthMin, span), tenfold])]);
+}

@@ -1,0 +1,341 @@
+import {
+  type Abortable,
+  type Env,
+  type TextPosition,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import type { Query } from '@themisdb/aql';
+import type { PlannedIndexKind } from '@themisdb/models';
+import type { Catalog, Isolation, Store, Timestamp, Transaction } from '@themisdb/storage';
+
+/**
+ * Executes AQL queries against one store and returns their results in batches.
+ *
+ * - Errors in the query text, its names or its parameters reject `execute`. Runtime errors reject the `next()` of
+ *   `batches()`. All are `ThemisError`s, and the engine remains usable.
+ * - Without `transaction`, a query runs in its own transaction. A read-only query holds its snapshot until its batches
+ *   are exhausted or `close` is called. A modifying query has finished when `execute` resolves: its transaction is
+ *   committed and its results are buffered in memory. The engine retries WRITE_CONFLICT up to
+ *   `limits.conflictRetriesMax` times.
+ * - With `transaction`, the engine never commits or rolls back. If the query fails after its first write, its writes
+ *   remain in the transaction, and the caller must roll back.
+ * - Queries are interleaved in time slices and are independent of each other.
+ */
+export interface QueryEngine {
+  /**
+   * Plans and starts a query. The caller must read the returned run to its end or close it.
+   *
+   * @throws ThemisError for an invalid query, parameter or option, and for any runtime error of a modifying query.
+   */
+  execute(request: QueryRequest): Promise<QueryRun>;
+  /**
+   * Parses a long query in time slices and caches its syntax tree, so that the synchronous methods below do not block
+   * the event loop. Returns `undefined` if the text is short or already cached. Rejects with the errors of `parse`.
+   */
+  preparse(request: Pick<QueryRequest, 'text' | 'namespace'>): Promise<void> | undefined;
+  /** Plans a query without executing it. The result is serializable as JSON. */
+  explain(request: QueryRequest): Explanation;
+  /**
+   * Parses a query without resolving names.
+   *
+   * @throws AQL_PARSE, AQL_EMPTY, AQL_NUMBER_OUT_OF_RANGE or AQL_TOO_DEEP.
+   */
+  parse(text: string): ParsedQuery;
+  /**
+   * Determines which collections a query reads and writes, for routing. It does not consult the catalog. The syntax
+   * tree is cached and reused by `execute`, so calling this before every execution is cheap.
+   *
+   * @throws The errors of `parse`. A caller that only routes can ignore them, because `execute` reports them again.
+   */
+  access(request: Pick<QueryRequest, 'text' | 'params'>): QueryAccess;
+  /** Equivalent to `access(…).modifies`, but cached per query text. */
+  modifies(text: string): boolean;
+  /** Lists the running queries, oldest first. */
+  running(): readonly RunningQuery[];
+  /**
+   * Cancels a running query.
+   *
+   * @throws QUERY_NOT_FOUND if no running query has this id.
+   */
+  kill(id: string): void;
+  readonly resultCache: ResultCacheStats;
+}
+
+/** `hit`: served from the cache. `miss`: computed and cached. `bypass`: computed, but not cacheable. */
+export type ResultCacheUse = 'hit' | 'miss' | 'bypass';
+
+/** Counters for the queries that opted in to the result cache. */
+export interface ResultCacheStats {
+  readonly hits: number;
+  readonly misses: number;
+  readonly bypasses: number;
+  readonly evictions: number;
+  /** The number of queries that waited for an identical running query. `coalescedMs` is their total wait. */
+  readonly coalesced: number;
+  readonly coalescedMs: number;
+  readonly bytes: number;
+}
+
+export interface QueryEngineOptions {
+  readonly store: Store;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  /** The index kinds that the store was opened with. Defaults to those of `@themisdb/models`. */
+  readonly indexKinds?: readonly PlannedIndexKind[] | undefined;
+  readonly limits?: Partial<QueryLimits> | undefined;
+  /**
+   * Called when a different query gets the CPU, and with `undefined` when no query is executing. It is on the hot path,
+   * so it must be fast and must not throw.
+   */
+  readonly onTimeSlice?: ((query: QueryIdentity | undefined) => void) | undefined;
+}
+
+/** Identifies a query. All time slices of a query share the same object. */
+export interface QueryIdentity {
+  /** Same as `RunningQuery.id`. */
+  readonly id: string;
+  readonly namespace: string;
+  readonly text: string;
+}
+
+/** Hard limits that query options cannot exceed. They are also the defaults of those options. */
+export interface QueryLimits {
+  /** Estimated bytes that one query may hold in rows, groups, hash tables and results. */
+  readonly memoryBytesMax: number;
+  /** Estimated bytes for all queries and open cursors. The query that exceeds it fails with TOO_MANY_REQUESTS. */
+  readonly memoryBytesTotalMax: number;
+  readonly runtimeMsMax: number;
+  /** The maximum number of result rows. */
+  readonly rowsMax: number;
+  /** Length of the query text, in UTF-16 units. */
+  readonly textLengthMax: number;
+  readonly conflictRetriesMax: number;
+  /** The capacity of the plan cache, in distinct queries. */
+  readonly cachedPlansMax: number;
+  /** The capacity of the result cache, in estimated bytes. One result may use at most a sixteenth. */
+  readonly resultCacheBytes: number;
+}
+
+export interface QueryRequest {
+  readonly text: string;
+  /** Bind parameters. The key of `@name` is `name`, and the key of the collection parameter `@@name` is `@name`. */
+  readonly params?: Readonly<Record<string, Value>> | undefined;
+  readonly namespace: string;
+  /** The caller's user name, if authentication is enabled. */
+  readonly user?: string | null | undefined;
+  readonly options?: QueryOptions | undefined;
+  /** An open transaction to run in. By default the query gets its own. */
+  readonly transaction?: Transaction | undefined;
+  /** The request's arrival time on the monotonic clock (see `RefreshOptions`). Defaults to now. */
+  readonly arrivedMs?: number | undefined;
+  /** Aborting this signal kills the query. */
+  readonly signal?: Abortable | undefined;
+  /** Wraps each transaction that the engine begins, to enforce the caller's permissions. */
+  readonly authorize?: ((transaction: Transaction) => Transaction) | undefined;
+  /** Filters the catalog down to the collections that the caller may see. */
+  readonly visibleCatalog?: ((catalog: Catalog) => Catalog) | undefined;
+}
+
+export interface QueryOptions {
+  /** Also counts the rows that the last top-level LIMIT discards. */
+  readonly fullCount?: boolean | undefined;
+  /** Timeout in seconds, as in ArangoDB. With 0, only the engine's limit applies. */
+  readonly maxRuntime?: number | undefined;
+  /** Timeout in milliseconds. Takes precedence over `maxRuntime`. */
+  readonly maxRuntimeMs?: number | undefined;
+  /** Memory limit in bytes. With 0, only the engine's limit applies. */
+  readonly memoryLimit?: number | undefined;
+  readonly maxRows?: number | undefined;
+  /** The first warning becomes the error AQL_WARNING. */
+  readonly failOnWarning?: boolean | undefined;
+  /** The maximum number of warnings to return. Defaults to 10. */
+  readonly maxWarningCount?: number | undefined;
+  /** The maximum number of rows per result batch. Defaults to 1000. */
+  readonly batchSize?: number | undefined;
+  /** Measures every operator, like the PROFILE prefix. */
+  readonly profile?: boolean | undefined;
+  /** Enables the result cache. A cached result is used only while its source collections are unchanged. */
+  readonly cache?: boolean | undefined;
+  /** Reads the snapshot at this past timestamp. Cannot be combined with `transaction`. */
+  readonly asOf?: Timestamp | undefined;
+  /** Isolation of the query's own transaction. Default `serializable`. */
+  readonly isolation?: Isolation | undefined;
+  readonly optimizer?: OptimizerOptions | undefined;
+}
+
+export interface OptimizerOptions {
+  /** `-name` switches a rule off, `+name` on, `-all` and `+all` every one; later entries win. */
+  readonly rules?: readonly string[] | undefined;
+}
+
+/** One execution of a query. It holds its snapshot until it is read to the end or closed. */
+export interface QueryRun {
+  readonly id: string;
+  /** Whether the query modifies data. */
+  readonly modifies: boolean;
+  /**
+   * Streams the results in non-empty batches of at most `batchSize` rows. May be called only once. An EXPLAIN query
+   * returns a single value, the explanation.
+   */
+  batches(): AsyncIterableIterator<Value[]>;
+  /** Reads all remaining results into an array. */
+  all(): Promise<Value[]>;
+  readonly state: 'running' | 'finished' | 'failed';
+  /** Current statistics. They are final once the state is no longer `running`. */
+  readonly stats: QueryStats;
+  readonly warnings: readonly QueryWarning[];
+  /** Set after the run has finished, if `fullCount` was requested. */
+  readonly fullCount: number | undefined;
+  /** Set when the run is finished and was profiled. */
+  readonly profile: QueryProfile | undefined;
+  /** The commit timestamp of the query's own transaction, if it modified data. */
+  readonly commitTimestamp: Timestamp | undefined;
+  /**
+   * Makes the run fail with QUERY_KILLED at its next checkpoint. It has no effect once the run has ended or begun to
+   * commit, unless that commit conflicts. QUERY_KILLED therefore means that nothing was committed.
+   */
+  kill(): void;
+  /** Ends the run and releases its snapshot. */
+  close(): Promise<void>;
+}
+
+/** Execution statistics, with ArangoDB's names where they exist. `peakMemoryUsage` is in bytes. */
+export interface QueryStats {
+  readonly scannedFull: number;
+  readonly scannedIndex: number;
+  readonly filtered: number;
+  /** Records fetched by key, after an index scan or by DOCUMENT(). */
+  readonly documentLookups: number;
+  readonly writesExecuted: number;
+  readonly writesIgnored: number;
+  /** The number of restarts after a write conflict. */
+  readonly conflictRetries: number;
+  readonly rowsReturned: number;
+  readonly executionTimeMs: number;
+  readonly peakMemoryUsage: number;
+  readonly planCached: boolean;
+  /** Present only if the `cache` option was set. */
+  readonly resultCache?: ResultCacheUse;
+}
+
+export interface QueryWarning {
+  readonly code: string;
+  /** The equivalent ArangoDB error number, if there is one. */
+  readonly arangoErrorNum?: number | undefined;
+  readonly message: string;
+}
+
+export interface RunningQuery {
+  readonly id: string;
+  readonly namespace: string;
+  readonly text: string;
+  /** Wall clock, milliseconds since 1970. */
+  readonly startedMs: number;
+  readonly runtimeMs: number;
+  readonly memoryBytes: number;
+  /** Rows delivered so far. */
+  readonly rows: number;
+  readonly modifies: boolean;
+  readonly state: 'running' | 'killed';
+  /** Progress of a long-running operator, such as "iteration 7". Most queries report none. */
+  readonly progress?: string | undefined;
+}
+
+export interface ParsedQuery {
+  readonly ast: Query;
+  /** Sorted collection names, excluding those given by bind parameters. */
+  readonly collections: readonly string[];
+  /** Keys of the bind parameters: `name` for `@name`, `@name` for `@@name`; sorted. */
+  readonly bindParameters: readonly string[];
+}
+
+/** The data that a query accesses, as far as its text and parameters reveal. */
+export interface QueryAccess {
+  /** Whether it has a clause that writes. */
+  readonly modifies: boolean;
+  /** Sorted names of the collections that it reads or declares in WITH. */
+  readonly reads: readonly string[];
+  /** Sorted names of the collections that it writes. */
+  readonly writes: readonly string[];
+  /**
+   * Set if the query provably accesses only this one entity, so that the entity's shard can run it alone. Only common
+   * ways of addressing an entity are recognized.
+   */
+  readonly entity: { readonly collection: string; readonly key: string } | undefined;
+}
+
+/** The physical plan as data (JSON) and as text. */
+export interface Explanation {
+  readonly nodes: readonly ExplainedNode[];
+  readonly planText: string;
+  readonly estimatedCost: number;
+  readonly estimatedRows: number;
+  readonly rules: readonly string[];
+  readonly collections: readonly { readonly name: string; readonly access: 'read' | 'write' }[];
+  readonly warnings: readonly QueryWarning[];
+  readonly modifies: boolean;
+  /** Present only if the data is on several shards. */
+  readonly strategy?: Strategy;
+}
+
+/** How a query is distributed over the shards. */
+export type Strategy =
+  /** Reads one entity by key from its shard. */
+  | 'single shard'
+  /** Scans all shards and merges their rows. */
+  | 'scatter-gather'
+  /** Rows from one shard lead to reads on other shards. */
+  | 'cross-shard join';
+
+export interface ExplainedNode {
+  readonly id: number;
+  /** Depth in subqueries: 0 at the top. */
+  readonly depth: number;
+  readonly type: string;
+  readonly text: string;
+  readonly estimatedRows: number;
+  readonly estimatedCost: number;
+  readonly details: ValueObject;
+}
+
+export interface QueryProfile {
+  readonly planText: string;
+  readonly nodes: readonly ProfiledNode[];
+  readonly phases: { readonly planMs: number; readonly executeMs: number };
+}
+
+export interface ProfiledNode {
+  readonly id: number;
+  readonly depth: number;
+  readonly type: string;
+  readonly text: string;
+  readonly calls: number;
+  readonly batches: number;
+  readonly rows: number;
+  /** Cumulative time of this operator and its inputs. */
+  readonly runtimeMs: number;
+  readonly estimatedRows: number;
+  /** Read statistics of a traversal or path search. */
+  readonly graph?: Readonly<GraphReads>;
+  /** Per-shard statistics of a fragment that ran on all shards. */
+  readonly shards?: readonly ShardWork[];
+}
+
+export interface ShardWork {
+  readonly shard: string;
+  readonly rows: number;
+  readonly runtimeMs: number;
+}
+
+/** Read statistics of a traversal or path search. */
+export interface GraphReads {
+  /** The number of vertex expansions. A vertex that is expanded twice counts twice. */
+  vertices: number;
+  edges: number;
+  /** The number of batched edge reads, each for any number of vertices. */
+  rounds: number;
+  /** The largest number of edges read for one vertex. */
+  largestDegree: number;
+}
+
+export type { TextPosition };

@@ -1,0 +1,50 @@
+import type { Timers } from '@themisdb/base';
+import type { QueryEngineOptions, QueryIdentity } from '../contract/query-engine.ts';
+
+/**
+ * Schedules an engine's queries in round-robin time slices. It yields to the event loop between any two slices, so the
+ * latency of other work does not grow with the number of queries.
+ */
+export class QueryScheduler {
+  readonly #timers: Pick<Timers, 'yield'>;
+  readonly #waiting: (() => void)[] = [];
+  readonly #onTimeSlice: QueryEngineOptions['onTimeSlice'];
+  #isDispatching = false;
+  #running: QueryIdentity | undefined;
+
+  constructor(timers: Pick<Timers, 'yield'>, onTimeSlice: QueryEngineOptions['onTimeSlice']) {
+    this.#timers = timers;
+    this.#onTimeSlice = onTimeSlice;
+  }
+
+  /** Marks `query` as executing. May be called repeatedly within a time slice. */
+  begin(query: QueryIdentity): void {
+    if (this.#running === query) return;
+    this.#running = query;
+    this.#onTimeSlice?.(query);
+  }
+
+  /** Marks the executing query as blocked or finished. */
+  end(): void {
+    if (this.#running === undefined) return;
+    this.#running = undefined;
+    this.#onTimeSlice?.(undefined);
+  }
+
+  /** Ends the current time slice, and resolves when the caller's next one begins. */
+  next(): Promise<void> {
+    this.end();
+    const turn = new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (!this.#isDispatching) void this.#dispatch();
+    return turn;
+  }
+
+  async #dispatch(): Promise<void> {
+    this.#isDispatching = true;
+    while (this.#waiting.length > 0) {
+      await this.#timers.yield();
+      this.#waiting.shift()!();
+    }
+    this.#isDispatching = false;
+  }
+}

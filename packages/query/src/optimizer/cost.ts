@@ -1,0 +1,213 @@
+import type { Expression } from '../plan/expression.ts';
+import { costs, shares, type Estimate } from './cost-factors.ts';
+import { estimateWalk } from './graph/cost.ts';
+import type { Access, IndexRangePlan, Pipeline, PlanNode, ScanNode } from '../plan/node.ts';
+import type { Statistics } from './rule.ts';
+
+/** The assumed length of an unknown array. */
+const listLength = 10;
+
+/** Estimates every node of a pipeline, in order, for one input row. */
+export function estimatePipeline(pipeline: Pipeline, statistics: Statistics): Estimate[] {
+  let current: Estimate = { rows: 1, cost: 0 };
+  return pipeline.map((node) => (current = estimateNode(node, current, statistics)));
+}
+
+export function estimateNode(node: PlanNode, input: Estimate, statistics: Statistics): Estimate {
+  const { rows } = input;
+  const plus = (out: number, work: number): Estimate => ({ rows: out, cost: input.cost + work });
+  switch (node.type) {
+    case 'scan':
+      return estimateScan(node, input, statistics);
+    case 'gather':
+      return node.body.reduce((before, inner) => estimateNode(inner, before, statistics), input);
+    case 'enumerate': {
+      const out = rows * listLengthOf(node.list, statistics);
+      return plus(out, out * costs.row);
+    }
+    case 'analysis': {
+      const count = (collections: typeof node.edges): number =>
+        collections.reduce((sum, each) => sum + statistics.approximateCount(each), 0);
+      const found = count(node.vertices);
+      return plus(rows * found, found + count(node.edges));
+    }
+    case 'traversal':
+    case 'path-search': {
+      const found = estimateWalk(node, statistics);
+      return plus(rows * found.rows, rows * found.cost);
+    }
+    case 'filter':
+      return plus(rows * shareOf(node.condition), rows * costs.row);
+    case 'subquery': {
+      const inner = estimatePipeline(node.body, statistics).at(-1)!;
+      return plus(rows, inner.cost * (node.once ? 1 : rows));
+    }
+    case 'lookup':
+      return plus(rows, rows * costs.fetch);
+    case 'count': {
+      const readsAll = node.words.some(({ index }) => index === undefined);
+      const read = readsAll ? statistics.approximateCount(node.collection) : 1;
+      return plus(rows, read * costs.row);
+    }
+    case 'sort': {
+      const kept = node.top === undefined ? rows : Math.min(rows, limitOf(node.top));
+      return plus(kept, rows * costs.row * Math.log2(Math.max(2, kept)));
+    }
+    case 'limit':
+      return plus(Math.min(rows, limitOf(node.count)), 0);
+    case 'collect':
+      return plus(groupsOf(node.groups.length, rows), rows * costs.row);
+    case 'modify':
+      return plus(rows, rows * costs.fetch);
+    case 'upsert': {
+      const search = estimatePipeline(node.search, statistics).at(-1)!;
+      return plus(rows, rows * (search.cost + costs.fetch));
+    }
+    case 'return':
+      return plus(node.distinct ? Math.max(1, rows * 0.5) : rows, rows * costs.row);
+    case 'let':
+    case 'materialize':
+    case 'window':
+      return plus(rows, rows * costs.row);
+  }
+}
+
+function estimateScan(node: ScanNode, input: Estimate, statistics: Statistics): Estimate {
+  const one = estimateAccess(node.access, node, statistics);
+  let out = one.rows;
+  for (const filter of node.filters) if (!isImplied(filter, node)) out *= shareOf(filter);
+  const repeated = node.access.type === 'hash' ? 1 : input.rows;
+  const probes = node.access.type === 'hash' ? input.rows * costs.hash : 0;
+  let rows = out * input.rows;
+  let work = one.cost * repeated + probes + rows * costs.row;
+  if (node.limit !== undefined) {
+    const kept = Math.min(rows, limitOf(node.limit));
+    if (rows > 0) work *= kept / rows;
+    rows = kept;
+  }
+  return { rows, cost: input.cost + work };
+}
+
+/** Whether a filter only rechecks the condition that a primary key access was derived from. */
+function isImplied(filter: Expression, { access }: ScanNode): boolean {
+  if (access.type !== 'primary' || filter.type !== 'Binary') return false;
+  return filter.left === access.value || filter.right === access.value;
+}
+
+/** Estimates the cost and the item count of an access path for one outer row, before the scan's filters. */
+export function estimateAccess(
+  access: Access,
+  node: Pick<ScanNode, 'collection'>,
+  statistics: Statistics,
+): Estimate {
+  const count = statistics.approximateCount(node.collection);
+  switch (access.type) {
+    case 'full':
+      return { rows: count, cost: Math.max(1, count) };
+    case 'primary': {
+      const keys = access.many ? listLengthOf(access.value, statistics) : 1;
+      return { rows: Math.min(keys, count), cost: keys * costs.fetch };
+    }
+    case 'index': {
+      let rows = 0;
+      let seeks = 0;
+      for (const range of access.ranges) {
+        rows += rangeRows(range, statistics);
+        seeks += rangeCount(range, statistics);
+      }
+      rows = Math.min(rows, Math.max(count, rows > 0 ? 1 : 0));
+      const perRow = costs.entry + (access.covering ? 0 : costs.fetch);
+      return { rows, cost: seeks * costs.seek + rows * perRow };
+    }
+    case 'kind': {
+      const rows = count * access.share;
+      return { rows, cost: searchCost + rows * (costs.entry + costs.fetch) };
+    }
+    case 'search': {
+      const rows = Math.min(count, access.rows ?? count);
+      return { rows, cost: searchCost + rows * costs.fetch };
+    }
+    case 'points': {
+      const series = estimateAccess(access.series, node, statistics);
+      let { rows } = series;
+      for (const filter of access.seriesFilters) rows *= shareOf(filter);
+      const each = access.times.reduce((n) => n * shares.rangeOpen, pointsPerSeries);
+      const points = access.ends === undefined ? each : Math.min(each, limitOf(access.ends.count));
+      return { rows: rows * points, cost: series.cost + rows * (costs.seek + points * costs.row) };
+    }
+    case 'hash': {
+      const build = estimateAccess(access.build, node, statistics);
+      let { rows } = build;
+      for (const filter of access.buildFilters) rows *= shareOf(filter);
+      const matches = Math.max(1, rows) * Math.pow(shares.equality, access.keys.length);
+      return { rows: matches, cost: build.cost + rows * costs.hash };
+    }
+  }
+}
+
+/** The cost of an index search, in records read. */
+const searchCost = 100;
+/** The assumed length of a time series, since there are no statistics for it. */
+const pointsPerSeries = 1000;
+
+function rangeCount({ equal }: IndexRangePlan, statistics: Statistics): number {
+  return equal.reduce((n, { value, many }) => n * (many ? listLengthOf(value, statistics) : 1), 1);
+}
+
+/** Estimates the entries in a range, from the index statistics if the fields are bound by equality. */
+function rangeRows(range: IndexRangePlan, statistics: Statistics): number {
+  const { entries, selectivity } = statistics.indexStatistics(range.index);
+  if (entries === 0) return 0;
+  const { fields } = range.index;
+  const perKey = Math.max(1, 1 / Math.max(selectivity, 1 / entries));
+  const given = range.equal.length;
+  // With k of n fields bound, assume that there are (distinct keys)^(k/n) distinct prefixes.
+  const distinct = Math.pow(entries / perKey, given / fields.length);
+  let rows = entries / Math.max(1, distinct);
+  const bounds = Number(range.lower !== undefined) + Number(range.upper !== undefined);
+  if (bounds === 1) rows *= shares.rangeOpen;
+  if (bounds === 2) rows *= shares.rangeClosed;
+  return Math.min(entries, Math.max(1, rows) * rangeCount(range, statistics));
+}
+
+function groupsOf(groups: number, rows: number): number {
+  return groups === 0 ? 1 : Math.max(1, Math.min(rows, rows * 0.2));
+}
+
+export function listLengthOf(list: Expression, statistics?: Statistics): number {
+  if (list.type === 'Reference' && list.name.startsWith('@')) {
+    return statistics?.listLength(list.name.slice(1)) ?? listLength;
+  }
+  if (list.type === 'Array') return list.elements.length;
+  if (list.type === 'Range' && list.from.type === 'Number' && list.to.type === 'Number') {
+    return Math.abs(Number(list.to.value) - Number(list.from.value)) + 1;
+  }
+  return listLength;
+}
+
+function limitOf(node: Expression): number {
+  return node.type === 'Number' ? Number(node.value) : 100;
+}
+
+/** The estimated selectivity of a condition. */
+export function shareOf(condition: Expression): number {
+  if (condition.type === 'Boolean') return condition.value ? 1 : 0;
+  if (condition.type !== 'Binary') return shares.other;
+  switch (condition.operator) {
+    case '==':
+      return shares.equality;
+    case '<':
+    case '<=':
+    case '>':
+    case '>=':
+      return shares.rangeOpen;
+    case 'IN':
+      return Math.min(1, shares.equality * listLengthOf(condition.right));
+    case '&&':
+      return shareOf(condition.left) * shareOf(condition.right);
+    case '||':
+      return Math.min(1, shareOf(condition.left) + shareOf(condition.right));
+    default:
+      return shares.other;
+  }
+}

@@ -1,0 +1,58 @@
+import type { Pipeline, PlanNode } from '../../plan/node.ts';
+import { isMovable } from '../../expression/movable.ts';
+import type { Rule } from '../rule.ts';
+import { definitionsOf, variablesOf } from '../../plan/variables.ts';
+
+/**
+ * Predicate pushdown: moves each filter to the earliest point at which its variables are defined. A filter never
+ * crosses a node that has side effects or depends on the number of rows.
+ */
+export const moveFiltersUp: Rule = {
+  name: 'move-filters-up',
+  apply(pipeline) {
+    const out: PlanNode[] = [];
+    let changed = false;
+    for (const node of pipeline) {
+      const place =
+        node.type === 'filter' && isMovable(node.condition) ? placeOf(node, out) : out.length;
+      changed ||= place < out.length;
+      out.splice(place, 0, node);
+    }
+    return changed ? out : pipeline;
+  },
+};
+
+/** The earliest valid position for a filter. Filters keep their relative order. */
+function placeOf(node: Extract<PlanNode, { type: 'filter' }>, before: Pipeline): number {
+  const needed = variablesOf(node.condition);
+  let place = before.length;
+  for (let i = before.length - 1; i >= 0; i--) {
+    const previous = before[i]!;
+    if (previous.type === 'filter') continue;
+    if (!isCrossable(previous)) break;
+    if (definitionsOf(previous).some((name) => needed.has(name))) break;
+    place = i;
+  }
+  return place;
+}
+
+function isCrossable(node: PlanNode): boolean {
+  switch (node.type) {
+    case 'scan':
+    case 'enumerate':
+    case 'analysis':
+    case 'traversal':
+    case 'path-search':
+    case 'count':
+    case 'lookup':
+      return true;
+    case 'let':
+      return isMovable(node.value);
+    case 'sort':
+      return node.top === undefined && node.keys.every((key) => isMovable(key.expression));
+    case 'subquery':
+      return !node.modifies;
+    default:
+      return false;
+  }
+}

@@ -1,0 +1,144 @@
+import { vectorIndex } from '@themisdb/models';
+import type { Expression, Property } from '../../plan/expression.ts';
+import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
+import { conditionsOf, type Condition } from '../condition.ts';
+import { estimateAccess } from '../cost.ts';
+import { vectorDistanceCallOf, type VectorDistanceCall } from '../../plan/nearness.ts';
+import type { PlanNode, ScanNode, SearchAccess, SearchLimits } from '../../plan/node.ts';
+import { findOrderedScan } from '../ordered-scan.ts';
+import { resolveVariable } from '../../plan/rewrite.ts';
+import type { Rule, RuleContext } from '../rule.ts';
+import { list, literal } from '../../plan/search/search-term.ts';
+import { sameExpression, show } from '../../plan/show.ts';
+import { definitionsOf, variablesOf } from '../../plan/variables.ts';
+import { rowsWanted } from './sort-limit.ts';
+
+/**
+ * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a nearest-neighbour search of a vector index. The search
+ * continues until n rows have passed the filters.
+ */
+export const useVectorIndex: Rule = {
+  name: 'use-vector-index',
+  apply(pipeline, context) {
+    const ordered = findOrderedScan(pipeline);
+    if (ordered === undefined || !context.indexesReadable) return pipeline;
+    const { scan, sort, between, limit } = ordered;
+    const [key, ...others] = sort.keys;
+    const nearness = vectorDistanceCallOf(resolveVariable(key!.expression, between));
+    if (nearness === undefined || others.length > 0) return pipeline;
+    if (key!.descending !== nearness.metric.isSimilarity) return pipeline;
+    const made = between.flatMap(definitionsOf);
+    if (made.some((name) => variablesOf(nearness.target).has(name))) return pipeline;
+    const access = nearestAccess(scan, nearness);
+    const within = access && limitsOf(scan, context);
+    if (access === undefined || within === 'better') return pipeline;
+    const wanted = rowsWanted(limit);
+    const rest = between.filter((node) => !isMeasured(node, key!.expression));
+    // Conditions that the previous index guaranteed must now be checked on the hits.
+    const again = scan.covered.map((condition): PlanNode => ({
+      type: 'filter',
+      id: context.id(),
+      condition,
+    }));
+    const where = comparisonsOf(scan, [...again, ...rest], made);
+    const nearest: ScanNode = {
+      ...scan,
+      covered: [],
+      access: { ...access, wanted, within, where },
+    };
+    return ordered.replace(nearest, [...again, ...rest]);
+  },
+};
+
+/** Converts filters that compare an attribute with a value known before the search to `Comparison`s. */
+function comparisonsOf(
+  scan: ScanNode,
+  after: readonly PlanNode[],
+  unknown: readonly string[],
+): Expression | undefined {
+  // The index would compare ciphertext.
+  if (scan.collection.encryption !== undefined) return undefined;
+  const comparisons = after
+    .flatMap((node) => (node.type === 'filter' ? conditionsOf(node.condition, scan.variable) : []))
+    .filter(
+      ({ kind, value }) =>
+        kind !== 'contains' && !unknown.some((name) => variablesOf(value).has(name)),
+    )
+    .map((condition) => {
+      const { steps, value } = condition;
+      const { span } = value;
+      return list(span, [literal(steps, span), literal(operatorOf(condition), span), value]);
+    });
+  return comparisons[0] && list(comparisons[0].span, comparisons);
+}
+
+function operatorOf({ kind, inclusive }: Condition): string {
+  if (kind === 'equal') return '==';
+  if (kind === 'in') return 'IN';
+  return (kind === 'lower' ? '>' : '<') + (inclusive ? '=' : '');
+}
+
+/** Below this row count, an exact comparison is faster than an index search. */
+const rowsMin = 50;
+/** Below this selectivity, an unfiltered search would mostly return rows that the filters reject. */
+const narrowShare = 0.03;
+/** Above this number of index entries, evaluating the filters inside the vector index is faster. */
+const narrowRowsMax = 300;
+
+/**
+ * Derives a pre-filter for the search from the scan's index. Returns `better` if that index alone is the better plan.
+ */
+function limitsOf(scan: ScanNode, context: RuleContext): SearchLimits | 'better' | undefined {
+  const { access, collection } = scan;
+  if (access.type !== 'index') return undefined;
+  const { rows } = estimateAccess(access, scan, context.statistics);
+  const count = context.statistics.approximateCount(collection);
+  if (rows < rowsMin && count > rowsMin) return 'better';
+  return { access, isNarrow: rows < Math.min(count * narrowShare, narrowRowsMax) };
+}
+
+/** Whether a node is the filter added by `filterMissingVectors`, which is redundant for hits of a vector index. */
+function isMeasured(node: PlanNode, key: Expression): boolean {
+  if (node.type !== 'filter' || node.condition.type !== 'Binary') return false;
+  const { operator, left, right } = node.condition;
+  return operator === '!=' && right.type === 'Null' && sameExpression(left, key);
+}
+
+function nearestAccess(
+  scan: ScanNode,
+  { stored, target, options, metric }: VectorDistanceCall,
+): SearchAccess | undefined {
+  const path = asAccess(stored);
+  const isFree = scan.access.type === 'full' || scan.access.type === 'index';
+  if (!isFree || scan.hint !== undefined) return undefined;
+  if (path?.variable !== scan.variable || variablesOf(target).has(scan.variable)) return undefined;
+  const index = scan.collection.indexes.find(
+    ({ type, state, paths, params }) =>
+      type === vectorIndex.type &&
+      state === 'ready' &&
+      params['metric'] === metric.name &&
+      sameSteps(paths[0]!.steps, path.steps),
+  );
+  if (index === undefined) return undefined;
+  const shown = show(target);
+  const text = `nearest to ${shown.length > 40 ? 'a vector' : shown} by ${metric.name}`;
+  return { type: 'search', index, query: queryOf(target, options), wanted: undefined, text };
+}
+
+/** Builds the query for a vector index: the vector alone, or the vector with options. */
+function queryOf(vector: Expression, options: Expression | undefined): Expression {
+  if (options === undefined) return vector;
+  const { span } = vector;
+  const property = (name: string, value: Expression): Property => ({
+    type: 'NamedProperty',
+    span,
+    name,
+    value,
+    shorthand: false,
+  });
+  return {
+    type: 'Object',
+    span,
+    properties: [property('vector', vector), property('options', options)],
+  };
+}

@@ -1,0 +1,70 @@
+import type { Value } from '@themisdb/base';
+import type { ErrorCode } from '@themisdb/protocol';
+import type { Expression } from '@themisdb/aql';
+import type { KeyTable } from './key-table.ts';
+import type { QueryLocalCache } from './query-local-cache.ts';
+import type { ReplayLog } from './steps.ts';
+
+/**
+ * A row of registers. Expressions are compiled once to closures over a row. Evaluation is synchronous and pure, except
+ * for warnings and random numbers, which go through the context. The planner hoists asynchronous work (subqueries,
+ * document lookups) into operators that fill a register first. `steps.ts` explains how long computations yield to the
+ * event loop.
+ */
+export type Row = Value[];
+
+export type Evaluate = (row: Row, context: EvaluationContext) => Value;
+
+/** The services that a query execution provides to its expressions. */
+export interface EvaluationContext {
+  /** Fixed at the start of the query: DATE_NOW() is stable within one query. Milliseconds. */
+  readonly nowMs: number;
+  /** Uniform in [0, 1). */
+  random(): number;
+  randomBytes(length: number): Uint8Array;
+  /** Records a warning (and throws AQL_WARNING when the query asked for failOnWarning). */
+  warn(code: ErrorCode, message: string): void;
+  /** Charges transient memory, in bytes; throws QUERY_MEMORY past the limit. */
+  charge(bytes: number): void;
+  /** Hash indexes of long arrays, from the keys of `keysOf` to element positions. */
+  readonly listIndexes: QueryLocalCache<readonly Value[], KeyTable<number>>;
+  /** The most recent array that each array expression produced, keyed by its compiled code. */
+  readonly invariantLists: QueryLocalCache<object, InvariantList>;
+  /**
+   * Accounts for work in units of about 20 ns, such as one loop iteration or sixteen copied characters. Returns true
+   * when the time slice is used up. `Steps` must then yield; other callers ignore the result.
+   */
+  work(units: number): boolean;
+  /** Starts a new time slice. Throws if the query was killed or has timed out. */
+  nextTimeSlice(): void;
+  /** Whether the caller handles `EvaluationSuspended`. If not, long computations run to completion without yielding. */
+  readonly canPause: boolean;
+  /** Set while a suspended expression is being replayed. */
+  replayLog: ReplayLog | undefined;
+  readonly namespace: string;
+  /** The caller's user name, if authentication is enabled. */
+  readonly user?: string | null | undefined;
+}
+
+/** An array and the register values that it was computed from. */
+export interface InvariantList {
+  readonly inputs: readonly Value[];
+  /** Only stored once the same inputs have occurred twice. */
+  readonly value: Value | undefined;
+}
+
+/** Resolves the names in an expression to registers and parameter values. */
+export interface CompileScope {
+  /** The register of a variable, or undefined when there is no such variable. */
+  register(variable: string): number | undefined;
+  /**
+   * The register that holds `variable.steps…`, if a scan projects that path. The compiler tries the longest path first.
+   */
+  projection(variable: string, steps: readonly string[]): number | undefined;
+  /** The register the planner filled for a hoisted node (subquery, DOCUMENT() …). */
+  hoisted(node: Expression): number | undefined;
+  /** A fresh register, for CURRENT in inline expressions and quantifier variables. */
+  allocate(): number;
+  /** The value of a bind parameter (without @). */
+  bind(name: string): Value | undefined;
+}

@@ -1,0 +1,27 @@
+import { isArray, type Value } from '@themisdb/base';
+import type { EvaluationContext } from './contract.ts';
+import { settle, type Steps } from './steps.ts';
+
+/** FLATTEN(): removes `depth` levels of nesting. */
+export function flatten(
+  list: readonly Value[],
+  depth: number,
+  context: EvaluationContext,
+): readonly Value[] {
+  return settle(flattenInto([], list, depth, context), context);
+}
+
+function* flattenInto(
+  out: Value[],
+  items: readonly Value[],
+  depth: number,
+  context: EvaluationContext,
+): Steps<readonly Value[]> {
+  for (const item of items) {
+    if (depth > 0 && isArray(item)) yield* flattenInto(out, item, depth - 1, context);
+    else out.push(item);
+    if ((out.length & 0xfff) === 0xfff) context.charge(0x1000 * 8);
+    if (context.work(1)) yield;
+  }
+  return out;
+}

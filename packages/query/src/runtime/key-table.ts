@@ -1,0 +1,86 @@
+import type { ValueKey } from './value-key.ts';
+
+/**
+ * A Map for millions of keys. A native Map rehashes all at once, which blocks the event loop for hundreds of
+ * milliseconds at that size. Above `entriesTogetherMax` entries, keys are therefore partitioned over many small maps.
+ * The partitions have unequal shares, so that they rehash at different times.
+ */
+export class KeyTable<T> {
+  #parts: Map<ValueKey, T>[] = [new Map()];
+
+  get(key: ValueKey): T | undefined {
+    return this.#partOf(key).get(key);
+  }
+
+  set(key: ValueKey, value: T): void {
+    const part = this.#partOf(key);
+    part.set(key, value);
+    if (part.size <= entriesTogetherMax || this.#parts.length > 1) return;
+    this.#parts = Array.from({ length: partsCount }, () => new Map());
+    for (const [each, its] of part) this.#partOf(each).set(each, its);
+  }
+
+  #partOf(key: ValueKey): Map<ValueKey, T> {
+    return this.#parts.length === 1 ? this.#parts[0]! : this.#parts[partOf(key)]!;
+  }
+}
+
+/** The Set counterpart of `KeyTable`. */
+export class KeySet {
+  #parts: Set<ValueKey>[] = [new Set()];
+
+  get size(): number {
+    return this.#parts.reduce((sum, part) => sum + part.size, 0);
+  }
+
+  has(key: ValueKey): boolean {
+    return this.#partOf(key).has(key);
+  }
+
+  add(key: ValueKey): void {
+    const part = this.#partOf(key);
+    part.add(key);
+    if (part.size <= entriesTogetherMax || this.#parts.length > 1) return;
+    this.#parts = Array.from({ length: partsCount }, () => new Set());
+    for (const each of part) this.#partOf(each).add(each);
+  }
+
+  #partOf(key: ValueKey): Set<ValueKey> {
+    return this.#parts.length === 1 ? this.#parts[0]! : this.#parts[partOf(key)]!;
+  }
+}
+
+const entriesTogetherMax = 16_384;
+const partsCount = 64;
+
+const slotBits = 12;
+const slotsCount = 1 << slotBits;
+
+/** Partition shares rise linearly, so that the last partition gets twice as many keys as the first. */
+const partOfSlot = Uint8Array.from({ length: slotsCount }, (_, slot) =>
+  Math.floor(partsCount * Math.log2(1 + slot / slotsCount)),
+);
+
+function partOf(key: ValueKey): number {
+  // The constant is 2^32 divided by the golden ratio (Knuth, The Art of Computer Programming, 6.4).
+  return partOfSlot[Math.imul(hashOf(key), 0x9e3779b1) >>> (32 - slotBits)]!;
+}
+
+/** A 32-bit hash. Its low bits need not be uniformly distributed. */
+function hashOf(key: ValueKey): number {
+  switch (typeof key) {
+    case 'number':
+      // Includes a few fraction bits, and is distinct for all 32-bit integers.
+      return (key * 65_537) | 0;
+    case 'string': {
+      let hash = key.length;
+      const step = 1 + (key.length >> 4);
+      for (let i = key.length - 1; i >= 0; i -= step) hash = (hash * 31 + key.charCodeAt(i)) | 0;
+      return hash;
+    }
+    case 'bigint':
+      return Number(BigInt.asIntN(32, key));
+    default:
+      return 0;
+  }
+}

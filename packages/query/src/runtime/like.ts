@@ -1,0 +1,44 @@
+import { likeParts, matchLikeParts, oneCharacter, type LikePart } from '@themisdb/models';
+import type { EvaluationContext } from './contract.ts';
+import { findText } from './find-text.ts';
+import { settle } from './steps.ts';
+
+/** A compiled LIKE pattern. */
+export type TextTest = (text: string, context: EvaluationContext) => boolean;
+
+const shortTextMax = 1_000;
+
+export function compileLike(pattern: string, ignoreCase: boolean): TextTest {
+  const parts = likeParts(ignoreCase ? foldCase(pattern) : pattern);
+  const test = parts.includes(oneCharacter)
+    ? generalTest(parts)
+    : (simpleTest(parts) ?? generalTest(parts));
+  return ignoreCase ? (text, context) => test(foldCase(text), context) : test;
+}
+
+/** Simple case folding, character by character. */
+export function foldCase(text: string): string {
+  return text.toLowerCase();
+}
+
+/** Patterns whose only wildcards are `%` at the ends. */
+function simpleTest(parts: readonly LikePart[]): TextTest | undefined {
+  const [a, b] = parts;
+  if (parts.length === 0) return (text) => text === '';
+  if (parts.length === 1) return typeof a === 'string' ? (text) => text === a : () => true;
+  if (parts.length === 2) {
+    if (typeof a === 'string') return (text) => text.startsWith(a);
+    if (typeof b === 'string') return (text) => text.endsWith(b);
+  }
+  if (parts.length === 3 && typeof b === 'string' && typeof a !== 'string') {
+    return (text, context) =>
+      text.length < shortTextMax
+        ? text.includes(b)
+        : settle(findText(text, b, 0, context), context) >= 0;
+  }
+  return undefined;
+}
+
+function generalTest(parts: readonly LikePart[]): TextTest {
+  return (text, context) => settle(matchLikeParts(text, parts, context), context);
+}

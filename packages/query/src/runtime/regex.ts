@@ -1,0 +1,74 @@
+import { LRUCache } from 'lru-cache';
+import { RE2JS } from 're2js';
+import { themisError } from '@themisdb/protocol';
+import type { EvaluationContext } from './contract.ts';
+
+/** A compiled regular expression: RE2 syntax, matching in time linear in the text. */
+export type Regex = RE2JS;
+
+const cachedMax = 64;
+const instructionsMax = 10_000;
+/** `false` marks a pattern that does not compile. */
+const cache = new LRUCache<string, Regex | false>({ max: cachedMax });
+
+/**
+ * Compiles a pattern through an LRU cache. Warns with AQL_INVALID_REGEX and returns undefined if the pattern is
+ * malformed, too large, or needs features that a linear-time engine lacks (backreferences, lookaround).
+ */
+export function tryRegex(
+  pattern: string,
+  ignoreCase: boolean,
+  context: EvaluationContext,
+): Regex | undefined {
+  const regex = pattern.length <= instructionsMax ? cached(pattern, ignoreCase) : undefined;
+  if (regex === undefined) {
+    context.warn('AQL_INVALID_REGEX', 'The regular expression is malformed or not supported.');
+  }
+  return regex;
+}
+
+/**
+ * The limit on text length times program size. That product bounds the time of a search, which cannot be interrupted.
+ */
+export const searchSizeMax = 10_000_000;
+
+/** Accounts for a search before it runs. Throws LIMIT_EXCEEDED if it could take too long. */
+export function countSearch(regex: Regex, text: string, context: EvaluationContext): void {
+  const size = text.length * regex.programSize();
+  if (size > searchSizeMax) {
+    const charactersMax = Math.floor(searchSizeMax / regex.programSize());
+    throw themisError('LIMIT_EXCEEDED', {
+      message: `This regular expression can search texts of at most ${charactersMax} characters, and was given one of ${text.length}: split the text, or use a simpler expression.`,
+      details: { charactersMax, characters: text.length },
+    });
+  }
+  context.work(size >> 4);
+}
+
+function cached(pattern: string, ignoreCase: boolean): Regex | undefined {
+  const key = `${ignoreCase ? 'i' : 's'}${pattern}`;
+  let regex = cache.get(key);
+  if (regex === undefined) {
+    regex = compile(pattern, ignoreCase) ?? false;
+    cache.set(key, regex);
+  }
+  return regex === false ? undefined : regex;
+}
+
+function compile(pattern: string, ignoreCase: boolean): Regex | undefined {
+  try {
+    const flags = ignoreCase ? RE2JS.CASE_INSENSITIVE : 0;
+    const regex = RE2JS.compile(withHexEscapes(pattern), flags);
+    return regex.programSize() > instructionsMax ? undefined : regex;
+  } catch {
+    // The query treats all compile errors alike.
+    return undefined;
+  }
+}
+
+/** Translates ICU's `\\uhhhh` escapes to RE2 syntax. */
+function withHexEscapes(pattern: string): string {
+  return pattern.replace(/\\(?:u([0-9a-fA-F]{4})|[^])/g, (found, code: string | undefined) =>
+    code === undefined ? found : `\\x{${code}}`,
+  );
+}

@@ -1,0 +1,117 @@
+import {
+  compareStrings,
+  isArray,
+  type Numeric,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import type { EvaluationContext } from './contract.ts';
+import { isContainer, isSmall } from './large-value.ts';
+import { settle, type Steps } from './steps.ts';
+
+/** A primitive that is equal for two values exactly when AQL's `==` holds: a key for Map and Set. */
+export type ValueKey = null | boolean | Numeric | string;
+
+/** The prefix of keys that encode a non-primitive value. Strings that start with it are encoded too. */
+const mark = '\u0000';
+
+export function valueKey(value: Value): ValueKey {
+  switch (typeof value) {
+    case 'object':
+      return value === null ? null : mark + encode(value);
+    case 'string':
+      return value.startsWith(mark) ? `${mark}s${value}` : value;
+    default:
+      return value;
+  }
+}
+
+/** A time-sliced `valueKey` for values of any size. */
+export function keyOf(value: Value, context: EvaluationContext): ValueKey {
+  return !isContainer(value) || isSmall(value)
+    ? valueKey(value)
+    : settle(keyInSteps(value, context), context);
+}
+
+/** A composite key for several values. */
+export function valuesKey(values: readonly Value[], context: EvaluationContext): ValueKey {
+  return values.length === 1 ? keyOf(values[0]!, context) : keyOf(values, context);
+}
+
+/** The keys of all elements of a list. */
+export function* keysOf(list: readonly Value[], context: EvaluationContext): Steps<ValueKey[]> {
+  const keys: ValueKey[] = [];
+  context.charge(list.length * 8);
+  for (const item of list) {
+    if (context.work(2)) yield;
+    keys.push(isContainer(item) ? yield* keyInSteps(item, context) : valueKey(item));
+  }
+  return keys;
+}
+
+function* keyInSteps(value: Value, context: EvaluationContext): Steps<ValueKey> {
+  return mark + (yield* encodeInSteps(value, context));
+}
+
+/** A time-sliced `encode`. */
+function* encodeInSteps(value: Value, context: EvaluationContext): Steps<string> {
+  if (!isContainer(value) || isSmall(value)) {
+    const code = encode(value);
+    context.charge(code.length);
+    if (context.work(4 + (code.length >> 3))) yield;
+    return code;
+  }
+  let out = isArray(value) ? '[' : '{';
+  if (isArray(value)) {
+    const length = lengthWithoutNulls(value);
+    for (let i = 0; i < length; i++) out += yield* encodeInSteps(value[i]!, context);
+    return `${out}]`;
+  }
+  const object = value as ValueObject;
+  for (const name of Object.keys(object).sort(compareStrings)) {
+    const item = object[name]!;
+    if (item !== null) out += encode(name) + (yield* encodeInSteps(item, context));
+  }
+  return `${out}}`;
+}
+
+// Every encoding is self-delimiting, so a concatenation of encodings is unambiguous.
+function encode(value: Value): string {
+  switch (typeof value) {
+    case 'boolean':
+      return value ? 't' : 'f';
+    case 'number':
+    case 'bigint':
+      // -0 and 0 are equal, and both give "0".
+      return `${value};`;
+    case 'string':
+      return `s${value.length}:${value}`;
+    default:
+      if (value === null) return 'z';
+      return isArray(value) ? encodeArray(value) : encodeObject(value);
+  }
+}
+
+/** Missing elements compare as null, so trailing nulls are ignored. */
+function lengthWithoutNulls(values: readonly Value[]): number {
+  let length = values.length;
+  while (length > 0 && values[length - 1] === null) length--;
+  return length;
+}
+
+function encodeArray(values: readonly Value[]): string {
+  const length = lengthWithoutNulls(values);
+  let out = '[';
+  for (let i = 0; i < length; i++) out += encode(values[i]!);
+  return `${out}]`;
+}
+
+/** Absent attributes count as null and their order does not matter. */
+function encodeObject(value: ValueObject): string {
+  let out = '{';
+  for (const name of Object.keys(value).sort(compareStrings)) {
+    const item = value[name]!;
+    if (item !== null) out += encode(name) + encode(item);
+  }
+  return `${out}}`;
+}

@@ -1,0 +1,96 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { TestResponse, TestRequest } from '../testing/test-server.ts';
+import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
+
+const everywhere = ['*'];
+const admin = { authorization: `Basic ${btoa('root:correct horse')}` };
+let cluster: TestCluster;
+
+/** Sends the request again while the nodes elect a leader. */
+async function insist(
+  node: TestNode,
+  method: string,
+  path: string,
+  options?: TestRequest,
+): Promise<TestResponse> {
+  for (;;) {
+    const response = await node.send(method, path, options);
+    if (response.status !== 503) return response;
+  }
+}
+
+beforeAll(async () => {
+  cluster = await TestCluster.start(3, { 'limits-password-cost': '10' });
+  const [node] = cluster.nodes;
+  const grants = [{ role: 'admin', namespaces: everywhere }];
+  const json = { name: 'root', password: 'correct horse', grants };
+  const first = await insist(node!, 'POST', '/api/admin/users', { json });
+  expect(first.status, first.text).toBe(201);
+  for (const other of cluster.nodes) {
+    const seen = await insist(other, 'GET', '/api/admin/users', { headers: admin });
+    expect(seen.json.users, seen.text).toMatchObject([{ name: 'root' }]);
+  }
+});
+afterAll(() => cluster.stop());
+
+test('an API key created on one node works on all others at once', async () => {
+  for (const maker of cluster.nodes) {
+    const made = await insist(maker, 'POST', '/api/admin/api-keys', {
+      json: { user: 'root' },
+      headers: admin,
+    });
+    const headers = { authorization: `Bearer ${made.json.key}` };
+    for (const node of cluster.nodes) {
+      const response = await insist(node, 'GET', '/collections', { headers });
+      expect(response.status, response.text).toBe(200);
+    }
+  }
+});
+
+test('a withdrawn permission applies on every node, including to work in flight', async () => {
+  const grants = [{ role: 'viewer', namespaces: everywhere }];
+  const json = { name: 'vera', password: 'let me see', grants };
+  const [one, other] = cluster.nodes as [TestNode, TestNode];
+  await insist(one, 'POST', '/api/admin/users', { json, headers: admin });
+  const headers = { authorization: `Basic ${btoa('vera:let me see')}` };
+  expect((await insist(other, 'GET', '/collections', { headers })).status).toBe(200);
+  const stream = await other.open('GET', '/changefeed/stream', { headers });
+  const cut = new Promise((resolve) => stream.on('error', resolve).resume());
+  expect(stream.statusCode).toBe(200);
+
+  await insist(one, 'DELETE', '/api/admin/users/vera', { headers: admin });
+  await cut;
+  for (const node of cluster.nodes) {
+    while ((await node.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
+  }
+});
+
+test('revoked credentials cannot create a login on a node with a stale snapshot', async () => {
+  const leader = await cluster.leader(admin);
+  const follower = cluster.nodes.find((node) => node !== leader);
+  const asAdmin = (method: string, path: string, json?: object): Promise<TestResponse> =>
+    insist(leader, method, `/api/admin/${path}`, { json, headers: admin });
+  const grants = [{ role: 'viewer', namespaces: everywhere }];
+  const { id, key } = (await asAdmin('POST', 'api-keys', { user: 'root', grants })).json;
+  await asAdmin('POST', 'users', { name: 'paul', password: 'a stolen one', grants });
+  for (const [authorization, end] of [
+    [`Bearer ${key}`, () => asAdmin('DELETE', `api-keys/${id}`)],
+    [
+      `Basic ${btoa('paul:a stolen one')}`,
+      () => asAdmin('PATCH', 'users/paul', { password: 'a secret one' }),
+    ],
+  ] as const) {
+    const ask = (): Promise<TestResponse> =>
+      insist(follower!, 'POST', '/auth/codes', { headers: { authorization } });
+    expect((await ask()).status).toBe(201);
+    await end();
+    expect.soft((await ask()).code, authorization).toBe('UNAUTHENTICATED');
+  }
+});
+
+test('only authenticated clients learn the address of the leader', async () => {
+  for (const path of ['/collections', '/livez']) {
+    const { headers } = await cluster.nodes[0]!.send('GET', path);
+    expect(headers).not.toHaveProperty('x-themis-leader');
+  }
+});

@@ -1,0 +1,243 @@
+import { Users } from '@themisdb/auth';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { makeConfig } from '../config/config.ts';
+import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
+import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
+
+const { issuer, tokenWith, wrongTokens, close } = await startTestIssuer();
+const origin = 'https://app.example';
+const root = { authorization: `Basic ${btoa('root:correct horse')}` };
+let server: TestServer;
+
+const asRoot = (method: string, path: string, json?: object): Promise<TestResponse> =>
+  server.send(method, path, { json, headers: root });
+const withToken = (
+  token: string,
+  method: string,
+  path: string,
+  json?: object,
+): Promise<TestResponse> =>
+  server.send(method, path, { json, headers: { authorization: `Bearer ${token}` } });
+const everywhere = (role: string): object[] => [{ role, namespaces: ['*'] }];
+
+async function cookieBy(headers: Record<string, string>): Promise<string> {
+  const { code } = (await server.send('POST', '/auth/codes', { headers })).json as { code: string };
+  const session = await server.send('POST', '/auth/session', { json: { code } });
+  return session.headers['set-cookie']![0]!.split(';')[0]!;
+}
+
+beforeAll(async () => {
+  server = await startTestServer({
+    'limits-password-cost': 10,
+    'oidc-issuer': issuer,
+    'oidc-audience': 'themis',
+    'encryption-keys-command': `echo ${Buffer.alloc(32, 1).toString('base64')}`,
+    origins: origin,
+  });
+  await asRoot('POST', '/collections', {
+    name: 'cards',
+    encryption: { fields: { pin: ['equality'] } },
+  });
+  await asRoot('POST', '/collections/cards/indexes', { fields: ['pin'] });
+  await server.aql(
+    'FOR n IN 1..50 INSERT { _key: TO_STRING(n), pin: CONCAT("secret-", n) } INTO cards',
+  );
+  await asRoot('POST', '/api/admin/users', {
+    name: 'root',
+    password: 'correct horse',
+    grants: everywhere('admin'),
+  });
+  await asRoot('POST', '/api/admin/users', {
+    name: 'anna',
+    oidc: true,
+    grants: everywhere('viewer'),
+  });
+});
+afterAll(async () => {
+  await server.stop();
+  close();
+});
+
+describe('OIDC tokens', () => {
+  test('identify the user without granting permissions, and tolerate a minute of clock skew', async () => {
+    const token = await tokenWith({ roles: ['admin'], nbf: Math.floor(Date.now() / 1000) + 60 });
+    expect((await withToken(token, 'GET', '/entity/cards/1')).text).toContain('secret-1');
+    expect((await withToken(token, 'GET', '/api/admin/users')).code).toBe('PERMISSION_DENIED');
+    expect(
+      (await server.send('POST', '/auth/login', { json: { user: 'anna', password: 'x' } })).status,
+    ).toBe(401);
+  });
+
+  test('cannot log in as a later user with the same name and a password', async () => {
+    const name = 'olga';
+    await asRoot('POST', '/api/admin/users', { name, oidc: true, grants: everywhere('viewer') });
+    const late = vi.spyOn(Users.prototype, 'addCode');
+    onTestFinished(() => late.mockRestore());
+    late.mockImplementationOnce(async function (this: Users, principal) {
+      await asRoot('DELETE', `/api/admin/users/${name}`);
+      await asRoot('POST', '/api/admin/users', { name, grants: everywhere('admin') });
+      return this.addCode(principal);
+    });
+    const response = await withToken(await tokenWith({ sub: name }), 'POST', '/auth/codes');
+    expect(response.text).toContain('no longer valid');
+  });
+
+  test('are refused if anything is wrong with them', async () => {
+    for (const [name, token] of Object.entries(await wrongTokens())) {
+      expect([name, (await withToken(token, 'GET', '/collections')).code]).toEqual([
+        name,
+        'UNAUTHENTICATED',
+      ]);
+    }
+  });
+});
+
+describe('cross-origin pages', () => {
+  test('can read responses and errors if their origin is listed, but cannot use the cookie', async () => {
+    const asked = await server.send('OPTIONS', '/query/aql', { headers: { origin } });
+    const read = await server.send('GET', '/collections', { headers: { ...root, origin } });
+    const byCookie = await server.send('GET', '/collections', {
+      headers: { origin, cookie: await cookieBy(root) },
+    });
+    expect([asked.status, read.status, byCookie.status]).toEqual([204, 200, 401]);
+    expect(asked.headers['access-control-allow-headers']).toContain('authorization');
+    for (const { headers } of [asked, read, byCookie]) {
+      expect(headers).toMatchObject({ 'access-control-allow-origin': origin, vary: 'origin' });
+      expect(headers).not.toHaveProperty('access-control-allow-credentials');
+    }
+  });
+
+  test.each(['null', `${origin}.evil`, 'http://app.example', `${origin}:8443`])(
+    '%s is refused',
+    async (other) => {
+      for (const method of ['OPTIONS', 'GET']) {
+        const { code, headers } = await server.send(method, '/collections', {
+          headers: { ...root, origin: other },
+        });
+        expect([code, headers['access-control-allow-origin']]).toEqual([
+          'HOST_NOT_ALLOWED',
+          undefined,
+        ]);
+      }
+    },
+  );
+
+  test('overly permissive settings are rejected', () => {
+    for (const origins of ['*', 'null', 'https://*.example', `${origin}/`]) {
+      expect(() => makeConfig({ origins })).toThrow(/is not an origin/);
+    }
+    expect(() => makeConfig({ 'oidc-issuer': origin })).toThrow(/oidc.audience/);
+    expect(() => makeConfig({ 'oidc-issuer': 'http://id.example', 'oidc-audience': 'a' })).toThrow(
+      /https/,
+    );
+  });
+});
+
+test('a change to a custom role applies at once, and a role in use cannot be removed', async () => {
+  const path = '/api/admin/roles/support';
+  const permissions = ['entity:read', 'query:run', 'changes:read'];
+  await asRoot('PUT', path, { permissions: [...permissions, 'encrypted:read'] });
+  const { id, key } = (
+    await asRoot('POST', '/api/admin/api-keys', { user: 'root', grants: everywhere('support') })
+  ).json;
+  const ask = (query: string): Promise<TestResponse> =>
+    withToken(key, 'POST', '/query/aql', { query, options: { batchSize: 1 } });
+  const first = await ask('FOR c IN cards SORT c.pin RETURN c');
+  const next = (): Promise<TestResponse> => withToken(key, 'POST', `/cursor/${first.json.cursor}`);
+  expect((await next()).text).toContain('secret-');
+
+  await asRoot('PUT', path, { permissions });
+  expect((await next()).code).toBe('CURSOR_NOT_FOUND');
+  for (const { text } of [
+    await ask('FOR c IN cards RETURN c'),
+    await withToken(key, 'GET', '/entity/cards/1'),
+  ]) {
+    expect([text.includes('$encrypted'), text.includes('secret-')]).toEqual([true, false]);
+  }
+  expect((await ask('FOR c IN cards FILTER c.pin == "secret-1" RETURN 1')).code).toBe(
+    'PERMISSION_DENIED',
+  );
+
+  // A browser login created with the key inherits its permissions and its expiry.
+  const headers = { cookie: await cookieBy({ authorization: `Bearer ${key}` }) };
+  expect((await server.send('GET', '/api/admin/users', { headers })).status).toBe(403);
+  expect((await asRoot('DELETE', path)).code).toBe('ROLE_IN_USE');
+  await asRoot('DELETE', `/api/admin/api-keys/${id}`);
+  expect((await server.send('GET', '/entity/cards/1', { headers })).status).toBe(401);
+  expect((await asRoot('DELETE', path)).status).toBe(204);
+  expect((await asRoot('DELETE', path)).code).toBe('ROLE_NOT_FOUND');
+  expect((await asRoot('PUT', '/api/admin/roles/admin', { permissions })).code).toBe(
+    'INVALID_FIELD',
+  );
+});
+
+test('query:run and collection:read for one collection hold for all that may be read, and no others', async () => {
+  await asRoot('PUT', '/api/admin/roles/asker', { permissions: ['query:run', 'collection:read'] });
+  await asRoot('PUT', '/api/admin/roles/reader', { permissions: ['entity:read'] });
+  for (const name of ['asked', 'readable']) await asRoot('POST', '/collections', { name });
+  const grants = [
+    { role: 'asker', namespaces: ['default'], collections: ['asked'] },
+    { role: 'reader', namespaces: ['default'], collections: ['readable'] },
+  ];
+  const { key } = (await asRoot('POST', '/api/admin/api-keys', { user: 'root', grants })).json;
+  for (const name of ['readable', 'asked', 'cards']) {
+    const asked = await withToken(key, 'POST', '/query/aql', {
+      query: `FOR d IN ${name} RETURN d`,
+    });
+    const seen = await withToken(key, 'GET', `/collections/${name}`);
+    const code = name === 'readable' ? undefined : 'COLLECTION_NOT_FOUND';
+    expect([name, asked.code, seen.code]).toEqual([name, code, code]);
+  }
+});
+
+describe('a writer who may not decrypt', () => {
+  const keyFor = async (grants: object[]): Promise<Record<string, string>> => {
+    const { key } = (await asRoot('POST', '/api/admin/api-keys', { user: 'root', grants })).json;
+    return { authorization: `Bearer ${key}` };
+  };
+  let headers: Record<string, string>;
+  beforeAll(async () => {
+    await asRoot('PUT', '/api/admin/roles/clerk', {
+      permissions: ['entity:read', 'entity:write', 'query:run'],
+    });
+    await asRoot('POST', '/collections', { name: 'notes' });
+    headers = await keyFor(everywhere('clerk'));
+  });
+
+  test('cannot obtain search tokens for chosen values', async () => {
+    const entity = { pin: 'secret-1' };
+    for (const [path, json] of [
+      ['/entity/cards', entity],
+      ['/query/aql', { query: 'INSERT { pin: "secret-1" } INTO cards RETURN NEW' }],
+      ['/query/aql', { query: 'FOR pin IN 1..500 INSERT { pin } INTO cards' }],
+      ['/batch/put', { items: [{ collection: 'cards', entity }] }],
+    ] as const)
+      expect((await server.send('POST', path, { json, headers })).text).toContain('encrypted:read');
+    const imported = await server.send('POST', '/collections/cards/import', {
+      body: JSON.stringify(entity),
+      headers: { ...headers, 'content-type': 'application/x-ndjson' },
+    });
+    expect(imported.text).toContain('encrypted:read');
+  });
+
+  test('gets a stored idempotent response only if it needed no more permissions', async () => {
+    const json = {
+      query: 'LET c = DOCUMENT("cards/1") INSERT {} INTO notes RETURN [c.pin, NEW._key]',
+    };
+    const send = (who: object, key: string): Promise<TestResponse> =>
+      server.send('POST', '/query/aql', { json, headers: { ...who, 'idempotency-key': key } });
+    const only = (...collections: string[]): Promise<object> =>
+      keyFor([{ role: 'editor', namespaces: ['*'], collections }]);
+    const narrow = [headers, await only('notes')];
+    for (const [n, wide] of [root, await only('notes', 'cards')].entries()) {
+      expect((await send(wide, `wide-${n}`)).text).toContain('secret-1');
+      for (const who of narrow)
+        expect((await send(who, `wide-${n}`)).code).toBe('PERMISSION_DENIED');
+    }
+    for (const [n, who] of narrow.entries()) {
+      const [row] = (await send(who, `narrow-${n}`)).json.results;
+      for (const again of [who, root])
+        expect((await send(again, `narrow-${n}`)).json.results).toEqual([row]);
+    }
+  });
+});

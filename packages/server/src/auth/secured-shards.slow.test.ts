@@ -1,0 +1,239 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { emptyBytes, silentLog, utf8Decode, utf8Encode } from '@themisdb/base';
+import { ClusterNodes } from '@themisdb/cluster';
+import { expect, onTestFinished, test } from 'vitest';
+import { CertificateFolder } from '../env/certificate-folder.ts';
+import { makeNodeEnv } from '../env/index.ts';
+import { makeTlsNetwork } from '../env/tls-network.ts';
+import { TestCertificates } from '../testing/test-certificates.ts';
+import { sleep, TestCluster, type TestNode } from '../testing/test-cluster.ts';
+import { signedRequest } from '../testing/test-signed-requests.ts';
+import { testClient, type TestResponse } from '../testing/test-server.ts';
+
+const rebalance = '/api/admin/rebalance';
+
+async function start(
+  count: number,
+  flags: Record<string, number>,
+  profiles: TestCertificates['profiles'] = new Map(),
+) {
+  const root = mkdtempSync(join(tmpdir(), 'themis-guard-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const certificates = new TestCertificates(root);
+  for (const [node, profile] of profiles) certificates.profiles.set(node, profile);
+  const timing = {
+    'cluster-manage-ms': 300,
+    'cluster-election-ms': 3000,
+    'cluster-leader-wait-ms': 10_000,
+  };
+  const cluster = await TestCluster.start(
+    count,
+    { ...timing, 'limits-password-cost': 10, ...flags },
+    { certificates },
+  );
+  onTestFinished(() => cluster.stop());
+  const admin = certificates.client('operator', 'admin');
+  const first = cluster.nodes[0]!;
+  const order = async (path: string, json: object): Promise<TestResponse> => {
+    const response = await first.send('POST', path, signedRequest(admin, path, json));
+    return response.code === 'REQUEST_REPLAYED' ? order(path, json) : response;
+  };
+  const connect = async (nodeId: number, role: 'node' | 'router') => {
+    const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
+    const folder = new CertificateFolder(certificates.node(nodeId), env);
+    const nodes = await ClusterNodes.open({
+      env,
+      network: makeTlsNetwork(folder),
+      clusterId: 'test',
+      nodeId,
+      role,
+      listen: undefined,
+      nodes: [{ id: 1, address: cluster.addressOf(first), url: first.url }],
+      onBug: () => undefined,
+    });
+    onTestFinished(() => nodes.close().then(() => folder.close()));
+    return nodes.peerOf(1)!;
+  };
+  return { cluster, certificates, first, order, connect };
+}
+
+async function until(
+  node: TestNode,
+  path: string,
+  fits: (json: TestResponse['json']) => boolean,
+): Promise<TestResponse['json']> {
+  for (; ; await sleep(300)) {
+    const { status, json } = await node.send('GET', path);
+    if (status === 200 && fits(json)) return json;
+  }
+}
+
+test('a node stores only the shards and ranges in its certificate, and leaders verify each signed request', async () => {
+  const limits = { shards: ['shard_002'], tokenRangeEnd: 'afffffffffffffff', datacenter: 'north' };
+  const { cluster, first, order } = await start(3, { 'cluster-shards': 3 }, new Map([[3, limits]]));
+  const { nodes } = await until(
+    first,
+    '/api/admin/topology',
+    (json) => json.nodes[2].shards?.length === 2,
+  );
+  expect(nodes[2]).toMatchObject({
+    datacenter: 'north',
+    shards: [{ shard_id: 'shard-001' }, { shard_id: 'shard-002' }],
+  });
+  const { warning } = await until(first, rebalance, ({ state }) => state === 'balanced');
+  expect(warning).toMatch(/node 3 does not allow it the data of shard-001/);
+  const beyond = await order(rebalance, { from: 'shard-003', to: 'shard-002' });
+  expect(beyond.text).toMatch(/node 3 holds shard-002, and its certificate does not allow/);
+
+  expect(
+    (await order('/api/v1/reshard/merge', { from: 'shard-001', to: 'shard-002' })).status,
+  ).toBe(200);
+  const done = await until(first, rebalance, ({ job }) => job.state === 'done');
+  expect(JSON.stringify(done)).not.toContain('certificate');
+  const logs = (): Promise<TestResponse[]> =>
+    Promise.all(cluster.nodes.map((node) => node.send('GET', '/api/admin/audit')));
+  for (const shard of ['shard-001', 'shard-002']) {
+    const isCheck = (line: string): boolean =>
+      line.includes(`"who":"${shard}"`) && line.includes(done.job.signed_request.operation_id);
+    while (!(await logs()).some(({ json }) => json.lines.some(isCheck))) await sleep(300);
+  }
+  const removed = await order('/api/admin/members', { type: 'remove', id: 3 });
+  expect(removed.json.members, removed.text).toHaveLength(2);
+});
+
+test('the certificate of a router limits all its clients, and gives no direct shard access', async () => {
+  const { cluster, first, connect } = await start(
+    1,
+    {},
+    new Map([[2, { role: 'router', capabilities: ['read'] }]]),
+  );
+  await first.send('POST', '/collections', { json: { name: 'c' } });
+  await first.send('PUT', '/entity/c/k', { json: {} });
+  await expect(cluster.startNewNode()).rejects.toThrow(/start it with --roles router/);
+  const router = cluster.nodes[1]!;
+  await cluster.startNode(router, { roles: 'router' });
+  await cluster.untilReady(router);
+  expect((await router.send('GET', '/entity/c/k')).status).toBe(200);
+  for (const refused of [
+    await router.send('PUT', '/entity/c/k', { json: {} }),
+    await router.aql('REMOVE "k" IN c'),
+    await router.send('GET', '/api/admin/backup'),
+  ])
+    expect(refused.text).toMatch(/the router that passed the request on may only read/);
+  expect((await router.send('POST', '/auth/codes')).status).toBe(401);
+
+  const [thief, other] = [await connect(2, 'router'), await connect(3, 'node')];
+  while (thief.state !== 'up' || other.state !== 'up') await sleep(20);
+  for (const operation of ['shard', 'state', 'members'])
+    await expect(thief.call(operation, emptyBytes)).rejects.toMatchObject({
+      code: 'NOT_IMPLEMENTED',
+    });
+  await expect(
+    (await connect(2, 'node')).call('routes', emptyBytes, { deadlineMs: 2000 }),
+  ).rejects.toMatchObject({
+    code: expect.stringMatching(/CONNECTION_FAILED|PROTOCOL_ERROR|REQUEST_TIMEOUT/),
+  });
+  const change = utf8Encode(JSON.stringify({ shard: 1, change: { type: 'add', nodeId: 3 } }));
+  await expect(other.call('members', change)).rejects.toThrow(/only the manager changes members/);
+});
+
+test('people log in and certificates are revoked while another shard is down', async () => {
+  const { cluster, certificates, first, order } = await start(3, {
+    'cluster-shards': 3,
+    'cluster-replicas': 1,
+  });
+  const login = { user: 'anna', password: 'correct horse' };
+  const grants = [{ role: 'viewer', namespaces: ['*'] }];
+  await first.send('POST', '/api/admin/users', {
+    json: { name: 'anna', password: login.password, grants },
+  });
+  await first.send('POST', '/collections', { json: { name: 'c' } });
+  while (!(await first.send('GET', '/api/admin/backup')).text.includes('"name":"orders"'))
+    await sleep(300);
+  await cluster.stopNode(cluster.nodes[2]!);
+  for (const node of cluster.nodes.slice(0, 2))
+    expect((await node.aql('FOR d IN c RETURN d')).code).toBe('NO_LEADER');
+  const { ca } = certificates.client('user', 'nobody');
+  const [here, there] = cluster.nodes.map(({ url }) => testClient(url, { ca }));
+  for (let n = 10; n < 20; n++) {
+    const { json, text } = await here!.send('POST', '/auth/login', { json: login });
+    const headers = { authorization: `Bearer ${json.token}` };
+    const seen = await there!.send('GET', '/auth/whoami', { headers });
+    expect(seen.json.user, text + seen.text).toBe('anna');
+    const revoked = await order('/api/admin/revocations', { serial_number: String(n) });
+    expect(revoked.status, revoked.text).toBe(200);
+  }
+});
+
+test('a shard, member or job injected into the cluster state waits for an operator', async () => {
+  const { cluster, first, order, connect } = await start(2, { 'cluster-shards': 2 });
+  const thief = await connect(9, 'node');
+  while (thief.state !== 'up') await sleep(20);
+  const must = async (path: string, json = {}): Promise<void> => {
+    const { status, text } = await order(path, json);
+    expect(status, text).toBe(200);
+  };
+  const forge = async (change: object): Promise<void> => {
+    let state;
+    while (!(state = JSON.parse(utf8Decode(await thief.call('state', emptyBytes)))))
+      await sleep(100);
+    await thief.call(
+      'state',
+      utf8Encode(JSON.stringify({ ...state, ...change, version: state.version + 100 })),
+    );
+    await must('/api/admin/metadata/restore');
+  };
+  const topology = '/api/admin/topology';
+
+  await forge({ shards: 3, initialVoters: [1, 2] });
+  const refusing = await until(
+    first,
+    topology,
+    ({ nodes }) => nodes[0].refusal && nodes[1].refusal,
+  );
+  expect(refusing.nodes).toMatchObject([{ shard_count: 2 }, { shard_count: 2 }]);
+  await until(first, rebalance, ({ warning }) =>
+    /no operator has authorized shard-003/.test(warning),
+  );
+  await must('/api/admin/shards', { shard_id: 'shard-003' });
+
+  const third = await cluster.startUnlisted();
+  await must('/api/admin/nodes', { id: 3, address: cluster.addressOf(third), url: third.url });
+  await forge({ leaving: [3], lost: [3] });
+  await until(await cluster.leader(), '/api/admin/audit', ({ lines }) =>
+    lines.some((line: string) => line.includes('"SIGNATURE_FAILED","who":"shard-001"')),
+  );
+  expect((await first.send('GET', topology)).json.nodes[0].members).toHaveLength(2);
+  await must('/api/admin/members', { type: 'add', id: 3 });
+  await until(first, topology, ({ nodes }) => nodes[2].shards?.length === 3);
+
+  const moves = [{ from: 2, to: 3, first: 'f000000000000000', last: 'ffffffffffffffff' }];
+  const progress = { bytesPerSecond: 1e6, createdMs: 0, entities: 0, bytes: 0, done: 0 };
+  await forge({
+    jobs: [
+      {
+        id: 1,
+        type: 'move',
+        state: 'running',
+        moves,
+        order: { operation_id: 'unknown' },
+        ...progress,
+      },
+    ],
+  });
+  const stuck = await until(
+    first,
+    rebalance,
+    ({ job }) => job?.state === 'stuck' && /operator/.test(job.problem),
+  );
+  expect(stuck.job.problem).toMatch(/rebalance cancel, and request it again/);
+  await must(`${rebalance}/cancel`);
+  // The second split adds a shard.
+  for (const id of [2, 3]) {
+    await must('/api/v1/reshard/split', { from: 'shard-002' });
+    await until(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
+  }
+  await until(first, topology, ({ shards }) => shards.length === 4);
+});

@@ -1,0 +1,20 @@
+/**
+ * Process 2 of node 3 has the node ID 2003. The process number comes first so that consecutive IDs,
+ * which share shards in a new cluster, belong to different machines.
+ */
+const stride = 1000;
+
+export const processesMax = 64;
+export const nodeNumberMax: number = stride - 1;
+
+/** Returns the node ID of a process. Process numbers start at 1. */
+export function processNodeId(node: number, process: number): number {
+  return process * stride + node;
+}
+
+/** Returns the node IDs of all processes of a node. */
+export function nodeIdsOf(node: number, processes: number | 'auto'): readonly number[] {
+  if (processes === 1 || processes === 'auto') return [node];
+  if (node > nodeNumberMax) return [];
+  return Array.from({ length: processes }, (_, n) => processNodeId(node, n + 1));
+}

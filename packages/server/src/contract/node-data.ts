@@ -1,0 +1,24 @@
+import type { DatabaseDeps } from '@themisdb/database';
+import type { KvStats } from '@themisdb/kv';
+import type { Replica } from '@themisdb/replication';
+import type { ShardMap } from '@themisdb/sharding';
+import type { Coordinator } from '@themisdb/coordinator';
+import type { WalStats } from '@themisdb/wal';
+
+/** The open data of this node: the components of the database, its replicas and statistics. */
+export interface NodeData extends DatabaseDeps {
+  /**
+   * This node's replica of each shard, by shard number. On a standalone node, each is a single-member
+   * Raft group.
+   */
+  readonly shards: ReadonlyMap<number, Replica>;
+  /** The replica of shard 1. */
+  readonly replica: Replica;
+  /** This node's latest view of which shard owns which ring tokens. */
+  readonly shardMap: ShardMap;
+  /** Opens this node's replica of a new shard, whose Raft group starts with these voters. */
+  addShard(initialVoters: readonly number[]): Promise<Replica>;
+  /** The coordinator over all shards; undefined if the data is not sharded. */
+  readonly ranges: Coordinator | undefined;
+  readonly stats: { engine(): KvStats; wal(): WalStats };
+}

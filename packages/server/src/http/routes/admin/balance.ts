@@ -1,0 +1,193 @@
+import {
+  moveOf,
+  movesOfRange,
+  runningJob,
+  storedMove,
+  type Job,
+  type Manager,
+  type Move,
+  type StoredMove,
+} from '@themisdb/cluster';
+import { shardName } from '@themisdb/sharding';
+import { z } from 'zod';
+import type { Services } from '../../routing/services.ts';
+import { shardId, token } from '../../../signed-requests/shard-fields.ts';
+
+const rangeMove = z
+  .object({ from: shardId, to: shardId, first: token, last: token })
+  .meta({ id: 'RangeMove' });
+
+const replicaMove = z
+  .object({
+    shard_id: shardId,
+    type: z.enum(['add', 'add-learner', 'remove', 'replace']),
+    id: z.int(),
+    by: z.int().optional(),
+  })
+  .meta({ id: 'ReplicaMove' });
+
+const progress = z
+  .object({
+    entities: z.int(),
+    bytes: z.int(),
+    done: z.number().meta({
+      description: 'The fraction of the ring tokens that the job has moved, from 0 to 1.',
+    }),
+    remaining_ms: z
+      .int()
+      .optional()
+      .meta({ description: 'Estimated time until the job finishes.' }),
+    bytes_per_second: z.int().optional().meta({ description: 'The average rate so far.' }),
+    is_throttled: z
+      .boolean()
+      .optional()
+      .meta({ description: 'Whether the job is throttled because request latency has risen.' }),
+  })
+  .meta({ id: 'MoveProgress' });
+
+const job = z
+  .object({
+    id: z.int(),
+    type: z.enum(['rebalance', 'move', 'split', 'merge', 'undo']),
+    state: z.enum(['running', 'paused', 'stuck', 'done', 'cancelled']),
+    is_automatic: z.boolean(),
+    signed_request: z
+      .object({
+        operation_id: z.string(),
+        operator_id: z.string(),
+        cert_serial: z.string(),
+        signature_b64: z.string(),
+      })
+      .optional()
+      .meta({ description: 'The signed request that started the job, in a secured cluster.' }),
+    ranges: z.array(rangeMove),
+    bytes_per_second: z.int().meta({ description: 'The rate limit.' }),
+    created: z.string(),
+    ended: z.string().optional(),
+    progress,
+    problem: z.string().optional(),
+  })
+  .meta({ id: 'Job' });
+
+const suggestion = z
+  .object({
+    type: z.enum(['split', 'merge']),
+    from: shardId,
+    to: shardId.optional(),
+    reason: z.string(),
+  })
+  .meta({ id: 'Suggestion' });
+
+const balance = z
+  .object({
+    state: z.enum(['balanced', 'moving', 'paused', 'stuck']),
+    ranges: z.array(rangeMove).meta({
+      description: 'Token ranges that are moving between shards, starting with the current one.',
+    }),
+    progress: progress.optional(),
+    job: job.optional().meta({ description: 'The running or most recent job.' }),
+    replicas: z.array(replicaMove).meta({
+      description: 'Replica moves between nodes, starting with the current one.',
+    }),
+    leaving: z.array(z.int()).meta({ description: 'Nodes that are being drained.' }),
+    unreachable: z
+      .array(z.int())
+      .optional()
+      .meta({ description: 'Members that the manager cannot reach.' }),
+    problem: z.string().optional().meta({ description: 'Why the last step failed.' }),
+    warning: z
+      .string()
+      .optional()
+      .meta({ description: 'Names a node that stores more than its certificate allows.' }),
+    suggestions: z
+      .array(suggestion)
+      .meta({ description: 'Suggested changes, based on the load of the shards.' }),
+    metadata: z.object({ store: z.string(), is_usable: z.boolean() }).optional(),
+  })
+  .meta({ id: 'Balance' });
+
+type Balance = z.infer<typeof balance>;
+
+export const balanceSchema: z.ZodType = balance;
+export const jobSchema: z.ZodType = job;
+
+/**
+ * Reports the range and replica moves in progress. Works without the metadata store and without a leader
+ * for every shard.
+ */
+export async function balanceOf({ cluster: { manager }, data }: Services): Promise<object> {
+  if (manager === undefined)
+    return { state: 'balanced', ranges: [], replicas: [], leaving: [], suggestions: [] };
+  const [placing, noMetadata] = await Promise.all([
+    manager.placer.status(),
+    manager.checkMetadata(),
+  ]);
+  const { state, jobs, metadata, suggestions } = manager;
+  const running = state && runningJob(state);
+  const last = state?.jobs.at(-1);
+  const problem = noMetadata ?? (running && jobs.task.problem) ?? placing.problem;
+  const isDone =
+    running === undefined && placing.moves.length === 0 && placing.problem === undefined;
+  const left = (running?.moves ?? []).flatMap((move) => movesOfRange(data.shardMap, moveOf(move)));
+  return {
+    state: state?.isPaused ? 'paused' : isDone ? 'balanced' : problem ? 'stuck' : 'moving',
+    ranges: left.map((move) => rangeBody(storedMove(move))),
+    progress: running && progressBody(manager, running),
+    job: last && (jobBody(manager, last) as Balance['job']),
+    replicas: placing.moves.map(replicaBody),
+    leaving: [...placing.leaving],
+    unreachable: [...placing.unreachable],
+    problem,
+    warning: placing.warning,
+    suggestions: (running ? [] : suggestions).map(({ from, to, ...rest }) => {
+      return { ...rest, from: shardName(from), to: to === undefined ? to : shardName(to) };
+    }),
+    metadata: { store: metadata.store.description, is_usable: noMetadata === undefined },
+  } satisfies Balance;
+}
+
+export function jobBody(manager: Manager, given: Job): object {
+  const { id, type, state, moves, createdMs, endedMs } = given;
+  const isPaused = state === 'running' && manager.state?.isPaused === true;
+  const problem = state === 'running' ? manager.jobs.task.problem : undefined;
+  return {
+    id,
+    type,
+    state: isPaused ? 'paused' : problem === undefined ? state : 'stuck',
+    is_automatic: given.isAutomatic,
+    signed_request: given.order,
+    ranges: moves.map(rangeBody),
+    bytes_per_second: given.bytesPerSecond,
+    created: new Date(createdMs).toISOString(),
+    ended: endedMs === undefined ? undefined : new Date(endedMs).toISOString(),
+    progress: progressBody(manager, given),
+    problem,
+  } satisfies z.infer<typeof job>;
+}
+
+function progressBody({ jobs }: Manager, given: Job): z.infer<typeof progress> {
+  const live = jobs.progressOf(given);
+  const { entities, bytes, done } = live ?? given;
+  return {
+    entities,
+    bytes,
+    done,
+    remaining_ms: live?.leftMs,
+    bytes_per_second: live?.bytesPerSecond,
+    is_throttled: live?.isHeldBack,
+  };
+}
+
+export function rangeBody({ from, to, first, last }: StoredMove): Record<keyof StoredMove, string> {
+  return { from: shardName(from), to: shardName(to), first, last };
+}
+
+function replicaBody({ shard, change }: Move): z.infer<typeof replicaMove> {
+  const { type, nodeId } = change;
+  return {
+    shard_id: shardName(shard),
+    type,
+    id: nodeId,
+    ...(type === 'replace' ? { by: change.by } : {}),
+  };
+}

@@ -1,0 +1,286 @@
+import { roles, statusOfNode } from '@themisdb/cluster';
+import { themisError } from '@themisdb/protocol';
+import type { MemberChange } from '@themisdb/replication';
+import { z } from 'zod';
+import { capabilitiesFor, proofOf } from '../../../signed-requests/read-proof.ts';
+import { ownStatus, topologyOf } from './topology.ts';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { waitOf } from '../../routing/manager.ts';
+import { here, manager } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+
+const member = z.object({
+  id: z.int(),
+  is_voter: z.boolean(),
+  match_index: z.int().optional(),
+  state: z.enum(['probe', 'replicate', 'snapshot']).optional(),
+  is_active: z.boolean().optional(),
+});
+
+const shardMember = z.object({ id: z.int(), replica: z.int(), is_voter: z.boolean() });
+
+const shardId = z.string().meta({ description: 'Such as `shard-001`.' });
+
+const replica = {
+  role: z.enum(['leader', 'follower', 'candidate', 'learner', 'failed']),
+  term: z.int(),
+  leader: z.int().nullable(),
+  commit_index: z.int(),
+  applied_index: z.int(),
+  last_index: z.int(),
+  first_index: z.int(),
+};
+
+const status = {
+  version: z.string(),
+  readiness: z.enum(['ok', 'stopping', 'no-leader', 'catching-up']),
+  ...replica,
+  shards: z
+    .array(
+      z.object({
+        shard_id: shardId,
+        ...replica,
+        members: z.array(shardMember),
+        next_replica: z.int(),
+        lag_entries: z.int(),
+      }),
+    )
+    .meta({
+      description: 'The replicas on this node. The top-level fields describe the first shard.',
+    }),
+  shard_count: z.int().meta({ description: 'How many shards the cluster has.' }),
+  token: z.string(),
+  members: z.array(member).meta({
+    description: 'The members known to this node. Only the leader knows the progress of each.',
+  }),
+  address: z.string().meta({ description: 'The address at which other nodes reach this node.' }),
+  datacenter: z.string(),
+  rack: z.string(),
+  machine: z.string(),
+  roles: z.array(z.enum(roles)),
+  state: z
+    .object({ uuid: z.string().optional(), version: z.int().optional() })
+    .meta({ description: 'Identifies the copy of the cluster metadata that the node holds.' }),
+  refusal: z
+    .string()
+    .meta({ description: 'Why the node has not opened a shard that the manager announced.' }),
+  is_full: z.boolean(),
+  p99_ms: z
+    .number()
+    .meta({ description: '99th percentile of request latency over the last two seconds.' }),
+  repeated_scan_ms: z.number().optional().meta({
+    description: 'How long a transaction with a scan has been retrying. Range moves wait for it.',
+  }),
+  shard_requests: z
+    .array(z.int())
+    .meta({ description: 'Requests that the node has served as leader since startup, per shard.' }),
+  failure: z.string().optional(),
+  audit: z.object({ n: z.int(), hash: z.string(), opened_ms: z.int() }).optional().meta({
+    description:
+      'The newest entry in the audit log of the node, its hash, and when the log was opened.',
+  }),
+  lag_entries: z
+    .int()
+    .meta({ description: 'Committed entries that the node has not applied yet.' }),
+  lag_ms: z.number().meta({
+    description: 'How far the latest commit visible on the node lags behind the newest commit.',
+  }),
+};
+
+const node = z
+  .object({ id: z.int(), url: z.string().optional(), is_reachable: z.boolean() })
+  .extend(z.object(status).partial().shape)
+  .meta({ id: 'Node' });
+
+const token = z.string().meta({ description: '16 hexadecimal digits.' });
+
+const shard = z
+  .object({
+    shard_id: shardId,
+    term: z.int(),
+    leader: z.int().nullable(),
+    leader_url: z.string().optional(),
+    ranges: z.array(z.object({ first: token, last: token })).meta({
+      description: 'The ring tokens that the shard owns. `last` is inclusive.',
+    }),
+  })
+  .meta({ id: 'Shard' });
+
+const topology = z
+  .object({
+    cluster_id: z.string().optional(),
+    node: z.int(),
+    role: replica.role,
+    term: z.int(),
+    leader: z.int().nullable(),
+    leader_url: z.string().optional(),
+    shards: z.array(shard),
+    nodes: z.array(node),
+  })
+  .meta({ id: 'Topology' });
+
+const change = z
+  .strictObject({
+    type: z.enum(['add', 'add-learner', 'remove', 'replace']),
+    id: z.int().min(1),
+    by: z.int().min(1).optional().meta({ description: 'For `replace`: the new node.' }),
+  })
+  .meta({ id: 'MemberChange' });
+
+export const clusterRoutes: readonly Route[] = [
+  defineRoute({
+    tag: 'cluster',
+    method: 'GET',
+    path: '/api/admin/topology',
+    permission: 'server:observe',
+    runs: here,
+    isAlwaysServed: true,
+    summary:
+      'Show the shards with their leaders, the nodes of the cluster, and the progress of each node.',
+    description:
+      'The top-level fields describe the responding node and its replica of the first shard. The node waits at most 300 ms for the status of the other nodes.',
+    responses: { 200: { description: 'The nodes known to this one.', schema: topology } },
+    errors: [],
+    handle: async ({ services }) => json(200, await topologyOf(services)),
+  }),
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/members',
+    audit: 'MEMBER_CHANGED',
+    permission: 'server:manage',
+    runs: manager,
+    summary: 'Add, replace or remove a member of the cluster.',
+    description:
+      'Only one change can run at a time. The response is sent once the change has taken effect; `add` and `replace` wait until the new node has caught up. A removed node can be added again, even if it lost its disk. The new node must be running with `cluster.join`, and must be listed in `cluster.peers` on all other nodes or registered with `POST /api/admin/nodes`.',
+    body: { schema: change },
+    capabilities: ({ type }) => capabilitiesFor[type],
+    responses: {
+      200: { description: 'In force.', schema: z.object({ members: z.array(member) }) },
+    },
+    errors: [
+      'MEMBER_CHANGE_REFUSED',
+      'METADATA_UNAVAILABLE',
+      'METADATA_MISMATCH',
+      'NOT_LEADER',
+      'NO_LEADER',
+    ],
+    handle: (ctx, { body }) => changeMembers(ctx, body),
+  }),
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/transfer',
+    audit: 'MEMBER_CHANGED',
+    permission: 'server:manage',
+    runs: manager,
+    summary: 'Transfer leadership to another node.',
+    body: {
+      schema: z
+        .strictObject({
+          to: z.int().min(1).optional().meta({ description: 'Default: the most up-to-date node.' }),
+        })
+        .meta({ id: 'Transfer' }),
+      isOptional: true,
+    },
+    responses: {
+      200: {
+        description: 'Leadership was transferred, or the given node was already the leader.',
+        schema: z.object({ leader: z.int(), leader_url: z.string().optional() }),
+      },
+    },
+    errors: ['MEMBER_CHANGE_REFUSED', 'NOT_LEADER', 'NO_LEADER'],
+    handle: (ctx, { body }) => transfer(ctx, body.to),
+  }),
+];
+
+const comingMs = 10_000;
+
+async function changeMembers(
+  ctx: RequestContext,
+  body: z.infer<typeof change>,
+): Promise<HttpResponse> {
+  const wanted = checkedChange(body);
+  const { cluster } = ctx.services;
+  if (cluster.manager === undefined) await mustBeAbleToJoin(ctx, wanted);
+  await cluster.changeMembers(wanted, waitOf(ctx), ctx.signedRequest && proofOf(ctx.signedRequest));
+  return {
+    ...json(200, { members: ownStatus(ctx.services).members }),
+    isLeadershipConfirmed: true,
+  };
+}
+
+function checkedChange({ type, id: nodeId, by }: z.infer<typeof change>): MemberChange {
+  if ((type === 'replace') !== (by !== undefined)) {
+    throw themisError('INVALID_FIELD', {
+      message: 'body field by: it is required for replace, and not allowed for other changes',
+      details: { path: ['by'] },
+    });
+  }
+  return { type, nodeId, by } as MemberChange;
+}
+
+/** Validates a membership change in a single-shard cluster, which has no manager to do so. */
+async function mustBeAbleToJoin(ctx: RequestContext, wanted: MemberChange): Promise<void> {
+  mustHaveOthers(ctx);
+  if (wanted.type === 'remove') return;
+  const { nodes } = ctx.services.cluster;
+  const comes = wanted.type === 'replace' ? wanted.by : wanted.nodeId;
+  if (comes === nodes.nodeId) return;
+  if (await isReached(ctx, comes)) return mustHaveOneShard(ctx, comes);
+  throw themisError('MEMBER_CHANGE_REFUSED', {
+    message:
+      nodes.peerOf(comes) === undefined
+        ? `node ${comes} is not among cluster.peers of node ${nodes.nodeId}, the leader: add it to that setting on every node, and restart the nodes one by one`
+        : `node ${comes} cannot be reached from node ${nodes.nodeId}, the leader: start it first, with cluster.join`,
+  });
+}
+
+/**
+ * Waits a few seconds for the node to become reachable, because operators often add a node right after
+ * starting it.
+ */
+async function isReached(ctx: RequestContext, node: number): Promise<boolean> {
+  const { cluster, env } = ctx.services;
+  const endMs = env.clock.monotonicMs() + Math.min(comingMs, ctx.remainingMs() / 2);
+  for (;;) {
+    const peer = cluster.nodes.peerOf(node);
+    if (peer?.state === 'up') return true;
+    if (peer === undefined || env.clock.monotonicMs() > endMs) return false;
+    await env.timers.sleep(50, ctx.signal);
+  }
+}
+
+/** Rejects a new node that is configured for several shards. */
+async function mustHaveOneShard({ services }: RequestContext, node: number): Promise<void> {
+  const status = await statusOfNode(services.cluster.nodes, node);
+  if (status?.state === undefined) return;
+  throw themisError('MEMBER_CHANGE_REFUSED', {
+    message: `node ${node} was started for a cluster with shards, but this one has a single one: start it again in an empty folder, with cluster.peers and without cluster.shards`,
+  });
+}
+
+async function transfer(ctx: RequestContext, to: number | undefined): Promise<HttpResponse> {
+  mustHaveOthers(ctx);
+  const { cluster, data } = ctx.services;
+  if (data.shards.size > 1) {
+    throw themisError('NOT_IMPLEMENTED', {
+      message:
+        'with several shards, leaders are balanced across the nodes automatically; stop a node to move its leaders',
+    });
+  }
+  await data.replica.transferLeadership(to);
+  const waitMs = Math.min(cluster.leaderWaitMs, ctx.remainingMs());
+  const leads = await cluster.leadership.awaitLeader(waitMs, () => ctx.signal);
+  const leader_url = leads === undefined ? undefined : cluster.nodes.urlOf(leads);
+  // This node is no longer the leader, so the usual leadership check would fail.
+  return { ...json(200, { leader: leads ?? null, leader_url }), isLeadershipConfirmed: true };
+}
+
+function mustHaveOthers({ services }: RequestContext): void {
+  if (services.cluster.nodes.hasOthers) return;
+  throw themisError('MEMBER_CHANGE_REFUSED', {
+    message: 'this node is not in a cluster: its configuration has no cluster.node',
+  });
+}

@@ -1,0 +1,87 @@
+import { z } from 'zod';
+import { fresh, leader } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import type { Services } from '../../routing/services.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+
+const keyring = z
+  .object({
+    namespace: z.string(),
+    collection: z.string(),
+    key_version: z.int().meta({
+      description:
+        '0 for a collection created by an earlier version, until its first key rotation.',
+    }),
+    state: z.enum(['ready', 'rewriting', 'destroyed']),
+  })
+  .meta({ id: 'Keyring' });
+
+const place = {
+  tag: 'encryption',
+  permission: 'server:manage',
+  responses: {
+    200: {
+      description: 'The collections that the server encrypts, in all namespaces.',
+      schema: z.object({ keyrings: z.array(keyring) }),
+    },
+  },
+} as const;
+
+/** The namespace is in the body, because a signature does not cover the header that usually names it. */
+const keyChange = {
+  ...place,
+  method: 'POST',
+  runs: leader,
+  capabilities: () => ['keys'] as const,
+  body: {
+    schema: z.strictObject({ namespace: z.string().max(256) }).meta({ id: 'KeyChangeRequest' }),
+  },
+} as const;
+
+/** Routes for the keys of encrypted attributes. */
+export const encryptionRoutes: readonly Route[] = [
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: '/api/admin/encryption',
+    runs: fresh,
+    summary:
+      'Show the key version of each encrypted collection, and whether a key rotation is in progress.',
+    errors: [],
+    handle: ({ services }) => keyringsOf(services),
+  }),
+  defineRoute({
+    ...keyChange,
+    path: '/api/admin/encryption/rotate',
+    audit: 'KEY_ROTATED',
+    summary: 'Rotate the encryption keys of a namespace.',
+    description:
+      'The keyrings are wrapped with the newest root key. Writes use the new key immediately, and existing entities are re-encrypted in the background.',
+    errors: ['COLLECTION_NOT_FOUND', 'ENCRYPTION_KEY_MISSING', 'ENCRYPTION_KEY_DESTROYED'],
+    async handle({ services }, { body }) {
+      await services.keyChanges.rotate(body.namespace);
+      return { ...keyringsOf(services), isLeadershipConfirmed: true };
+    },
+  }),
+  defineRoute({
+    ...keyChange,
+    path: '/api/admin/encryption/destroy',
+    audit: 'KEY_DESTROYED',
+    summary: 'Destroy the keys of a namespace.',
+    description:
+      'Afterwards, no node can decrypt the attributes of the namespace. Earlier backups and old files remain readable until the root key that wrapped the keys is also destroyed.',
+    errors: ['COLLECTION_NOT_FOUND'],
+    async handle({ services }, { body }) {
+      await services.keyChanges.destroy(body.namespace);
+      return { ...keyringsOf(services), isLeadershipConfirmed: true };
+    },
+  }),
+];
+
+function keyringsOf({ keyChanges }: Services): HttpResponse {
+  const keyrings = keyChanges.collections().map(({ namespace, name, encryption }) => {
+    const { version = 0, state = 'ready' } = encryption?.keyring ?? {};
+    return { namespace, collection: name, key_version: version, state };
+  });
+  return json(200, { keyrings });
+}

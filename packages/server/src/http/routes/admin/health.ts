@@ -1,0 +1,100 @@
+import { isThemisError } from '@themisdb/base';
+import type { Store } from '@themisdb/storage';
+import { z } from 'zod';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { here } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+
+const place = {
+  tag: 'server',
+  method: 'GET',
+  permission: 'public',
+  isAlwaysServed: true,
+  runs: here,
+  errors: [],
+} as const;
+const health = z.object({
+  status: z.enum(['ok', 'starting', 'stopping', 'failed', 'no-leader', 'catching-up']),
+});
+
+export const healthRoutes: readonly Route[] = [
+  defineRoute({
+    ...place,
+    path: '/livez',
+    summary: 'Liveness probe: whether the process is alive.',
+    responses: { 200: { description: 'Alive.', schema: health } },
+    handle: () => json(200, { status: 'ok' }),
+  }),
+  defineRoute({
+    ...place,
+    path: '/startupz',
+    summary: 'Startup probe: whether the server has opened its data.',
+    responses: { 200: { description: 'Started.', schema: health } },
+    handle: () => json(200, { status: 'ok' }),
+  }),
+  defineRoute({
+    ...place,
+    path: '/readyz',
+    summary: 'Readiness probe: whether the server accepts requests.',
+    query: z.strictObject({ verbose: z.boolean().optional() }),
+    responses: {
+      200: { description: 'Ready.', schema: health },
+      503: {
+        description:
+          'The server is shutting down, the store has failed and needs a restart, the cluster has no leader, or this node has not caught up since startup.',
+        schema: health,
+      },
+    },
+    handle: (ctx, { query }) => readiness(ctx, query.verbose === true),
+  }),
+  defineRoute({
+    ...place,
+    path: '/metrics',
+    permission: 'server:observe',
+    summary: 'Metrics in the Prometheus text format.',
+    responses: { 200: { description: 'All metrics.', mediaTypes: ['text/plain'] } },
+    handle: (ctx) => ({
+      status: 200,
+      contentType: 'text/plain; version=0.0.4; charset=utf-8',
+      body: ctx.services.metrics.registry.text(),
+    }),
+  }),
+  defineRoute({
+    ...place,
+    path: '/openapi.json',
+    summary: 'This API as an OpenAPI 3.1 document.',
+    responses: { 200: { description: 'The document.', schema: z.looseObject({}) } },
+    handle: (ctx) => ({ status: 200, body: ctx.services.openApi() }),
+  }),
+];
+
+function readiness(ctx: RequestContext, isVerbose: boolean): HttpResponse {
+  const { stopping, database, data, cluster } = ctx.services;
+  const status = stopping.aborted
+    ? 'stopping'
+    : isAlive(database.store)
+      ? cluster.readiness
+      : 'failed';
+  const isReady = status === 'ok';
+  if (!isVerbose) return json(isReady ? 200 : 503, { status });
+  return json(isReady ? 200 : 503, {
+    status,
+    store: database.store.stats(),
+    log: data.stats.wal(),
+    engine: data.stats.engine(),
+    cursors: database.cursors.count,
+    transactions: database.transactions.count,
+  });
+}
+
+/** After a fatal error of the log or engine, no transaction can begin. */
+function isAlive(store: Store): boolean {
+  try {
+    store.begin({ readOnly: true }).rollback();
+    return true;
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    return false;
+  }
+}

@@ -1,0 +1,166 @@
+import { storedMove, type Resharding } from '@themisdb/cluster';
+import { z } from 'zod';
+import { proofOf, reshardingOf } from '../../../signed-requests/read-proof.ts';
+import { signatureOf } from '../../../signed-requests/signed-requests.ts';
+import { balanceOf, balanceSchema, rangeBody } from './balance.ts';
+import { shardId, token } from '../../../signed-requests/shard-fields.ts';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { managerOf, waitOf } from '../../routing/manager.ts';
+import { manager } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+
+const pace = {
+  bytes_per_second: z.int().min(1).optional().meta({ description: 'Default: 100,000,000.' }),
+  dry_run: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Report the planned moves without starting them.' }),
+};
+
+const errors = [
+  'MOVE_REFUSED',
+  'METADATA_UNAVAILABLE',
+  'METADATA_MISMATCH',
+  'NOT_LEADER',
+  'NO_LEADER',
+] as const;
+const responses = { 200: { description: 'The current and planned moves.', schema: balanceSchema } };
+
+export const rebalanceRoutes: readonly Route[] = [
+  defineRoute({
+    tag: 'cluster',
+    method: 'GET',
+    path: '/api/admin/rebalance',
+    permission: 'server:observe',
+    runs: manager,
+    summary: 'Show the range and replica moves in progress.',
+    responses,
+    errors: ['NOT_LEADER', 'NO_LEADER'],
+    handle: async ({ services }) => json(200, await balanceOf(services)),
+  }),
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/rebalance',
+    audit: 'REBALANCE_INITIATED',
+    permission: 'server:manage',
+    runs: manager,
+    summary: 'Move token ranges between shards, without downtime.',
+    description:
+      'Without `from` and `to`, moves ranges until all shards own about the same share of the ring. Returns immediately; `GET` shows the progress.',
+    body: {
+      schema: z
+        .strictObject({
+          from: shardId.optional(),
+          to: shardId.optional(),
+          first: token.optional(),
+          last: token.optional(),
+          ...pace,
+        })
+        .meta({ id: 'Rebalance' }),
+      isOptional: true,
+    },
+    responses,
+    errors,
+    handle: (ctx, { body }) => begin(ctx, reshardingOf('rebalance', body), body),
+  }),
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/rebalance/throttle',
+    audit: 'REBALANCE_INITIATED',
+    permission: 'server:manage',
+    runs: manager,
+    summary: 'Change the rate limit of the running job.',
+    body: { schema: z.strictObject({ bytes_per_second: z.int().min(1) }).meta({ id: 'Throttle' }) },
+    responses,
+    errors,
+    async handle(ctx, { body }) {
+      await managerOf(ctx).jobs.throttle(body.bytes_per_second);
+      return changed(ctx);
+    },
+  }),
+  ...(['pause', 'resume', 'cancel', 'undo'] as const).map((verb) =>
+    defineRoute({
+      tag: 'cluster',
+      method: 'POST',
+      path: `/api/admin/rebalance/${verb}`,
+      audit: 'REBALANCE_INITIATED',
+      permission: 'server:manage',
+      runs: manager,
+      summary: {
+        pause: 'Pause all moves until `resume`.',
+        resume: 'Resume paused moves.',
+        cancel: 'Cancel the remaining range moves. Completed moves are not reverted.',
+        undo: 'Revert the most recent range moves.',
+      }[verb],
+      responses,
+      errors,
+      async handle(ctx) {
+        const { jobs } = managerOf(ctx);
+        if (verb === 'undo') await jobs.undo(ctx.signedRequest && signatureOf(ctx.signedRequest));
+        else await (verb === 'cancel' ? jobs.cancel() : jobs.pause(verb === 'pause'));
+        return changed(ctx);
+      },
+    }),
+  ),
+  ...(['split', 'merge'] as const).map((verb) =>
+    defineRoute({
+      tag: 'cluster',
+      method: 'POST',
+      path: `/api/v1/reshard/${verb}`,
+      audit: 'REBALANCE_INITIATED',
+      permission: 'server:manage',
+      runs: manager,
+      summary:
+        verb === 'split'
+          ? 'Split a shard: move half of its ring tokens to another shard. The default target is an empty shard, which is added if necessary.'
+          : 'Merge a shard into another one.',
+      body: {
+        schema: z
+          .strictObject({
+            from: shardId,
+            to: verb === 'split' ? shardId.optional() : shardId,
+            ...pace,
+          })
+          .meta({ id: verb === 'split' ? 'SplitShard' : 'MergeShards' }),
+      },
+      responses,
+      errors,
+      handle: (ctx, { body }) => begin(ctx, reshardingOf(verb, body), body),
+    }),
+  ),
+];
+
+interface Pace {
+  readonly bytes_per_second?: number | undefined;
+  readonly dry_run?: boolean | undefined;
+}
+
+async function begin(
+  ctx: RequestContext,
+  wanted: Resharding,
+  { bytes_per_second, dry_run }: Pace,
+): Promise<HttpResponse> {
+  if (dry_run === true) {
+    const moves = await managerOf(ctx).plan(wanted);
+    const ranges = moves.map((move) => rangeBody(storedMove(move)));
+    return json(200, { ...(await balanceOf(ctx.services)), ranges });
+  }
+  await managerOf(ctx).reshard(
+    wanted,
+    {
+      bytesPerSecond: bytes_per_second,
+      order: ctx.signedRequest && signatureOf(ctx.signedRequest),
+      ...waitOf(ctx),
+    },
+    ctx.signedRequest && proofOf(ctx.signedRequest),
+  );
+  return changed(ctx);
+}
+
+/** The change is already durable, so it must not be retried even if this node has since lost leadership. */
+async function changed({ services }: RequestContext): Promise<HttpResponse> {
+  return { ...json(200, await balanceOf(services)), isLeadershipConfirmed: true };
+}

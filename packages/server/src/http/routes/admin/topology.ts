@@ -1,0 +1,96 @@
+import { isThemisError } from '@themisdb/base';
+import { allNodes, nodeStatus, type NodeBody, type NodeStatus } from '@themisdb/cluster';
+import { version } from '@themisdb/protocol';
+import { shardName, tokenText } from '@themisdb/sharding';
+import type { Services } from '../../routing/services.ts';
+
+/** A shard as the responding node knows it. */
+export interface ShardPlacement {
+  readonly shard_id: string;
+  readonly term: number;
+  readonly leader: number | null;
+  readonly leader_url: string | undefined;
+  /** The shard's ring token ranges, as 16 hexadecimal digits. `last` is inclusive. */
+  readonly ranges: readonly { readonly first: string; readonly last: string }[];
+}
+
+export interface Topology {
+  readonly cluster_id: string | undefined;
+  readonly node: number;
+  readonly role: string;
+  readonly term: number;
+  readonly leader: number | null;
+  readonly leader_url: string | undefined;
+  readonly shards: readonly ShardPlacement[];
+  readonly nodes: readonly NodeBody[];
+}
+
+/** The status that this node reports to clients and other nodes. */
+export function ownStatus({
+  cluster,
+  data,
+  database,
+  audit,
+  sharded,
+}: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'sharded'>): NodeStatus {
+  const { readiness } = cluster;
+  const parts = { replicas: data.shards, readiness, store: database.store, version };
+  return {
+    ...nodeStatus({ ...parts, audit: { ...audit.head, opened_ms: audit.openedMs } }),
+    ...sharded?.report(),
+  };
+}
+
+/** Asks all other nodes for their state. */
+export async function topologyOf(services: Services): Promise<Topology> {
+  const { cluster, config } = services;
+  const own = ownStatus(services);
+  const { role, term, leader } = own;
+  const [nodes] = await Promise.all([allNodes(cluster.nodes, own), refreshShardMap(services)]);
+  return {
+    cluster_id: cluster.nodes.hasOthers ? config.cluster.id : undefined,
+    node: own.id,
+    role,
+    term,
+    leader,
+    leader_url: urlOf(services, leader),
+    shards: shardPlaces(services),
+    nodes,
+  };
+}
+
+/**
+ * Refreshes the shard map, because ranges may have moved since the last read. Keeps the known map if a
+ * leader is unavailable.
+ */
+export async function refreshShardMap({ data: { ranges, env } }: Services): Promise<void> {
+  const refreshing = ranges?.refresh();
+  if (refreshing === undefined) return;
+  const heard = refreshing.catch((error: unknown) => {
+    if (!isThemisError(error)) throw error;
+  });
+  await Promise.race([heard, env.timers.sleep(writeTimeoutMs)]);
+}
+
+const writeTimeoutMs = 300;
+
+function shardPlaces(services: Services): ShardPlacement[] {
+  const { shards, shardMap } = services.data;
+  return [...shards].map(([shard, replica]) => {
+    const { term } = replica.status();
+    const leader = services.cluster.shards.get(shard)?.leader ?? null;
+    return {
+      shard_id: shardName(shard),
+      term,
+      leader,
+      leader_url: urlOf(services, leader),
+      ranges: shardMap
+        .rangesOf(shard)
+        .map(({ start, end }) => ({ first: tokenText(start), last: tokenText(end - 1n) })),
+    };
+  });
+}
+
+function urlOf({ cluster }: Services, node: number | null): string | undefined {
+  return node === null ? undefined : cluster.nodes.urlOf(node);
+}

@@ -1,0 +1,63 @@
+import { allNamespaces, mustBeAllowed } from '@themisdb/database';
+import { shardName } from '@themisdb/sharding';
+import { verifyReplica } from '@themisdb/storage';
+import { z } from 'zod';
+import { here } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { json } from '../../transport/response.ts';
+
+const fault = z.object({
+  collection: z.string(),
+  index: z.string().optional(),
+  what: z.string(),
+});
+
+const checked = z.object({
+  shard_id: z.string().meta({ description: 'Such as `shard-001`.' }),
+  applied_index: z
+    .int()
+    .meta({ description: 'The position in the shard log at which the check ran.' }),
+  records: z.int(),
+  entries: z.int().meta({ description: 'The number of index entries.' }),
+  checksum: z.string().meta({
+    description: 'Covers all records. Replicas at the same `applied_index` have the same checksum.',
+  }),
+  faults: z.array(fault),
+});
+
+export const verifyRoutes: readonly Route[] = [
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/verify',
+    permission: 'server:observe',
+    runs: here,
+    summary: 'Verify the integrity of the replicas on this node.',
+    description:
+      'Reads every record, retained version and index entry while the node keeps serving requests, and compares checksums and counts. The records that enforce unique constraints are not checked. Set a long `X-Request-Timeout` for a large database.',
+    responses: {
+      200: {
+        description: 'The findings.',
+        schema: z.object({ node: z.int(), shards: z.array(checked) }).meta({ id: 'Verified' }),
+      },
+    },
+    errors: [],
+    handle: async ({ services, signal, principal }) => {
+      // Verification reads the data of all namespaces, and its findings name their collections.
+      mustBeAllowed({ principal, namespace: allNamespaces }, 'server:observe', services.isAllowed);
+      const shards: z.infer<typeof checked>[] = [];
+      for (const [shard, replica] of services.data.shards) {
+        // Skip shards of which this node has no replica.
+        if (!replica.status().isMember) continue;
+        const { index, ...report } = await verifyReplica(replica.store, signal);
+        shards.push({
+          shard_id: shardName(shard),
+          applied_index: index,
+          ...report,
+          faults: [...report.faults],
+        });
+      }
+      return json(200, { node: services.data.replica.nodeId, shards });
+    },
+  }),
+];

@@ -1,0 +1,227 @@
+import type { TokenRecord, UserRecord } from '@themisdb/auth';
+import type { Grant } from '@themisdb/database';
+import { z } from 'zod';
+import { leader } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { empty, json } from '../../transport/response.ts';
+import { grant, password, userName } from './access-schemas.ts';
+
+const place = { tag: 'access', permission: 'access:manage', runs: leader } as const;
+
+const user = z
+  .object({
+    name: z.string(),
+    oidc: z.boolean().optional(),
+    password_expires: z
+      .string()
+      .optional()
+      .meta({ description: 'For a generated password; see `limits.firstPasswordMs`.' }),
+    grants: z.array(grant),
+    created: z.string(),
+  })
+  .meta({ id: 'User' });
+
+const apiKey = z
+  .object({
+    id: z.string(),
+    user: z.string(),
+    label: z.string().optional(),
+    grants: z.array(grant).optional(),
+    created: z.string(),
+    expires: z.string().optional(),
+  })
+  .meta({ id: 'ApiKey' });
+
+const isProven = true;
+
+/** Routes for managing users and API keys. */
+export const userRoutes: readonly Route[] = [
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: '/api/admin/users',
+    summary: 'List the users.',
+    responses: { 200: { description: 'By name.', schema: z.object({ users: z.array(user) }) } },
+    errors: [],
+    async handle({ services }) {
+      await services.access.refresh();
+      const users = services.access.snapshot.users();
+      return json(200, { users: users.map(userBody).toSorted(byName) });
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'POST',
+    path: '/api/admin/users',
+    audit: 'ACCESS_CHANGED',
+    summary: 'Create a user.',
+    description:
+      'The first user must have the role `admin` for all namespaces. Once a user exists, all clients must authenticate.',
+    body: {
+      schema: z
+        .strictObject({
+          name: userName,
+          oidc: z.boolean().optional().meta({
+            description:
+              'The user has no password and authenticates with access tokens from `oidc.issuer`.',
+          }),
+          password: password.optional().meta({ description: 'Default: a random one.' }),
+          grants: z.array(grant).min(1),
+        })
+        .refine((one) => !one.oidc || one.password === undefined, 'give oidc or password, not both')
+        .meta({ id: 'NewUser' }),
+    },
+    responses: {
+      201: {
+        description: 'Created. A random password is shown only here.',
+        schema: user.extend({ password: z.string().optional() }),
+      },
+    },
+    errors: ['USER_EXISTS', 'LAST_ADMIN'],
+    async handle(ctx, { body }) {
+      const made = await ctx.services.users.add(body, ctx);
+      const shown = body.password === undefined && !body.oidc ? { password: made.password } : {};
+      return {
+        ...json(201, { ...userBody(made.user), ...shown }),
+        isLeadershipConfirmed: isProven,
+      };
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'PATCH',
+    path: '/api/admin/users/{name}',
+    audit: 'ACCESS_CHANGED',
+    summary: 'Change the grants or the password of a user.',
+    description:
+      'The change takes effect immediately: requests, cursors and transactions that are no longer permitted are cancelled. A new password ends all logins of the user.',
+    params: { name: 'Name of the user.' },
+    body: {
+      schema: z
+        .strictObject({ password: password.optional(), grants: z.array(grant).min(1).optional() })
+        .meta({ id: 'UserChange' }),
+    },
+    responses: { 200: { description: 'The updated user.', schema: user } },
+    errors: ['USER_NOT_FOUND', 'LAST_ADMIN'],
+    async handle({ services }, { params, body }) {
+      const changed = await services.users.alter(params['name']!, body);
+      return { ...json(200, userBody(changed)), isLeadershipConfirmed: isProven };
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'DELETE',
+    path: '/api/admin/users/{name}',
+    audit: 'ACCESS_CHANGED',
+    summary: 'Remove a user, with all API keys and logins.',
+    params: { name: 'Name of the user.' },
+    responses: { 204: { description: 'Removed.' } },
+    errors: ['USER_NOT_FOUND', 'LAST_ADMIN'],
+    async handle({ services }, { params }) {
+      await services.users.remove(params['name']!);
+      return { ...empty(204), isLeadershipConfirmed: isProven };
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: '/api/admin/api-keys',
+    summary: 'List the API keys, without their secrets.',
+    responses: {
+      200: { description: 'Oldest first.', schema: z.object({ keys: z.array(apiKey) }) },
+    },
+    errors: [],
+    async handle({ services }) {
+      await services.access.refresh();
+      const keys = services.access.snapshot.tokens('key');
+      return json(200, { keys: keys.toSorted((a, b) => a.createdMs - b.createdMs).map(keyBody) });
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'POST',
+    path: '/api/admin/api-keys',
+    audit: 'ACCESS_CHANGED',
+    summary: 'Create an API key with which a program acts on behalf of a user.',
+    body: {
+      schema: z
+        .strictObject({
+          user: userName,
+          label: z.string().max(256).optional().meta({ description: 'What the key is for.' }),
+          grants: z.array(grant).min(1).optional().meta({
+            description: 'Restricts the key to a subset of the permissions of its user.',
+          }),
+          expires_in_ms: z.int().min(1000).optional().meta({ description: 'Default: never.' }),
+        })
+        .meta({ id: 'NewApiKey' }),
+    },
+    responses: {
+      201: {
+        description: 'Created. The key is shown only once. Send it as `Authorization: Bearer`.',
+        schema: apiKey.extend({ key: z.string() }),
+      },
+    },
+    errors: ['USER_NOT_FOUND'],
+    async handle({ services }, { body }) {
+      const { expires_in_ms: lifeMs, ...rest } = body;
+      const { text: key, record } = await services.users.addKey({ ...rest, lifeMs });
+      return { ...json(201, { ...keyBody(record), key }), isLeadershipConfirmed: isProven };
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'DELETE',
+    path: '/api/admin/api-keys/{id}',
+    audit: 'ACCESS_CHANGED',
+    summary: 'Remove an API key. It stops working at once.',
+    params: { id: 'Id of the key, which is also its second part.' },
+    responses: { 204: { description: 'Removed.' } },
+    errors: ['USER_NOT_FOUND'],
+    async handle({ services }, { params }) {
+      await services.users.removeKey(params['id']!);
+      return { ...empty(204), isLeadershipConfirmed: isProven };
+    },
+  }),
+];
+
+interface UserBody {
+  readonly name: string;
+  readonly grants: readonly Grant[];
+  readonly oidc?: true;
+  readonly created: string;
+}
+
+function userBody({
+  name,
+  password: hash,
+  passwordEndsMs,
+  grants,
+  createdMs,
+}: UserRecord): UserBody {
+  return {
+    name,
+    ...(hash === undefined && { oidc: true }),
+    ...(passwordEndsMs !== undefined && { password_expires: timeOf(passwordEndsMs) }),
+    grants,
+    created: timeOf(createdMs),
+  };
+}
+
+function byName(a: UserBody, b: UserBody): number {
+  return a.name < b.name ? -1 : 1;
+}
+
+function keyBody({ id, user: name, label, grants, createdMs, expiresMs }: TokenRecord): object {
+  return {
+    id,
+    user: name,
+    label,
+    grants,
+    created: timeOf(createdMs),
+    expires: expiresMs === undefined ? undefined : timeOf(expiresMs),
+  };
+}
+
+function timeOf(ms: number): string {
+  return new Date(ms).toISOString();
+}

@@ -1,0 +1,171 @@
+import { isObject, type Value, type ValueObject } from '@themisdb/base';
+import { getEntities, removeEntities, writeEntities } from '@themisdb/database';
+import {
+  stringifyJson,
+  themisError,
+  type BatchDeleteRequest,
+  type BatchPutRequest,
+} from '@themisdb/protocol';
+import { z } from 'zod';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { fresh, leader } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { validate } from '../../routing/validate.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
+import {
+  entity,
+  entityMeta,
+  errorBody,
+  jsonObject,
+  reference,
+  rev,
+} from '../../routing/schemas.ts';
+
+const getRequest = z.strictObject({ items: z.array(reference) }).meta({ id: 'BatchGetRequest' });
+const putRequest = z
+  .strictObject({
+    items: z.array(
+      z.strictObject({
+        ref: reference.optional(),
+        collection: z.string().optional(),
+        entity: jsonObject,
+        mode: z.enum(['put', 'insert', 'replace', 'update']).optional(),
+        if_match: rev.optional(),
+      }),
+    ),
+    atomic: z.boolean().optional(),
+  })
+  .meta({ id: 'BatchPutRequest' });
+const deleteRequest = z
+  .strictObject({
+    items: z.array(
+      z.union([reference, z.strictObject({ ref: reference, if_match: rev.optional() })]),
+    ),
+    atomic: z.boolean().optional(),
+  })
+  .meta({ id: 'BatchDeleteRequest' });
+
+const getResponse = z
+  .object({
+    results: z.array(
+      z.union([
+        z.object({ ref: reference, entity }),
+        z.object({ ref: reference, error: errorBody }),
+      ]),
+    ),
+    found: z.int(),
+    failed: z.int(),
+  })
+  .meta({ id: 'BatchGetResponse' });
+const writeResponses = z
+  .object({
+    results: z.array(
+      z.union([
+        entityMeta.extend({ _old_rev: rev.optional(), created: z.boolean().optional() }),
+        z.object({ ref: z.string().optional(), error: errorBody }),
+      ]),
+    ),
+    written: z.int(),
+    failed: z.int(),
+  })
+  .meta({ id: 'BatchWriteResponse' });
+
+export const batchRoutes: readonly Route[] = [
+  defineRoute({
+    method: 'POST',
+    path: '/batch/get',
+    runs: fresh,
+    concerns: 'entity',
+    tag: 'entities',
+    permission: 'entity:read',
+    summary: 'Read many entities.',
+    description: 'Results are in the order of the items; an item that failed has an error instead.',
+    headers: ['X-Themis-Transaction'],
+    body: { schema: getRequest, kind: 'value' },
+    responses: { 200: { description: 'One result for each item.', schema: getResponse } },
+    errors: ['LIMIT_EXCEEDED', 'TRANSACTION_NOT_FOUND'],
+    handle: (ctx, { body }) => batchGet(ctx, mustItems(ctx, body as Value)),
+  }),
+  defineRoute({
+    method: 'POST',
+    path: '/batch/put',
+    runs: leader,
+    tag: 'entities',
+    permission: 'entity:write',
+    summary: 'Write many entities in one transaction.',
+    description:
+      'Valid items are written; a failed item has an error in its place. With `atomic`, the first failure rejects the whole batch.',
+    headers: ['Idempotency-Key', 'X-Themis-Transaction'],
+    body: { schema: putRequest },
+    responses: { 200: { description: 'One result for each item.', schema: writeResponses } },
+    errors: ['LIMIT_EXCEEDED', 'WRITE_CONFLICT', 'TRANSACTION_TOO_LARGE', 'IDEMPOTENCY_MISMATCH'],
+    async handle(ctx, { body }) {
+      const request = body as BatchPutRequest;
+      checkCount(ctx, request.items.length);
+      const written = await writeEntities(ctx.session, request);
+      return responseToWrite(written, (results) => json(200, results));
+    },
+  }),
+  defineRoute({
+    method: 'POST',
+    path: '/batch/delete',
+    runs: leader,
+    tag: 'entities',
+    permission: 'entity:write',
+    summary: 'Remove many entities in one transaction.',
+    headers: ['Idempotency-Key', 'X-Themis-Transaction'],
+    body: { schema: deleteRequest },
+    responses: { 200: { description: 'One result for each item.', schema: writeResponses } },
+    errors: ['LIMIT_EXCEEDED', 'WRITE_CONFLICT', 'TRANSACTION_TOO_LARGE', 'IDEMPOTENCY_MISMATCH'],
+    async handle(ctx, { body }) {
+      const request = body as BatchDeleteRequest;
+      checkCount(ctx, request.items.length);
+      const written = await removeEntities(ctx.session, request);
+      return responseToWrite(written, (results) => json(200, results));
+    },
+  }),
+];
+
+/**
+ * Checked by hand for speed: clients send their point reads in batches, so this is the most frequent
+ * body.
+ */
+function mustItems(ctx: RequestContext, body: Value): readonly string[] {
+  const items = isObject(body) ? body['items'] : undefined;
+  const isGood =
+    Array.isArray(items) &&
+    items.every((item) => typeof item === 'string') &&
+    Object.keys(body as ValueObject).length === 1;
+  if (!isGood) getRequestFault(body);
+  checkCount(ctx, (items as string[]).length);
+  return items as string[];
+}
+
+/** Throws the error that the schema reports for an invalid body. */
+function getRequestFault(body: Value): never {
+  validate(getRequest, body, 'body');
+  throw themisError('INVALID_FIELD', { message: 'body field items must be an array of strings' });
+}
+
+function checkCount(ctx: RequestContext, count: number): void {
+  const { batchItemsMax } = ctx.services.config.limits;
+  if (count <= batchItemsMax) return;
+  throw themisError('LIMIT_EXCEEDED', {
+    message: `the batch has ${count} items; ${batchItemsMax} are allowed (setting limits.batchItemsMax)`,
+    details: { limit: 'items', max: batchItemsMax },
+  });
+}
+
+async function batchGet(ctx: RequestContext, items: readonly string[]): Promise<HttpResponse> {
+  const results = await getEntities(ctx.session, items);
+  let found = 0;
+  const parts = results.map((result, i) => {
+    const head = `{"ref":${JSON.stringify(items[i])},`;
+    if ('error' in result) return `${head}"error":${JSON.stringify(result.error)}}`;
+    found++;
+    return `${head}"entity":${stringifyJson(result.document())}}`;
+  });
+  const body = `{"results":[${parts.join(',')}],"found":${found},"failed":${items.length - found}}\n`;
+  return { status: 200, body };
+}

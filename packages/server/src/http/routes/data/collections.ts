@@ -1,0 +1,336 @@
+import { objectFrom } from '@themisdb/base';
+import {
+  Collections,
+  describeCollection,
+  describeIndex,
+  systemNamespace,
+  type CollectionChange,
+} from '@themisdb/database';
+import type { CollectionSpecBody, SchemaBody } from '@themisdb/protocol';
+import type { CollectionInfo, CollectionSpec, SchemaSpec } from '@themisdb/storage';
+import { z } from 'zod';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { fresh, leader } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { empty, json, type HttpResponse } from '../../transport/response.ts';
+import {
+  collectionResponse,
+  collectionSpec,
+  columns,
+  foreignKeys,
+  indexResponse,
+  indexSpec,
+  retention,
+  schemaResponse,
+  schemaSpec,
+} from '../../routing/schemas.ts';
+
+const change = z
+  .strictObject({
+    schema: schemaSpec.nullable().optional(),
+    columns: columns.optional(),
+    foreignKeys: foreignKeys.optional(),
+    retention: retention.nullable().optional(),
+  })
+  .meta({ id: 'CollectionChange' });
+
+const tag = 'collections';
+const name = { name: 'Name of the collection.' };
+const notFound = ['COLLECTION_NOT_FOUND', 'NAMESPACE_NOT_FOUND'] as const;
+
+export const collectionRoutes: readonly Route[] = [
+  defineRoute({
+    tag,
+    method: 'GET',
+    path: '/namespaces',
+    runs: fresh,
+    permission: 'collection:read',
+    summary: 'List the namespaces that hold collections the caller may see.',
+    responses: {
+      200: { description: 'By name.', schema: z.object({ namespaces: z.array(z.string()) }) },
+    },
+    errors: [],
+    handle(ctx) {
+      const { database, isAllowed } = ctx.services;
+      const catalog = database.store.catalog();
+      const seen = catalog.namespaces().filter((namespace) => {
+        if (namespace === systemNamespace || catalog.collections(namespace).length === 0)
+          return false;
+        return isAllowed(ctx.principal, { permission: 'collection:read', namespace });
+      });
+      return json(200, { namespaces: seen.toSorted() });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'POST',
+    path: '/collections',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Create a collection.',
+    query: z.strictObject({
+      if_not_exists: z.boolean().optional().meta({
+        description:
+          'If a collection of that name, model and type exists, return it instead of an error.',
+      }),
+    }),
+    body: { schema: collectionSpec },
+    responses: {
+      200: { description: 'Already existed.', schema: collectionResponse },
+      201: { description: 'Created.', schema: collectionResponse },
+    },
+    errors: ['COLLECTION_EXISTS', 'INVALID_NAME', 'INVALID_SCHEMA', 'INVALID_FIELD'],
+    async handle(ctx, { body, query }) {
+      const options = { ifNotExists: query.if_not_exists };
+      const { collection, isNew } = await collectionsOf(ctx).create(specOf(body), options);
+      const location = `/collections/${collection.name}`;
+      return changed(ctx, collection, isNew ? 201 : 200, { location });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'GET',
+    path: '/collections',
+    runs: fresh,
+    permission: 'collection:read',
+    summary: 'List the collections of the namespace.',
+    responses: {
+      200: {
+        description: 'By name.',
+        schema: z.object({ collections: z.array(collectionResponse) }),
+      },
+    },
+    errors: [],
+    handle(ctx) {
+      const { store } = ctx.services.database;
+      const all = collectionsOf(ctx).list();
+      const { catalog } = ctx.session;
+      return json(200, { collections: all.map((one) => describeCollection(store, one, catalog)) });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'GET',
+    path: '/collections/{name}',
+    runs: fresh,
+    permission: 'collection:read',
+    summary: 'Describe a collection.',
+    params: name,
+    query: z.strictObject({
+      count: z
+        .enum(['exact'])
+        .optional()
+        .meta({ description: 'Return an exact count, which scans the collection.' }),
+    }),
+    responses: { 200: { description: 'The collection.', schema: collectionResponse } },
+    errors: notFound,
+    async handle(ctx, { params, query }) {
+      const collections = collectionsOf(ctx);
+      const collection = collections.get(params['name']!);
+      const described = describeCollection(
+        ctx.services.database.store,
+        collection,
+        ctx.session.catalog,
+      );
+      if (query.count === undefined) return json(200, described);
+      return json(200, { ...described, count: await collections.count(collection.name) });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'PATCH',
+    path: '/collections/{name}',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Change schema, columns, foreign keys or retention of a collection.',
+    description:
+      'Existing entities are not revalidated. `schema: null` removes the schema, and `retention: null` keeps points forever. Shortening the retention drops older points immediately.',
+    params: name,
+    body: { schema: change },
+    responses: { 200: { description: 'Changed.', schema: collectionResponse } },
+    errors: [...notFound, 'INVALID_SCHEMA'],
+    async handle(ctx, { params, body }) {
+      return alter(ctx, params['name']!, { ...body, schema: schemaOf(body.schema) });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'DELETE',
+    path: '/collections/{name}',
+    audit: 'COLLECTION_DROPPED',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Drop a collection with all its entities and indexes.',
+    params: name,
+    responses: { 204: { description: 'Dropped.' } },
+    errors: notFound,
+    async handle(ctx, { params }) {
+      await collectionsOf(ctx).drop(params['name']!);
+      return done;
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'PUT',
+    path: '/collections/{name}/truncate',
+    audit: 'COLLECTION_DROPPED',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Remove all entities of a collection, keeping its indexes.',
+    params: name,
+    responses: { 204: { description: 'Emptied.' } },
+    errors: notFound,
+    async handle(ctx, { params }) {
+      await collectionsOf(ctx).truncate(params['name']!);
+      return done;
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'GET',
+    path: '/collections/{name}/schema',
+    runs: fresh,
+    permission: 'collection:read',
+    summary: 'Read the JSON Schema of a collection.',
+    params: name,
+    responses: {
+      200: {
+        description: 'The schema; `rule` is absent when there is none.',
+        schema: schemaResponse,
+      },
+    },
+    errors: notFound,
+    handle: (ctx, { params }) =>
+      json(200, collectionsOf(ctx).get(params['name']!).schema ?? { level: 'none' }),
+  }),
+  defineRoute({
+    tag,
+    method: 'PUT',
+    path: '/collections/{name}/schema',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Set the JSON Schema of a collection.',
+    params: name,
+    body: { schema: schemaSpec },
+    responses: { 200: { description: 'Set.', schema: collectionResponse } },
+    errors: [...notFound, 'INVALID_SCHEMA'],
+    async handle(ctx, { params, body }) {
+      return alter(ctx, params['name']!, { schema: schemaOf(body) });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'POST',
+    path: '/collections/{name}/indexes',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Create an index and build it.',
+    description: 'If an index with the same definition exists, it is returned with status 200.',
+    params: name,
+    body: { schema: indexSpec },
+    responses: {
+      200: { description: 'Already existed.', schema: indexResponse },
+      201: { description: 'Created and built.', schema: indexResponse },
+    },
+    errors: [
+      ...notFound,
+      'INVALID_INDEX',
+      'INDEX_EXISTS',
+      'UNIQUE_VIOLATION',
+      'INVALID_VECTOR',
+      'INVALID_ANALYZER',
+    ],
+    async handle(ctx, { params, body }) {
+      const { geoJson, analyzer, ...common } = body;
+      const own = {
+        ...(geoJson === undefined ? {} : { geoJson }),
+        ...(analyzer === undefined ? {} : { analyzer }),
+      };
+      const spec = {
+        type: 'persistent',
+        ...common,
+        ...(Object.keys(own).length === 0
+          ? {}
+          : { params: objectFrom({ ...body.params, ...own }) }),
+      };
+      const collections = collectionsOf(ctx);
+      const { index, isNew } = await collections.createIndex(params['name']!, spec);
+      const { store } = ctx.services.database;
+      const described = describeIndex(store, collections.get(params['name']!), index);
+      return { ...json(isNew ? 201 : 200, described), isLeadershipConfirmed: isNew };
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'GET',
+    path: '/collections/{name}/indexes',
+    runs: fresh,
+    permission: 'collection:read',
+    summary: 'List the indexes of a collection.',
+    params: name,
+    responses: {
+      200: {
+        description: 'In the order of creation.',
+        schema: z.object({ indexes: z.array(indexResponse) }),
+      },
+    },
+    errors: notFound,
+    handle(ctx, { params }) {
+      const { store } = ctx.services.database;
+      const collection = collectionsOf(ctx).get(params['name']!);
+      const indexes = collection.indexes.map((index) => describeIndex(store, collection, index));
+      return json(200, { indexes });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'DELETE',
+    path: '/collections/{name}/indexes/{id}',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Drop an index.',
+    params: { ...name, id: 'Id or name of the index.' },
+    responses: { 204: { description: 'Dropped.' } },
+    errors: [...notFound, 'INDEX_NOT_FOUND'],
+    async handle(ctx, { params }) {
+      await collectionsOf(ctx).dropIndex(params['name']!, params['id']!);
+      return done;
+    },
+  }),
+];
+
+const done: HttpResponse = { ...empty(204), isLeadershipConfirmed: true };
+
+function collectionsOf(ctx: RequestContext): Collections {
+  return new Collections(ctx.session);
+}
+
+/** The response to a collection change. Its commit makes a separate leadership check unnecessary. */
+function changed(
+  ctx: RequestContext,
+  collection: CollectionInfo,
+  status: number,
+  headers?: Readonly<Record<string, string>>,
+): HttpResponse {
+  const described = describeCollection(
+    ctx.services.database.store,
+    collection,
+    ctx.session.catalog,
+  );
+  return { ...json(status, described, headers), isLeadershipConfirmed: true };
+}
+
+async function alter(ctx: RequestContext, name: string, change: object): Promise<HttpResponse> {
+  const altered = await collectionsOf(ctx).alter(name, change as CollectionChange);
+  return changed(ctx, altered, 200);
+}
+
+function specOf(body: CollectionSpecBody): CollectionSpec {
+  return { ...body, schema: schemaOf(body.schema) } as CollectionSpec;
+}
+
+/** Fills in the default level. Null is kept, because it removes the schema. */
+function schemaOf(schema: SchemaBody | null | undefined): SchemaSpec | null | undefined {
+  if (schema === undefined || schema === null) return schema;
+  return { ...schema, level: schema.level ?? 'strict' };
+}

@@ -1,0 +1,261 @@
+import type { ValueObject } from '@themisdb/base';
+import { isObject } from '@themisdb/base';
+import {
+  getEntity,
+  insertEntity,
+  removeEntity,
+  writeEntity,
+  type WriteMode,
+} from '@themisdb/database';
+import { themisError, type WriteResponse } from '@themisdb/protocol';
+import { formatTimestamp, type WriteCheck } from '@themisdb/storage';
+import { z } from 'zod';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { fresh, leader } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { empty, json, type HttpResponse } from '../../transport/response.ts';
+import { isNotModified, preconditions } from '../../transport/conditional.ts';
+import { jsonType, mergePatchType } from '../../transport/media-type.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
+import { entity, jsonObject, writeResponse } from '../../routing/schemas.ts';
+
+const returns = {
+  return_new: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Include the new version of the entity in the response.' }),
+  return_old: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Include the previous version of the entity in the response.' }),
+};
+const writeErrors = [
+  'INVALID_URN',
+  'INVALID_KEY',
+  'NAMESPACE_MISMATCH',
+  'COLLECTION_NOT_FOUND',
+  'MODEL_MISMATCH',
+  'PRECONDITION_FAILED',
+  'UNIQUE_VIOLATION',
+  'SCHEMA_VIOLATION',
+  'FOREIGN_KEY_VIOLATION',
+  'INVALID_EDGE',
+  'WRITE_CONFLICT',
+  'IDEMPOTENCY_MISMATCH',
+] as const;
+const conditional = ['If-Match', 'If-None-Match', 'Idempotency-Key', 'X-Themis-Transaction'];
+
+const place = {
+  tag: 'entities',
+  takesRest: true,
+  params: {
+    urn: 'A URN, `collection/key` or `collection:key`. The first slash or colon ends the collection name. The rest is the key, which may contain further slashes (plain or as `%2F`) and colons. Percent-encode any character that is not allowed in a path. Also encode the slashes of a key that has `.` or `..` as a segment, because clients normalize such paths.',
+  },
+};
+
+/** `/entity/{urn}` and the name it had in the first version of the API, `/entities/{urn}`. */
+export const entityRoutes: readonly Route[] = ['/entity', '/entities'].flatMap((base) => {
+  const path = `${base}/{urn}`;
+  return [getRoute(path), postRoute(path), putRoute(path), patchRoute(path), deleteRoute(path)];
+});
+
+function postRoute(path: string): Route {
+  return defineRoute({
+    ...place,
+    params: { urn: 'Name of the collection.' },
+    method: 'POST',
+    path,
+    runs: leader,
+    permission: 'entity:write',
+    summary: 'Create an entity; a missing `_key` is generated.',
+    query: z.strictObject({ return_new: returns.return_new }),
+    headers: ['Idempotency-Key', 'X-Themis-Transaction'],
+    body: { schema: jsonObject, kind: 'value' },
+    responses: {
+      201: {
+        description: 'Created.',
+        schema: writeResponse,
+        headers: ['ETag', 'Location', 'X-Themis-Commit-Token'],
+      },
+    },
+    errors: [...writeErrors, 'KEY_EXISTS'],
+    async handle(ctx, { params, query, body }) {
+      const collection = params['urn']!;
+      const document = mustDocument(body);
+      const how = { new: query.return_new };
+      const written = await insertEntity(ctx.session, collection, document, how);
+      return responseToWrite(written, (created) => {
+        const location = `/entity/${collection}/${encodeURIComponent(created._key)}`;
+        return json(201, created, { etag: `"${created._rev}"`, location });
+      });
+    },
+  });
+}
+
+function getRoute(path: string): Route {
+  return defineRoute({
+    ...place,
+    method: 'GET',
+    path,
+    runs: fresh,
+    concerns: 'entity',
+    permission: 'entity:read',
+    summary: 'Read an entity.',
+    headers: ['If-None-Match', 'X-Themis-Transaction'],
+    responses: {
+      200: { description: 'The entity.', schema: entity, headers: ['ETag'] },
+      304: { description: 'The version named by If-None-Match is the current one.' },
+    },
+    errors: [
+      'INVALID_URN',
+      'INVALID_KEY',
+      'NAMESPACE_MISMATCH',
+      'COLLECTION_NOT_FOUND',
+      'MODEL_MISMATCH',
+      'ENTITY_NOT_FOUND',
+    ],
+    async handle(ctx, { params }) {
+      const record = await getEntity(ctx.session, params['urn']!);
+      const rev = formatTimestamp(record.version);
+      const headers = { etag: `"${rev}"` };
+      if (isNotModified(ctx.header('if-none-match'), rev)) return empty(304, headers);
+      return json(200, record.document(), headers);
+    },
+  });
+}
+
+function putRoute(path: string): Route {
+  return defineRoute({
+    ...place,
+    method: 'PUT',
+    path,
+    runs: leader,
+    concerns: 'entity',
+    permission: 'entity:write',
+    summary: 'Create or replace an entity.',
+    description:
+      'With `If-None-Match: *`, the request only creates. With `If-Match`, it only replaces the given version.',
+    query: z.strictObject(returns),
+    headers: conditional,
+    body: { schema: jsonObject, kind: 'value' },
+    responses: {
+      200: {
+        description: 'Replaced.',
+        schema: writeResponse,
+        headers: ['ETag', 'X-Themis-Commit-Token'],
+      },
+      201: {
+        description: 'Created.',
+        schema: writeResponse,
+        headers: ['ETag', 'X-Themis-Commit-Token'],
+      },
+    },
+    errors: [...writeErrors, 'IMMUTABLE_ATTRIBUTE'],
+    handle: (ctx, { params, query, body }) =>
+      write(ctx, params['urn']!, mustDocument(body), 'put', query),
+  });
+}
+
+function patchRoute(path: string): Route {
+  return defineRoute({
+    ...place,
+    method: 'PATCH',
+    path,
+    runs: leader,
+    concerns: 'entity',
+    permission: 'entity:write',
+    summary: 'Update an entity by merging attributes into it.',
+    description:
+      'Objects are merged, other values replaced. Nulls are kept, unless `keep_null=false` or the content type is `application/merge-patch+json` (RFC 7396): then they remove the attribute.',
+    query: z.strictObject({
+      ...returns,
+      keep_null: z.boolean().optional(),
+      merge_objects: z.boolean().optional(),
+    }),
+    headers: conditional,
+    body: { schema: jsonObject, kind: 'value', mediaTypes: [jsonType, mergePatchType] },
+    responses: {
+      200: {
+        description: 'Changed.',
+        schema: writeResponse,
+        headers: ['ETag', 'X-Themis-Commit-Token'],
+      },
+    },
+    errors: [...writeErrors, 'ENTITY_NOT_FOUND', 'IMMUTABLE_ATTRIBUTE'],
+    handle: (ctx, { params, query, body }) =>
+      write(ctx, params['urn']!, mustDocument(body), 'update', query),
+  });
+}
+
+function deleteRoute(path: string): Route {
+  return defineRoute({
+    ...place,
+    method: 'DELETE',
+    path,
+    runs: leader,
+    concerns: 'entity',
+    permission: 'entity:write',
+    summary: 'Remove an entity.',
+    query: z.strictObject({ return_old: returns.return_old }),
+    headers: conditional,
+    responses: {
+      200: {
+        description: 'Removed; `_rev` is the version that was removed.',
+        schema: writeResponse,
+      },
+    },
+    errors: [...writeErrors, 'ENTITY_NOT_FOUND'],
+    async handle(ctx, { params, query }) {
+      const how = { check: checkOf(ctx), returns: { old: query.return_old } };
+      const written = await removeEntity(ctx.session, params['urn']!, how);
+      return responseToWrite(written, (removed) => json(200, removed));
+    },
+  });
+}
+
+interface PutQuery {
+  readonly return_new?: boolean | undefined;
+  readonly return_old?: boolean | undefined;
+  readonly keep_null?: boolean | undefined;
+  readonly merge_objects?: boolean | undefined;
+}
+
+async function write(
+  ctx: RequestContext,
+  reference: string,
+  document: ValueObject,
+  mode: WriteMode,
+  query: PutQuery,
+): Promise<HttpResponse> {
+  const isMergePatch = ctx.header('content-type')?.startsWith(mergePatchType) === true;
+  const written = await writeEntity(ctx.session, reference, document, {
+    mode,
+    removeNulls: query.keep_null === undefined ? isMergePatch : !query.keep_null,
+    mergeObjects: query.merge_objects ?? true,
+    check: checkOf(ctx),
+    returns: { new: query.return_new, old: query.return_old },
+  });
+  return responseToWrite(written, entityResponse);
+}
+
+/** Responds with 201 if the entity is new, otherwise with 200. */
+function entityResponse(written: WriteResponse): HttpResponse {
+  const status = written._old_rev === undefined ? 201 : 200;
+  return json(status, written, { etag: `"${written._rev}"` });
+}
+
+function checkOf(ctx: RequestContext): WriteCheck | undefined {
+  const ifMatch = ctx.header('if-match');
+  const ifNoneMatch = ctx.header('if-none-match');
+  if (ifMatch === undefined && ifNoneMatch === undefined) return undefined;
+  const check = preconditions({ ifMatch, ifNoneMatch });
+  return (current) => check(current === undefined ? undefined : formatTimestamp(current.version));
+}
+
+export function mustDocument(body: unknown): ValueObject {
+  if (isObject(body as ValueObject)) return body as ValueObject;
+  throw themisError('INVALID_FIELD', {
+    message: 'the body must be a JSON object',
+    details: { path: [] },
+  });
+}

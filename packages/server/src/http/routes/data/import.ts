@@ -1,0 +1,93 @@
+import { beginImport, type ImportCounts } from '@themisdb/database';
+import { NdjsonReader, type ImportResponse } from '@themisdb/protocol';
+import { z } from 'zod';
+import { leader } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { json } from '../../transport/response.ts';
+import { ndjsonType } from '../../transport/media-type.ts';
+import { anyJson, errorBody } from '../../routing/schemas.ts';
+
+const errorsDefault = 20;
+
+const query = z.strictObject({
+  on_duplicate: z.enum(['error', 'ignore', 'replace', 'update']).optional().meta({
+    description: 'How to handle a line whose `_key` already exists. Default `error`.',
+  }),
+  key: z.string().min(1).optional().meta({
+    description:
+      'The attribute whose string or number becomes the `_key`. Without this option, a line that has an `_id` but no `_key` gets its key from `_id`.',
+  }),
+  errors_max: z.int().min(0).max(10_000).optional().meta({
+    description:
+      'Maximum number of failed lines to list in the response. Default 20; all are counted.',
+  }),
+});
+
+const importResponse = z
+  .object({
+    lines: z.int(),
+    created: z.int(),
+    updated: z.int(),
+    ignored: z.int(),
+    failed: z.int(),
+    errors: z.array(z.object({ line: z.int(), error: errorBody })),
+  })
+  .meta({ id: 'ImportResponse' });
+
+export const importRoutes: readonly Route[] = [
+  defineRoute({
+    tag: 'collections',
+    method: 'POST',
+    path: '/collections/{name}/import',
+    runs: leader,
+    permission: 'entity:write',
+    summary: 'Import any amount of newline-delimited JSON, one entity per line.',
+    description:
+      'Lines are committed in batches as they arrive, so an interrupted import keeps the earlier batches. Failed lines are counted and listed, and do not stop the import. If you resend the same lines with the same Idempotency-Key, the import resumes after the last committed line. There is no overall time limit unless X-Request-Timeout sets one, but the import fails with UNKNOWN_OUTCOME if a single commit takes too long.',
+    params: { name: 'Name of the collection.' },
+    query,
+    headers: ['Idempotency-Key'],
+    body: { schema: anyJson, mediaTypes: [ndjsonType, 'application/jsonl'], kind: 'stream' },
+    responses: {
+      200: { description: 'The numbers of imported and failed lines.', schema: importResponse },
+    },
+    errors: ['COLLECTION_NOT_FOUND', 'LIMIT_EXCEEDED', 'WRITE_CONFLICT', 'DISK_FULL'],
+    async handle(ctx, input) {
+      const { config, jsonLimits: limits } = ctx.services;
+      const { on_duplicate: onDuplicate = 'error', key: keyFrom } = input.query;
+      const errorsMax = input.query.errors_max ?? errorsDefault;
+      const options = { onDuplicate, keyFrom, limits, errorsMax };
+      const importer = await beginImport(ctx.session, input.params['name']!, options);
+      const describe = (error: Error): Error => importer.failure(error);
+      const lineBytesMax = config.limits.bodyBytesMax;
+      const reader = new NdjsonReader({ lineBytesMax, limits });
+      try {
+        try {
+          for await (const chunk of ctx.stream([ndjsonType, 'application/jsonl'])) {
+            ctx.checkProgress(describe);
+            reader.pushTo(importer, chunk);
+            await importer.ready();
+            ctx.awaitClient();
+          }
+          reader.finishTo(importer);
+        } finally {
+          ctx.awaitCommits(describe);
+          await importer.finish();
+        }
+      } catch (error) {
+        throw importer.failure(error);
+      }
+      const { counts, errors } = importer;
+      const response = json(200, { ...counts, errors } satisfies ImportResponse);
+      return { ...response, isLeadershipConfirmed: hasOnlyWritten(counts) };
+    },
+  }),
+];
+
+/**
+ * Whether every line was written. Ignored and failed lines depend on reads of existing data, which need
+ * a leadership check.
+ */
+function hasOnlyWritten({ lines, created, updated }: ImportCounts): boolean {
+  return lines > 0 && created + updated === lines;
+}

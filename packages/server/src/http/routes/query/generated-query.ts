@@ -1,0 +1,44 @@
+import type { Value, ValueObject } from '@themisdb/base';
+import { runQuery } from '@themisdb/database';
+import type { QueryWarningBody } from '@themisdb/protocol';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
+import { textOrTooLong } from './query-response.ts';
+import { wholeFormat } from './query-format.ts';
+import { requestOf } from './query-request.ts';
+
+/** An AQL query that a route generates from its request. */
+export interface GeneratedQuery {
+  readonly text: string;
+  readonly params: Readonly<Record<string, Value>>;
+}
+
+/** The request field that all query-generating routes share. */
+export interface Explained {
+  readonly explain?: boolean;
+}
+
+/** Runs the query, or returns it with its plan if `explain` is set. */
+export async function runGeneratedQuery(
+  ctx: RequestContext,
+  { explain }: Explained,
+  { text, params }: GeneratedQuery,
+  form: (rows: readonly ValueObject[], warnings: readonly QueryWarningBody[]) => object,
+): Promise<HttpResponse> {
+  const request = requestOf({ query: text, params });
+  if (explain === true) {
+    const { queries } = ctx.services.database;
+    const { planText } = queries.explain({
+      ...request,
+      namespace: ctx.namespace,
+      visibleCatalog: ctx.session.visibleCatalog,
+    });
+    return json(200, { query: text, params, plan: planText });
+  }
+  const whole = wholeFormat(async (run) => {
+    const rows = (await run.all()) as readonly ValueObject[];
+    return textOrTooLong(run, form(rows, run.warnings as readonly QueryWarningBody[]));
+  });
+  return responseToWrite(await runQuery(ctx.session, request, whole), (found) => found);
+}

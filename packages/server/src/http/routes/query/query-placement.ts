@@ -1,0 +1,34 @@
+import { isThemisError, type Awaitable } from '@themisdb/base';
+import type { QueryRequest } from '@themisdb/query';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { leader, type Placement } from '../../routing/placement.ts';
+
+interface QueryInput {
+  readonly body: {
+    readonly query: string;
+    readonly params?: QueryRequest['params'];
+    readonly consistency?: string | undefined;
+    readonly options?: { readonly consistency?: string | undefined } | undefined;
+  };
+}
+
+/** A query that modifies data runs on the leader, any other on the node that received it. */
+export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awaitable<Placement> {
+  const { queries } = ctx.services.database;
+  const fresh: Placement = {
+    type: 'fresh',
+    consistency: body.consistency ?? body.options?.consistency,
+  };
+  const ofText = (): Placement => (queries.modifies(body.query) ? leader : fresh);
+  // An invalid query modifies nothing, so any node can report its errors.
+  const ofInvalid = (error: unknown): Placement => {
+    if (!isThemisError(error)) throw error;
+    return fresh;
+  };
+  try {
+    const reading = queries.preparse({ text: body.query, namespace: ctx.namespace });
+    return reading === undefined ? ofText() : reading.then(ofText).catch(ofInvalid);
+  } catch (error) {
+    return ofInvalid(error);
+  }
+}

@@ -1,0 +1,97 @@
+import type { ValueObject } from '@themisdb/base';
+import { themisError, type QueryOptionsBody } from '@themisdb/protocol';
+import type { SessionQuery } from '@themisdb/database';
+import type { QueryOptions } from '@themisdb/query';
+import { timestampOfMs, tryTimestamp, type Timestamp } from '@themisdb/storage';
+import { z } from 'zod';
+import { consistencyLevels } from '../../routing/consistency.ts';
+import { isolation, jsonObject } from '../../routing/schemas.ts';
+
+export const queryOptions: z.ZodObject = z
+  .strictObject({
+    batchSize: z.int().min(1).max(100_000).optional(),
+    fullCount: z.boolean().optional(),
+    maxRuntime: z.number().min(0).optional().meta({ description: 'Seconds.' }),
+    maxRuntimeMs: z.number().min(0).optional(),
+    memoryLimit: z.int().min(0).optional().meta({ description: 'Bytes.' }),
+    maxRows: z.int().min(0).optional(),
+    failOnWarning: z.boolean().optional(),
+    maxWarningCount: z.int().min(0).optional(),
+    profile: z.boolean().optional(),
+    cache: z.boolean().optional().meta({
+      description:
+        'Cache the result, and reuse a cached result as long as its source data is unchanged.',
+    }),
+    asOf: z
+      .union([z.string(), z.number()])
+      .optional()
+      .meta({ description: 'A version, milliseconds since 1970, or an ISO 8601 date.' }),
+    isolation: isolation.optional(),
+    consistency: z
+      .string()
+      .max(100)
+      .optional()
+      .meta({
+        description: `How fresh the data read must be, in place of the header X-Themis-Consistency: ${consistencyLevels}. Default \`strong\`.`,
+      }),
+    optimizer: z.strictObject({ rules: z.array(z.string()).optional() }).optional(),
+  })
+  .meta({ id: 'QueryOptions' });
+
+export const queryText: z.ZodString = z.string();
+
+export const queryParams: z.ZodOptional<z.ZodType<ValueObject>> = jsonObject.optional().meta({
+  description: 'Values of `@name` under `name`, collections of `@@name` under `@name`.',
+});
+
+export const queryRequest: z.ZodType<QueryBody> = z
+  .strictObject({ query: queryText, params: queryParams, options: queryOptions.optional() })
+  .meta({ id: 'QueryRequest' });
+
+/** Error codes that a correct client can get when it runs a query. */
+export const queryErrors = [
+  'AQL_PARSE',
+  'AQL_UNKNOWN_FUNCTION',
+  'AQL_BIND_MISSING',
+  'AQL_BIND_UNUSED',
+  'COLLECTION_NOT_FOUND',
+  'INDEX_LOADING',
+  'INDEX_MEMORY_EXCEEDED',
+  'NOT_IMPLEMENTED',
+  'QUERY_TIMEOUT',
+  'QUERY_MEMORY',
+  'QUERY_ROWS',
+  'QUERY_KILLED',
+  'WRITE_CONFLICT',
+  'TOO_MANY_REQUESTS',
+] as const;
+
+export interface QueryBody {
+  readonly query: string;
+  readonly params?: ValueObject | undefined;
+  readonly options?: object | undefined;
+}
+
+/** Converts a validated body into a request for the query engine. */
+export function requestOf(body: QueryBody): SessionQuery {
+  if (body.options === undefined) return { text: body.query, params: body.params, options: {} };
+  const { asOf, consistency: _, ...rest } = body.options as QueryOptionsBody;
+  const options: QueryOptions = asOf === undefined ? rest : { ...rest, asOf: momentOf(asOf) };
+  return { text: body.query, params: body.params, options };
+}
+
+function momentOf(asOf: string | number): Timestamp {
+  const timestamp =
+    typeof asOf === 'number' ? millis(asOf) : (tryTimestamp(asOf) ?? millis(Date.parse(asOf)));
+  if (timestamp !== undefined) return timestamp;
+  throw themisError('INVALID_FIELD', {
+    message:
+      'body field options.asOf must be a version of 16 hexadecimal digits, milliseconds since 1970, or an ISO 8601 date',
+    details: { path: ['options', 'asOf'] },
+  });
+}
+
+/** The last timestamp of a millisecond, which includes everything written in it. */
+function millis(ms: number): Timestamp | undefined {
+  return Number.isFinite(ms) && ms >= 0 ? timestampOfMs(ms) + 0xffffn : undefined;
+}

@@ -1,0 +1,34 @@
+import { stringifyJson } from '@themisdb/protocol';
+import type { QueryRun } from '@themisdb/query';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { problemText } from '../../transport/problem.ts';
+import { endOf, rowText } from './query-response.ts';
+
+/** Number of characters to buffer before a piece of the response is sent. */
+const pieceLength = 64 * 1024;
+
+/**
+ * The results of a query as NDJSON: `{"row": …}` lines, then `{"end": …}` or `{"error": …}`. The next
+ * batch is computed when the client has received the last piece. Stopping early closes the run.
+ */
+export async function* streamRun(ctx: RequestContext, run: QueryRun): AsyncGenerator<string> {
+  let piece = '';
+  try {
+    for await (const batch of run.batches()) {
+      for (const row of batch) {
+        piece += `{"row":${rowText(row)}}\n`;
+        if (piece.length < pieceLength) continue;
+        yield piece;
+        piece = '';
+      }
+      // The first rows of a slow query are sent before a piece is full.
+      if (piece !== '') yield piece;
+      piece = '';
+    }
+    yield `{"end":${stringifyJson(endOf(run))}}\n`;
+  } catch (error) {
+    yield `${piece}{"error":${problemText(ctx.problemOf(error))}}\n`;
+  } finally {
+    await run.close();
+  }
+}

@@ -1,0 +1,247 @@
+import { hideLiterals } from '@themisdb/aql';
+import { hasServerKeys } from '@themisdb/storage';
+import { runQuery } from '@themisdb/database';
+import { themisError } from '@themisdb/protocol';
+import { z } from 'zod';
+import { pageResponse } from './query-response.ts';
+import { pagesOrStream } from './query-format.ts';
+import { placementOfQuery } from './query-placement.ts';
+import { queryErrors, queryRequest, requestOf, type QueryBody } from './query-request.ts';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { fresh, here, type Placement } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { empty, json, type HttpResponse } from '../../transport/response.ts';
+import { jsonType, ndjsonType } from '../../transport/media-type.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
+import { anyJson } from '../../routing/schemas.ts';
+
+export const queryWarning: z.ZodObject = z.object({
+  code: z.string(),
+  message: z.string(),
+  arangoErrorNum: z.int().optional(),
+});
+
+export const queryResponse: z.ZodObject = z
+  .object({
+    results: z.array(anyJson),
+    has_more: z.boolean(),
+    cursor: z.string().optional(),
+    query_id: z.string(),
+    stats: z.looseObject({ executionTimeMs: z.number(), rowsReturned: z.int() }),
+    warnings: z.array(queryWarning),
+    profile: anyJson.optional(),
+  })
+  .meta({ id: 'QueryResponse' });
+
+const place = { tag: 'query', permission: 'query:run' } as const;
+const cursorParams = { id: 'Id of the cursor, from `cursor` in a query response.' };
+
+export const queryRoutes: readonly Route[] = [
+  defineRoute({
+    ...place,
+    method: 'POST',
+    path: '/query/aql',
+    runs: placementOfQuery,
+    summary: 'Run AQL.',
+    description:
+      'A query that modifies data runs as one transaction, which commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
+    headers: ['Accept', 'Idempotency-Key', 'X-Themis-Transaction'],
+    body: { schema: queryRequest },
+    responses: {
+      200: {
+        description: 'The first page, or the stream.',
+        schema: queryResponse,
+        mediaTypes: [jsonType, ndjsonType],
+      },
+    },
+    errors: [...queryErrors, 'IDEMPOTENCY_MISMATCH'],
+    handle: (ctx, { body }) => run(ctx, body, {}),
+  }),
+  defineRoute({
+    ...place,
+    method: 'POST',
+    path: '/query/aql/explain',
+    runs: fresh,
+    summary: 'Plan a query without running it.',
+    body: { schema: queryRequest },
+    responses: { 200: { description: 'The plan, as data and as text.', schema: anyJson } },
+    errors: queryErrors,
+    handle(ctx, { body }) {
+      const { database } = ctx.services;
+      const { namespace } = ctx;
+      return json(
+        200,
+        database.queries.explain({
+          ...requestOf(body),
+          namespace,
+          visibleCatalog: ctx.session.visibleCatalog,
+        }),
+      );
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'POST',
+    path: '/query/aql/profile',
+    runs: placementOfQuery,
+    summary: 'Run a query and measure each of its operators.',
+    headers: ['Idempotency-Key', 'X-Themis-Transaction'],
+    body: { schema: queryRequest },
+    responses: { 200: { description: 'The first page, with `profile`.', schema: queryResponse } },
+    errors: queryErrors,
+    handle: (ctx, { body }) => run(ctx, body, { profile: true }),
+  }),
+  defineRoute({
+    ...place,
+    method: 'POST',
+    path: '/query/aql/parse',
+    runs: here,
+    summary: 'Parse a query: its tree, collections and bind parameters.',
+    body: { schema: z.strictObject({ query: z.string() }).meta({ id: 'ParseRequest' }) },
+    responses: { 200: { description: 'The syntax tree.', schema: anyJson } },
+    errors: ['AQL_PARSE'],
+    async handle(ctx, { body }) {
+      const { queries } = ctx.services.database;
+      await queries.preparse({ text: body.query, namespace: ctx.namespace });
+      const { ast, collections, bindParameters } = queries.parse(body.query);
+      return json(200, { ast, collections, bind_parameters: bindParameters });
+    },
+  }),
+  nextPage('POST', 'Read the next page of a cursor.'),
+  nextPage(
+    'GET',
+    'The same as POST. Some HTTP libraries repeat a GET when its connection breaks, which can skip a page.',
+  ),
+  defineRoute({
+    ...place,
+    method: 'DELETE',
+    path: '/cursor/{id}',
+    runs: ofCursor,
+    summary: 'Close a cursor.',
+    params: cursorParams,
+    responses: { 204: { description: 'Closed.' } },
+    errors: ['CURSOR_NOT_FOUND'],
+    async handle(ctx, { params }) {
+      await ctx.services.database.cursors.close(params['id']!, ctx);
+      return empty(204);
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: '/queries',
+    runs: here,
+    permission: 'query:manage',
+    summary: 'List the queries running in the namespace.',
+    responses: {
+      200: {
+        description: 'Oldest first.',
+        schema: z.object({
+          queries: z.array(
+            z.object({
+              id: z.string(),
+              namespace: z.string(),
+              query: z.string(),
+              started: z.string(),
+              runtime_ms: z.number(),
+              memory_bytes: z.number(),
+              rows: z.number(),
+              modifies: z.boolean(),
+              state: z.enum(['running', 'killed']),
+              progress: z.string().optional(),
+            }),
+          ),
+        }),
+      },
+    },
+    errors: [],
+    handle: (ctx) => listQueries(ctx),
+  }),
+  defineRoute({
+    ...place,
+    method: 'DELETE',
+    path: '/queries/{id}',
+    runs: here,
+    permission: 'query:manage',
+    summary: 'Stop a query.',
+    params: { id: 'Id of the query, from GET /queries or `query_id`.' },
+    responses: {
+      204: {
+        description:
+          'The query fails with QUERY_KILLED at its next step, unless it has already begun to commit.',
+      },
+    },
+    errors: ['QUERY_NOT_FOUND'],
+    handle(ctx, { params }) {
+      const { queries } = ctx.services.database;
+      const id = params['id']!;
+      const found = queries.running().find((query) => query.id === id);
+      if (found?.namespace !== ctx.namespace) {
+        throw themisError('QUERY_NOT_FOUND', {
+          message: `there is no running query ${JSON.stringify(id.slice(0, 100))}`,
+        });
+      }
+      queries.kill(id);
+      return empty(204);
+    },
+  }),
+];
+
+function nextPage(method: 'GET' | 'POST', summary: string): Route {
+  return defineRoute({
+    ...place,
+    method,
+    path: '/cursor/{id}',
+    runs: ofCursor,
+    summary,
+    params: cursorParams,
+    responses: { 200: { description: 'The next page.', schema: queryResponse } },
+    errors: ['CURSOR_NOT_FOUND', 'CURSOR_BUSY', 'QUERY_TIMEOUT', 'QUERY_KILLED'],
+    async handle(ctx, { params }) {
+      const { cursors } = ctx.services.database;
+      const id = params['id']!;
+      return pageResponse(await cursors.next(id, ctx, ctx.signal));
+    },
+  });
+}
+
+async function run(
+  ctx: RequestContext,
+  body: QueryBody,
+  more: { readonly profile?: true },
+): Promise<HttpResponse> {
+  const query = requestOf(body);
+  const request = { ...query, options: { ...query.options, ...more } };
+  const written = await runQuery(ctx.session, request, pagesOrStream(ctx));
+  return responseToWrite(written, (response) => response);
+}
+
+function ofCursor(
+  _: RequestContext,
+  { params }: { readonly params: Readonly<Record<string, string>> },
+): Placement {
+  return { type: 'owner', of: 'cursor', id: params['id']! };
+}
+
+function listQueries(ctx: RequestContext): HttpResponse {
+  const { queries } = ctx.services.database;
+  const isSecret = ctx.services.database.store
+    .catalog()
+    .collections(ctx.namespace)
+    .some(hasServerKeys);
+  const own = queries.running().filter((query) => query.namespace === ctx.namespace);
+  return json(200, {
+    queries: own.map((query) => ({
+      id: query.id,
+      namespace: query.namespace,
+      query: isSecret ? hideLiterals(query.text) : query.text,
+      started: new Date(query.startedMs).toISOString(),
+      runtime_ms: query.runtimeMs,
+      memory_bytes: query.memoryBytes,
+      rows: query.rows,
+      modifies: query.modifies,
+      state: query.state,
+      progress: query.progress,
+    })),
+  });
+}

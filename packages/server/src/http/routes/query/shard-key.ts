@@ -1,0 +1,144 @@
+import { runQuery } from '@themisdb/database';
+import { z } from 'zod';
+import { refreshShardMap } from '../admin/topology.ts';
+import { textOrTooLong } from './query-response.ts';
+import { wholeFormat } from './query-format.ts';
+import { placementOfQuery } from './query-placement.ts';
+import { queryErrors, queryOptions, queryParams, queryText, requestOf } from './query-request.ts';
+import { shardOfKey } from './shards.ts';
+import { clientMap } from '../../routing/client-map.ts';
+import { consistencyLevels } from '../../routing/consistency.ts';
+import { fresh, here } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { json } from '../../transport/response.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
+import { queryWarning } from './query.ts';
+import { anyJson } from '../../routing/schemas.ts';
+
+const shardKey = z
+  .string()
+  .min(1)
+  .max(2000)
+  .meta({ description: 'A uuid, a URN, or `collection/key`. The entity need not exist.' });
+
+const request = z
+  .strictObject({
+    shard_key: shardKey,
+    query: queryText,
+    params: queryParams,
+    consistency: z
+      .string()
+      .max(100)
+      .optional()
+      .meta({
+        description: `How fresh the data read must be: ${consistencyLevels}; also \`atLeast(token)\`. Default \`strong\`. A single node always reads strongly.`,
+      }),
+    options: queryOptions
+      .omit({ batchSize: true, consistency: true, fullCount: true, profile: true })
+      .optional(),
+  })
+  .meta({ id: 'ExecuteRequest' });
+
+const keyErrors = [
+  'INVALID_KEY',
+  'INVALID_URN',
+  'NAMESPACE_MISMATCH',
+  'MODEL_MISMATCH',
+  'COLLECTION_NOT_FOUND',
+] as const;
+
+const place = { tag: 'query', permission: 'query:run' } as const;
+
+export const shardKeyRoutes: readonly Route[] = [
+  defineRoute({
+    ...place,
+    method: 'POST',
+    path: '/v1/execute',
+    runs: placementOfQuery,
+    summary: 'Run AQL on the shard that owns a key.',
+    description:
+      'Returns all rows in one response. The response names the shard that owns the key, but the query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
+    headers: ['Idempotency-Key', 'X-Themis-Transaction'],
+    body: { schema: request },
+    responses: {
+      200: {
+        description: 'All rows.',
+        headers: ['X-Themis-Commit-Token'],
+        schema: z
+          .object({
+            shard_id: z.string(),
+            rows: z.array(anyJson),
+            row_count: z.int(),
+            latency_ms: z.number(),
+            warnings: z.array(queryWarning),
+          })
+          .meta({ id: 'ExecuteResponse' }),
+      },
+    },
+    errors: [...new Set([...queryErrors, ...keyErrors, 'IDEMPOTENCY_MISMATCH' as const])],
+    async handle(ctx, { body }) {
+      const { clock } = ctx.services.env;
+      const startedMs = clock.monotonicMs();
+      const { shard_id } = await shardOfKey(ctx, body.shard_key);
+      const form = wholeFormat(async (run) => {
+        const rows = await run.all();
+        const latency_ms = Math.round((clock.monotonicMs() - startedMs) * 1000) / 1000;
+        const { warnings } = run;
+        return textOrTooLong(run, { shard_id, rows, row_count: rows.length, latency_ms, warnings });
+      });
+      const written = await runQuery(ctx.session, requestOf(body), form);
+      return responseToWrite(written, (response) => response);
+    },
+  }),
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: '/v1/shard-for-key',
+    runs: fresh,
+    summary: 'Look up the shard that owns a key.',
+    query: z.strictObject({ key: shardKey }),
+    responses: {
+      200: {
+        description: 'The shard and the ring token of the key (xxh64 of its UUID).',
+        schema: z
+          .object({ shard_id: z.string(), token: z.string(), uuid: z.string() })
+          .meta({ id: 'ShardOfKey' }),
+      },
+    },
+    errors: keyErrors,
+    handle: async (ctx, { query }) => json(200, await shardOfKey(ctx, query.key)),
+  }),
+  defineRoute({
+    tag: 'entities',
+    permission: 'entity:read',
+    method: 'GET',
+    path: '/v1/shard-map',
+    runs: here,
+    summary: 'Get the shard map: the shard and leader of each token range.',
+    description:
+      'Any node can serve any request, but a client that contacts the leader directly saves a hop. With several shards, every response has the header `X-Themis-Shard-Map`. If its value differs from `version`, a range or a leader has moved.',
+    responses: {
+      200: {
+        description:
+          'Ranges in ascending order of their first tokens; each ends where the next begins.',
+        schema: z
+          .object({
+            version: z.string(),
+            ranges: z.array(
+              z.object({
+                first: z.string(),
+                shard_id: z.string(),
+                leader_url: z.string().optional(),
+              }),
+            ),
+          })
+          .meta({ id: 'ShardMap' }),
+      },
+    },
+    errors: [],
+    async handle({ services }) {
+      await refreshShardMap(services);
+      return json(200, clientMap(services));
+    },
+  }),
+];

@@ -1,0 +1,431 @@
+import { hash } from 'node:crypto';
+import {
+  andThen,
+  Cancellation,
+  hasCode,
+  isThemisError,
+  type Awaitable,
+  type InvariantError,
+  type Value,
+} from '@themisdb/base';
+import {
+  denial,
+  Session,
+  anonymous,
+  systemNamespace,
+  type Caller,
+  type Authorizer,
+  type IdempotencyKey,
+  type Permission,
+  type Principal,
+} from '@themisdb/database';
+import {
+  defaultNamespace,
+  longJsonText,
+  mustName,
+  parseJson,
+  parseJsonInSteps,
+  themisError,
+  type Problem,
+} from '@themisdb/protocol';
+import type { AcceptedRequest } from '../../signed-requests/signed-requests.ts';
+import type { HttpResponse } from '../transport/response.ts';
+import type { RequestTransport } from '../transport/request-transport.ts';
+import { checkContentEncoding, checkContentType } from '../transport/media-type.ts';
+import { originOf } from '../transport/origin.ts';
+import { problemOf } from '../transport/problem.ts';
+import { brokenInvariant } from './broken-invariant.ts';
+import {
+  CommitTimeout,
+  stoppedDuringCommit,
+  commitTimedOut,
+  type Describe,
+} from './late-commit.ts';
+import type { Services } from './services.ts';
+
+/** The status of NOT_IMPLEMENTED, which is not a failure of the server and is not logged. */
+const notImplementedStatus = 501;
+const keyLengthMax = 255;
+/** Most requests finish within this time, so their abort listeners are never installed. */
+const unwatchedMs = 20;
+
+/**
+ * The state of one HTTP request, as passed to route handlers. It is also the `Caller` of the request's
+ * database
+ * session. Signals, deadline, body and session are created lazily, because many requests do not need them.
+ */
+export class RequestContext implements Caller {
+  readonly services: Services;
+  readonly transport: RequestTransport;
+  readonly requestId: string;
+  readonly method: string;
+  readonly path: string;
+  /** The query string without the question mark, still encoded. */
+  readonly search: string;
+  #namespace: string | undefined;
+  #session: Session | undefined;
+  #untilOver: Cancellation | undefined;
+  #untilLeft: Cancellation | undefined;
+  #deadlineMs: number | undefined;
+  #broken: InvariantError | undefined;
+  #body: Awaitable<Uint8Array> | undefined;
+  #received: Uint8Array | undefined;
+  #isStreaming = false;
+  #hasEnded = false;
+  #commit: CommitTimeout | undefined;
+  #idempotency: IdempotencyKey | undefined;
+  /** Whether the route supports Idempotency-Key. Set by the listener. */
+  takesKey = false;
+  /**
+   * Whether the body is streamed. Such a request has no time limit unless the client sets one. Set by the
+   * listener.
+   */
+  takesStream = false;
+  /** The sender of the request. Set by the listener. */
+  principal: Principal = anonymous;
+  /** The permission that the route requires. Set once it has been granted. */
+  permission: Permission | undefined;
+  /** The operator's signed request, once its signature has been verified. */
+  signedRequest: AcceptedRequest | undefined;
+  /** Set if the principal lost its permission while the request was running. */
+  denied: Error | undefined;
+  /** The commit token to send with an error that depends on the state of the data. */
+  readToken: string | undefined;
+
+  readonly arrivedMs: number;
+
+  constructor(services: Services, transport: RequestTransport, id: string) {
+    this.services = services;
+    this.arrivedMs = services.env.clock.monotonicMs();
+    this.transport = transport;
+    this.requestId = id;
+    this.method = transport.method;
+    const { url } = transport;
+    const mark = url.indexOf('?');
+    this.path = mark === -1 ? url : url.slice(0, mark);
+    this.search = mark === -1 ? '' : url.slice(mark + 1);
+  }
+
+  /** Returns a request header; `name` is in lower case. */
+  header(name: string): string | undefined {
+    const value = this.transport.headers[name];
+    return typeof value === 'string' ? value : undefined;
+  }
+
+  /** The database session of the caller. */
+  get session(): Session {
+    return (this.#session ??= new Session(this.services.database, this));
+  }
+
+  get namespace(): string {
+    return (this.#namespace ??= this.#readNamespace());
+  }
+
+  #readNamespace(): string {
+    const name = this.header('x-themis-namespace');
+    if (name === undefined) return defaultNamespace;
+    if (name !== systemNamespace) return mustName(name, 'namespace');
+    throw themisError('INVALID_NAME', {
+      message: `the namespace ${systemNamespace} is reserved for the database`,
+      details: { what: 'namespace', name },
+    });
+  }
+
+  get transactionId(): string | undefined {
+    return this.header('x-themis-transaction');
+  }
+
+  /**
+   * The idempotency key of the request. Throws BAD_REQUEST if it is malformed. Only valid once the body
+   * was read.
+   */
+  get idempotency(): IdempotencyKey | undefined {
+    if (!this.isKeyed || this.#idempotency !== undefined) return this.#idempotency;
+    const key = this.header('idempotency-key')!;
+    if (!/^[\x20-\x7e]+$/.test(key) || key.length > keyLengthMax) {
+      throw themisError('BAD_REQUEST', {
+        message: `Idempotency-Key must be 1 to ${keyLengthMax} printable ASCII characters`,
+        details: { header: 'Idempotency-Key' },
+      });
+    }
+    return (this.#idempotency = { key, fingerprint: this.#fingerprint() });
+  }
+
+  /** Whether the request has an idempotency key and so takes effect only once. */
+  get isKeyed(): boolean {
+    return this.takesKey && this.header('idempotency-key') !== undefined;
+  }
+
+  /** A hash of method, URL, conditions and body, by which a repeated request is recognised. */
+  #fingerprint(): string {
+    let head = `${this.method} ${this.path}?${this.search}\n`;
+    for (const name of ['if-match', 'if-none-match', 'x-themis-transaction']) {
+      head += `${this.header(name) ?? ''}\n`;
+    }
+    return hash(
+      'sha256',
+      Buffer.concat([Buffer.from(head), this.#received ?? noBytes]),
+      'base64url',
+    );
+  }
+
+  /**
+   * Milliseconds until the deadline; negative once it has passed. The deadline comes from
+   * X-Request-Timeout,
+   * capped by the server setting. A request with a streamed body is limited only by the header, and gets
+   * Infinity without it.
+   */
+  remainingMs(): number {
+    this.#deadlineMs ??= this.#readDeadline();
+    return this.#deadlineMs - this.services.env.clock.monotonicMs();
+  }
+
+  /** Call before any irreversible step. @throws REQUEST_TIMEOUT if the deadline has passed. */
+  checkDeadline(): void {
+    const remainingMs = this.remainingMs();
+    if (remainingMs <= 0) throw requestTimeout();
+    this.#commitTimeout.begin(remainingMs);
+  }
+
+  /**
+   * Like `checkDeadline`, for work that spans many commits and has no overall time limit. Each commit
+   * must finish
+   * within the request timeout.
+   *
+   * @param describe Adds the progress made so far to the error.
+   * @throws UNKNOWN_OUTCOME if the deadline has passed.
+   */
+  checkProgress(describe: Describe): void {
+    this.awaitCommits(describe);
+    if (this.remainingMs() <= 0) throw commitTimedOut();
+  }
+
+  /** Like `checkProgress`, but waits for the commits even if there is no time left. */
+  awaitCommits(describe: Describe): void {
+    const { requestTimeoutMs } = this.services.config.limits;
+    const remainingMs = Math.min(this.remainingMs(), requestTimeoutMs);
+    this.#commitTimeout.begin(Math.max(0, remainingMs), describe);
+  }
+
+  /** Call while waiting for more of the body. Only a timeout set by the client applies during the wait. */
+  awaitClient(): void {
+    const remainingMs = this.remainingMs();
+    if (Number.isFinite(remainingMs)) this.#commitTimeout.begin(Math.max(0, remainingMs));
+    else this.#commitTimeout.pause();
+  }
+
+  /**
+   * Waits for `turn`, such as a lock held by another request. Use it only before this request has
+   * changed anything.
+   *
+   * @throws REQUEST_TIMEOUT if the deadline passes first.
+   */
+  wait<Result>(turn: Promise<Result>): Promise<Result> {
+    const { signal } = this;
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => reject(signal.reason as Error);
+      if (signal.aborted) return giveUp();
+      signal.addEventListener('abort', giveUp, { once: true });
+      void turn.then(resolve, reject).finally(() => signal.removeEventListener('abort', giveUp));
+    });
+  }
+
+  /** Returns the handler's response. Rejects with UNKNOWN_OUTCOME if a commit that it started times out. */
+  withCommitTimeout(
+    work: Promise<HttpResponse> | HttpResponse,
+  ): Promise<HttpResponse> | HttpResponse {
+    return work instanceof Promise ? this.#commitTimeout.within(work) : work;
+  }
+
+  giveUpCommit(): void {
+    this.#commit?.giveUp(stoppedDuringCommit());
+  }
+
+  get #commitTimeout(): CommitTimeout {
+    return (this.#commit ??= new CommitTimeout(this.services.env.timers));
+  }
+
+  /** Aborts when the client disconnects, the deadline passes, or the shutdown grace period ends. */
+  get signal(): AbortSignal {
+    return this.cancellation.signal;
+  }
+
+  get cancellation(): Cancellation {
+    if (this.#untilOver !== undefined) return this.#untilOver;
+    const { env, stopNow } = this.services;
+    const untilOver = (this.#untilOver = new Cancellation());
+    const watch = (): void => {
+      if (!this.#hasEnded)
+        this.#untilGone(untilOver).after(env.timers, this.remainingMs(), requestTimeout);
+    };
+    const isOver = stopNow.aborted || this.denied !== undefined || this.isClientGone;
+    if (isOver || this.remainingMs() <= unwatchedMs) watch();
+    else {
+      const timer = env.timers.after(unwatchedMs, watch);
+      untilOver.onEnd(() => timer.cancel());
+    }
+    return untilOver;
+  }
+
+  /** Like `signal`, but ignores the deadline. */
+  get presence(): AbortSignal {
+    return (this.#untilLeft ??= this.#untilGone(new Cancellation())).signal;
+  }
+
+  #untilGone(cancellation: Cancellation): Cancellation {
+    const gone = (): void => {
+      if (!this.transport.isSent) cancellation.abort(clientGone());
+    };
+    this.transport.onClose(gone);
+    cancellation.onEnd(() => this.transport.offClose(gone)).follow(this.services.stopNow);
+    if (this.denied !== undefined) cancellation.abort(this.denied);
+    if (this.isClientGone) gone();
+    return cancellation;
+  }
+
+  /** Cancels the request if its principal has lost the permission. A partly sent response is aborted. */
+  endIfDenied(decide: Authorizer): void {
+    const { principal, permission } = this;
+    if (permission === undefined || this.denied !== undefined) return;
+    const need = { permission, namespace: this.namespace };
+    if (decide(principal, need)) return;
+    this.denied = denial(principal, need);
+    if (this.transport.headersSent) return this.transport.abort();
+    this.#untilOver?.abort(this.denied);
+    this.#untilLeft?.abort(this.denied);
+  }
+
+  /**
+   * The problem document for a failure of this request. Counts the error, and logs it if the server is at
+   * fault.
+   */
+  problemOf(thrown: unknown): Problem {
+    const error = this.#causeOf(thrown);
+    const { problem: bare } = problemOf(error, this.requestId, originOf(this));
+    const problem = this.#isRepeatable(bare) ? { ...bare, retryable: true } : bare;
+    this.services.metrics.failed(problem.error.code);
+    if (problem.status >= 500 && problem.status !== notImplementedStatus) this.#logFailure(error);
+    this.#broken ??= brokenInvariant(thrown);
+    return problem;
+  }
+
+  /** An unknown outcome can safely be retried with the same idempotency key. */
+  #isRepeatable({ error }: Problem): boolean {
+    return error.code === 'UNKNOWN_OUTCOME' && this.isKeyed;
+  }
+
+  /** The invariant violation that this request hit, if any. The process must exit after one. */
+  get broken(): InvariantError | undefined {
+    return this.#broken;
+  }
+
+  /**
+   * If a query was killed because the request was aborted, reports the abort reason instead of
+   * QUERY_KILLED.
+   */
+  #causeOf(error: unknown): unknown {
+    const signal = this.#untilOver?.signal;
+    return signal?.aborted === true && hasCode(error, 'QUERY_KILLED') ? signal.reason : error;
+  }
+
+  #logFailure(error: unknown): void {
+    const level = isThemisError(error) && error.kind === 'unavailable' ? 'warn' : 'error';
+    this.services.env.log.write(level, 'a request failed', {
+      requestId: this.requestId,
+      method: this.method,
+      error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+    });
+  }
+
+  get isClientGone(): boolean {
+    return this.transport.isDisconnected;
+  }
+
+  readBody(allowedTypes: readonly string[]): Awaitable<Uint8Array> {
+    checkContentType(this.header('content-type'), allowedTypes);
+    checkContentEncoding(this.header('content-encoding'));
+    return this.wholeBody();
+  }
+
+  /** The whole body, of any type. It is received once and kept for later calls. */
+  wholeBody(): Awaitable<Uint8Array> {
+    return (this.#body ??= this.#receive());
+  }
+
+  #receive(): Awaitable<Uint8Array> {
+    const { env, config } = this.services;
+    const receiving = this.transport.receive({
+      bytesMax: config.limits.bodyBytesMax,
+      receiveMs: config.limits.receiveTimeoutMs,
+      now: () => env.clock.monotonicMs(),
+    });
+    return andThen(receiving, (body) => (this.#received = body));
+  }
+
+  /** Parses a JSON body. Yields to the event loop while parsing a long one. */
+  parse(body: Uint8Array): Awaitable<Value> {
+    return body.length <= longJsonText
+      ? parseJson(body, this.services.jsonLimits)
+      : this.#parseLong(body);
+  }
+
+  async #parseLong(body: Uint8Array): Promise<Value> {
+    const { jsonLimits, env } = this.services;
+    const steps = parseJsonInSteps(body, jsonLimits);
+    for (let next = steps.next(); ; next = steps.next()) {
+      if (next.done === true) return next.value;
+      await env.timers.yield();
+    }
+  }
+
+  stream(allowedTypes: readonly string[]): AsyncIterableIterator<Uint8Array> {
+    checkContentType(this.header('content-type'), allowedTypes);
+    checkContentEncoding(this.header('content-encoding'));
+    return this.rawStream();
+  }
+
+  /** The body as a stream, of any type. */
+  async *rawStream(): AsyncIterableIterator<Uint8Array> {
+    this.#isStreaming = true;
+    yield* this.transport.stream();
+  }
+
+  /** False once reading of a streamed body has started, because the body cannot be replayed. */
+  get isRepeatable(): boolean {
+    return !this.#isStreaming;
+  }
+
+  /** Releases timers and event listeners. Called after the response has been sent. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#untilOver?.end();
+    this.#untilLeft?.end();
+  }
+
+  #readDeadline(): number {
+    const most = this.takesStream ? Infinity : this.services.config.limits.requestTimeoutMs;
+    const given = this.header('x-request-timeout');
+    if (given === undefined) return this.arrivedMs + most;
+    if (!/^[1-9]\d{0,9}$/.test(given)) {
+      throw themisError('BAD_REQUEST', {
+        message: `X-Request-Timeout must be a whole number of milliseconds from 1, not ${JSON.stringify(given.slice(0, 50))}`,
+        details: { header: 'X-Request-Timeout' },
+      });
+    }
+    return this.arrivedMs + Math.min(Number(given), most);
+  }
+}
+
+const noBytes = new Uint8Array(0);
+
+function requestTimeout(): Error {
+  return themisError('REQUEST_TIMEOUT', {
+    message:
+      'the request did not finish within its deadline (X-Request-Timeout or the server limit)',
+  });
+}
+
+// The client never sees this error. Code that waits on the signal only needs a known error code.
+function clientGone(): Error {
+  return themisError('REQUEST_TIMEOUT', { message: 'the client closed the connection' });
+}

@@ -1,0 +1,240 @@
+import { isObject, type Value, type ValueObject } from '@themisdb/base';
+import { indexKinds } from '@themisdb/models';
+import {
+  models,
+  type CollectionSpecBody,
+  type ColumnBody,
+  type ForeignKeyBody,
+  type IndexSpecBody,
+  type SchemaBody,
+} from '@themisdb/protocol';
+import { z } from 'zod';
+
+/** Casts the output of a schema to a protocol type. The route table's test checks that the two match. */
+function typed<Output>(schema: z.ZodType): z.ZodType<Output> {
+  return schema as z.ZodType<Output>;
+}
+
+/** Any JSON object, passed on unchanged as an engine value. */
+export const jsonObject: z.ZodType<ValueObject> = z
+  .custom<ValueObject>((value) => isObject(value as Value), 'expected a JSON object')
+  .meta({ type: 'object', additionalProperties: true });
+
+export const anyJson: z.ZodType<Value> = z
+  .custom<Value>(() => true)
+  .meta({
+    description: 'Any JSON value.',
+  });
+
+export const reference: z.ZodString = z
+  .string()
+  .min(1)
+  .max(2000)
+  .meta({
+    description: 'An entity: a URN, or `collection/key`.',
+    examples: [
+      'urn:themis:document:default:users:550e8400-e29b-41d4-a716-446655440000',
+      'users/ada',
+    ],
+  });
+
+export const rev: z.ZodString = z
+  .string()
+  .regex(/^[0-9a-f]{16}$/, 'expected a version: 16 hexadecimal digits')
+  .meta({ description: 'A version, as in `_rev`.', examples: ['0190f3a1b2c30000'] });
+
+export const isolation: z.ZodEnum<{ serializable: 'serializable'; snapshot: 'snapshot' }> = z.enum([
+  'serializable',
+  'snapshot',
+]);
+
+const meta = {
+  _key: z.string(),
+  _id: z.string(),
+  _rev: z.string(),
+  _urn: z.string(),
+};
+
+export const entityMeta: z.ZodObject = z.object(meta).meta({ id: 'EntityMeta' });
+
+export const entity: z.ZodType = z
+  .looseObject(meta)
+  .meta({ id: 'Entity', description: 'A document with its system attributes.' });
+
+export const writeResponse: z.ZodObject = z
+  .object({
+    ...meta,
+    _old_rev: z.string().optional(),
+    new: jsonObject.optional(),
+    old: jsonObject.optional(),
+  })
+  .meta({ id: 'WriteResponse' });
+
+export const errorBody: z.ZodObject = z
+  .object({
+    code: z.string(),
+    message: z.string(),
+    position: z.object({ line: z.int(), column: z.int(), offset: z.int() }).optional(),
+    details: z.looseObject({}).optional(),
+  })
+  .meta({ id: 'ErrorBody' });
+
+export const problem: z.ZodObject = z
+  .object({
+    type: z.string(),
+    title: z.string(),
+    status: z.int(),
+    detail: z.string(),
+    error: errorBody,
+    retryable: z.boolean(),
+    retry_after_ms: z.int().optional(),
+    request_id: z.string(),
+    doc: z.string(),
+  })
+  .meta({ id: 'Problem', description: 'RFC 9457 problem document.' });
+
+const index = {
+  name: z.string().optional(),
+  type: z.enum(indexKinds.map(({ type }) => type)).optional(),
+  fields: z.array(z.string()).min(1).max(32),
+  unique: z.boolean().optional(),
+  sparse: z.boolean().optional(),
+  storedValues: z.array(z.string()).max(32).optional(),
+  deduplicate: z.boolean().optional(),
+  geoJson: z.boolean().optional().meta({
+    description:
+      'For a geo index: true with one field (GeoJSON or [longitude, latitude]), false with two (latitude, longitude).',
+  }),
+  analyzer: z.union([z.string(), jsonObject]).optional().meta({
+    description:
+      'For a text index: a name such as `text_de`, or a definition with `type` and `properties`. Default `text_en`.',
+  }),
+  params: jsonObject.optional().meta({
+    description:
+      'Type-specific settings. A vector index needs `dimension`, the length of its vectors, and has a `metric`: `cosine` (default), `l2` or `innerProduct`.',
+  }),
+};
+
+export const indexSpec: z.ZodType<IndexSpecBody> = typed(
+  z.strictObject(index).meta({ id: 'IndexSpec' }),
+);
+
+export const indexResponse: z.ZodObject = z
+  .object({
+    ...index,
+    id: z.int(),
+    name: z.string(),
+    type: z.string(),
+    state: z.enum(['building', 'ready']),
+    entries: z.number(),
+    selectivity: z.number(),
+    inMemory: z
+      .object({
+        state: z.enum(['loading', 'ready', 'over-memory']),
+        entities: z.int(),
+        expected: z.int(),
+        waiting: z.int(),
+        bytes: z.int(),
+      })
+      .optional()
+      .meta({ description: 'The state of an in-memory index on the responding node.' }),
+  })
+  .meta({ id: 'Index' });
+
+const schemaShape = {
+  rule: jsonObject,
+  level: z.enum(['none', 'new', 'moderate', 'strict']).optional(),
+  message: z.string().optional(),
+};
+export const schemaSpec: z.ZodType<SchemaBody> = typed(
+  z.strictObject(schemaShape).meta({ id: 'SchemaSpec' }),
+);
+
+export const schemaResponse: z.ZodObject = z.object(schemaShape).partial();
+
+const columnTypes = [
+  'string',
+  'int',
+  'float',
+  'bool',
+  'timestamp',
+  'date',
+  'uuid',
+  'json',
+  'array',
+  'object',
+] as const;
+
+export const columns: z.ZodType<readonly ColumnBody[]> = typed(
+  z.array(
+    z.strictObject({
+      name: z.string(),
+      type: z.enum(columnTypes),
+      notNull: z.boolean().optional(),
+      unique: z.boolean().optional(),
+      default: anyJson.optional(),
+    }),
+  ),
+);
+
+export const foreignKeys: z.ZodType<readonly ForeignKeyBody[]> = typed(
+  z.array(
+    z.strictObject({
+      column: z.string(),
+      references: z.strictObject({ collection: z.string(), column: z.string().optional() }),
+      onDelete: z.enum(['restrict', 'cascade', 'set null']).optional(),
+    }),
+  ),
+);
+
+const vectorSpec = z
+  .strictObject({
+    field: z.string().optional(),
+    dimension: z.int().min(1),
+    metric: z.string().optional(),
+  })
+  .meta({
+    description:
+      'For model vector: the attribute with the vectors (default `embedding`), their length, and `cosine` (default), `l2` or `innerProduct`.',
+  });
+
+export const retention: z.ZodString = z.string().meta({
+  description:
+    'For model timeseries: how long points are kept, as an ISO 8601 duration such as `P90D`. Default: forever.',
+});
+
+const encryption = z
+  .strictObject({
+    fields: z.record(z.string(), z.array(z.enum(['equality', 'prefix', 'range']))),
+    keys: z.enum(['server', 'client']).optional(),
+  })
+  .meta({
+    description:
+      'Attributes that are encrypted before they are stored, each with the kinds of index search that it supports: `{"fields": {"email": ["equality"], "*": []}}`; `*` matches all other attributes. With `"keys": "client"` the clients encrypt, and the server rejects plaintext. This setting cannot be changed later.',
+  });
+
+const collectionShape = {
+  name: z.string(),
+  model: z.enum(models).optional(),
+  type: z.enum(['document', 'edge']).optional(),
+  schema: schemaSpec.optional(),
+  columns: columns.optional(),
+  foreignKeys: foreignKeys.optional(),
+  vector: vectorSpec.optional(),
+  retention: retention.optional(),
+  encryption: encryption.optional(),
+};
+export const collectionSpec: z.ZodType<CollectionSpecBody> = typed(
+  z.strictObject(collectionShape).meta({ id: 'CollectionSpec' }),
+);
+
+export const collectionResponse: z.ZodObject = z
+  .object({
+    ...collectionShape,
+    id: z.int(),
+    namespace: z.string(),
+    indexes: z.array(indexResponse),
+    count: z.number(),
+    schemaVersion: z.int(),
+  })
+  .meta({ id: 'Collection' });

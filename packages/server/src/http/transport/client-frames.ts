@@ -1,0 +1,156 @@
+import type { IncomingMessage, Server } from 'node:http';
+import type { Socket } from 'node:net';
+import { isThemisError, type Env } from '@themisdb/base';
+import {
+  openChannel,
+  SocketConnection,
+  type CallContext,
+  type CallHandler,
+  type ShardChannel,
+} from '@themisdb/channel';
+import type { Principal } from '@themisdb/database';
+import { decodeResponse, encodeRequest, framesPath, framesProtocol } from '@themisdb/protocol';
+import type { RequestTransport } from './request-transport.ts';
+import { refuseConnection } from './malformed.ts';
+import { FrameTransport, type FrameClient, type BufferedBytes } from './frame-transport.ts';
+import { FrameIntake } from './frame-intake.ts';
+
+export interface ClientFramesOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly handle: (transport: RequestTransport) => Promise<void>;
+}
+
+/** Generous, because a busy client may not reply to pings for a while. */
+const deadAfterMs = 30_000;
+
+/** Headers that apply only to the upgrade request, and that later requests do not inherit. */
+const handshakeHeaders = ['connection', 'upgrade', 'content-length', 'transfer-encoding', 'expect'];
+
+/**
+ * Manages client connections that use the binary frame protocol instead of HTTP. A client opts in with
+ * `Upgrade:
+ * themis-frames`. Its requests are then dispatched, authenticated and authorized like HTTP requests.
+ */
+export class ClientFrames {
+  readonly #options: ClientFramesOptions;
+  readonly #channels = new Set<ShardChannel>();
+  readonly #buffered: BufferedBytes = { bytes: 0 };
+  #isClosing = false;
+
+  constructor(options: ClientFramesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Handles the upgrade requests of `server`. Upgrades to other protocols are ignored and served over
+   * HTTP.
+   */
+  attach(server: Server, principalOf: (socket: Socket) => Principal | undefined): void {
+    const event = 'setSecureContext' in server ? 'secureConnection' : 'connection';
+    server.on('upgrade', (request: IncomingMessage, socket: Socket, rest: Buffer) => {
+      const { upgrade } = request.headers;
+      if (upgrade?.toLowerCase() !== framesProtocol || request.url !== framesPath) {
+        socket.unshift(withoutUpgrade(request, rest));
+        server.emit(event, socket);
+        return;
+      }
+      const headers = Object.fromEntries(
+        Object.entries(request.headers).filter(([name]) => !handshakeHeaders.includes(name)),
+      );
+      const address = socket.remoteAddress ?? '';
+      void this.#open(socket, rest, { principal: principalOf(socket), address, headers });
+    });
+  }
+
+  /** Closes each connection once it has no requests in flight. */
+  drain(): void {
+    this.#isClosing = true;
+    for (const channel of this.#channels) this.#closeIfIdle(channel);
+  }
+
+  cut(): void {
+    for (const channel of this.#channels) void channel.close();
+  }
+
+  async #open(socket: Socket, rest: Buffer, client: FrameClient): Promise<void> {
+    const { env, handle } = this.#options;
+    // Disable the HTTP idle timeout, because the channel has its own keep-alive.
+    socket.setTimeout(0).removeAllListeners('timeout');
+    socket.setNoDelay(true);
+    const connection = new SocketConnection(socket);
+    const opening = new FrameTransport(whoAmIRequest, handshakeContext, client, this.#buffered);
+    void handle(opening).then(() => opening.release());
+    const { status, body } = decodeResponse(await opening.response);
+    const isAnonymous = status === 200 && Buffer.from(body).includes('"type":"anonymous"');
+    if (isAnonymous || status !== 200) {
+      return refuseConnection(socket, `${isAnonymous ? 401 : status} Refused`, env.timers);
+    }
+    socket.write(switching);
+    if (rest.length > 0) socket.unshift(rest);
+    let channel: ShardChannel;
+    const intake = new FrameIntake(env.timers);
+    const request: CallHandler = (frame, context) => {
+      const transport = new FrameTransport(frame, context, client, this.#buffered);
+      const over = (): void => {
+        transport.release();
+        if (this.#isClosing) void env.timers.yield().then(() => this.#closeIfIdle(channel));
+      };
+      intake.admit((hasWaited) => {
+        const isCancelled = hasWaited && context.signal.aborted;
+        if (isCancelled) over();
+        else void handle(transport).then(over);
+      });
+      return transport.response;
+    };
+    try {
+      channel = await openChannel(connection, {
+        env,
+        identity: { nodeId: 0, clusterId: framesProtocol, role: 'server' },
+        handlers: { call: { request } },
+        limits: { deadAfterMs },
+      });
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      const { address } = client;
+      return env.log.write('warn', 'a client was refused', { address, reason: error.message });
+    }
+    this.#channels.add(channel);
+    channel.onClose(() => this.#channels.delete(channel));
+    if (this.#isClosing) this.#closeIfIdle(channel);
+  }
+
+  #closeIfIdle(channel: ShardChannel): void {
+    if (channel.stats().callsIn === 0) void channel.close();
+  }
+}
+
+/** An internal request that checks the host name and the credentials before the channel is opened. */
+const whoAmIRequest = encodeRequest({
+  method: 'GET',
+  path: '/auth/whoami',
+  headers: {},
+  body: new Uint8Array(0),
+})!;
+const handshakeContext: CallContext = {
+  peer: { nodeId: 0, clusterId: framesProtocol, role: 'client' },
+  signal: new AbortController().signal,
+  remainingMs: () => undefined,
+};
+
+const switching = `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${framesProtocol}\r\n\r\n`;
+
+/**
+ * Re-serializes a request without its upgrade headers, which a server may ignore (RFC 9110, section
+ * 7.8). Node
+ * detaches the socket of every upgrade request, so the request has to be fed to the HTTP parser again.
+ */
+function withoutUpgrade({ method, url, rawHeaders }: IncomingMessage, rest: Buffer): Buffer {
+  const lines = [`${method} ${url} HTTP/1.1`];
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    const name = rawHeaders[i]!.toLowerCase();
+    if (name !== 'upgrade' && name !== 'connection' && name !== 'http2-settings') {
+      lines.push(`${rawHeaders[i]}: ${rawHeaders[i + 1]}`);
+    }
+  }
+  return Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), rest]);
+}

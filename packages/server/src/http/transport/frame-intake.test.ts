@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import { FrameIntake, requestsPerTurn } from './frame-intake.ts';
+
+test('a burst is spread over several event loop iterations, and a later request does not overtake it', async () => {
+  const turns: (() => void)[] = [];
+  const intake = new FrameIntake({ yield: () => new Promise((resolve) => turns.push(resolve)) });
+  const begun: number[] = [];
+  const admitted: number[] = [];
+  const admit = (): void => {
+    const n = admitted.length;
+    admitted.push(n);
+    intake.admit(() => begun.push(n));
+  };
+  for (let i = 0; i < 3 * requestsPerTurn; i++) admit();
+  for (let turn = 1; turn <= 3; turn++) {
+    admit();
+    expect(begun).toHaveLength(turn * requestsPerTurn);
+    turns.shift()!();
+    await Promise.resolve();
+  }
+  expect(begun).toEqual(admitted);
+});

@@ -1,0 +1,181 @@
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo, Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { Env, Timers } from '@themisdb/base';
+import { nameOf, type Principal } from '@themisdb/database';
+import { themisError } from '@themisdb/protocol';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { CertificateFolder } from '../../env/certificate-folder.ts';
+import { isReceiving } from './body.ts';
+import { BrowserPolicy } from './browser-policy.ts';
+import { ConsoleFiles } from './console-files.ts';
+import { ClientFrames } from './client-frames.ts';
+import { HttpTransport, type RequestTransport } from './request-transport.ts';
+import { principalOf } from './client-certificate.ts';
+import { refuseMalformed } from './malformed.ts';
+import { Pipelines } from './pipelines.ts';
+
+const headersTimeoutMs = 20_000;
+const keepAliveTimeoutMs = 65_000;
+
+/** The HTTP front end of a server: it handles sockets and HTTP, and passes requests on. */
+export class HttpFront {
+  readonly #server: Server;
+  readonly #frames: ClientFrames;
+  readonly #timers: Pick<Timers, 'after'>;
+  readonly url: string;
+  readonly port: number;
+
+  private constructor(
+    server: Server,
+    frames: ClientFrames,
+    config: Pick<ServerConfig, 'host' | 'certs'>,
+    timers: Pick<Timers, 'after'>,
+  ) {
+    this.#server = server;
+    this.#frames = frames;
+    this.#timers = timers;
+    this.port = (server.address() as AddressInfo).port;
+    this.url = urlOf(config, this.port);
+  }
+
+  /** Starts listening. Rejects with CONFIG_INVALID if the port is in use. */
+  static async open(
+    config: ServerConfig,
+    env: Pick<Env, 'clock' | 'timers' | 'log'>,
+    handle: (transport: RequestTransport) => Promise<void>,
+    certificates?: CertificateFolder,
+  ): Promise<HttpFront> {
+    const principals = new WeakMap<Socket, Principal>();
+    const server = makeServer(certificates, principals, {
+      // Node would keep the first of two Authorization headers, and a proxy may have checked the second.
+      joinDuplicateHeaders: true,
+      headersTimeout: headersTimeoutMs,
+      // Bodies have a time limit of their own (`body.ts`), because an import may take hours.
+      requestTimeout: 0,
+      keepAliveTimeout: keepAliveTimeoutMs,
+      connectionsCheckingInterval: 5000,
+    });
+    const files = new ConsoleFiles();
+    const policy = new BrowserPolicy(config);
+    const pipelines = new Pipelines();
+    const take = (request: IncomingMessage, response: ServerResponse): void => {
+      const head = policy.headFor(request.headers);
+      if (policy.takePreflight(request, response) || files.take(request, response, head)) return;
+      const principal = principals.get(request.socket);
+      const transport = new HttpTransport(request, response, principal, head);
+      pipelines.enter(request, response, () => void handle(transport));
+    };
+    // A client that waits for "100 Continue" gets it when a route begins to read the body.
+    server.on('request', take).on('checkContinue', take);
+    server.on('clientError', (error, socket: Socket) => {
+      if (pipelines.isResponding(socket)) socket.destroy();
+      else refuseMalformed(error, socket, env.timers);
+    });
+    // The total size of headers is limited anyway, and Node would silently drop those beyond the maximum
+    // count.
+    server.maxHeadersCount = 0;
+    server.maxConnections = config.limits.connectionsMax;
+    dropStalled(server, config.limits.receiveTimeoutMs);
+    await bind(server, config);
+    const frames = new ClientFrames({ env, handle });
+    frames.attach(server, (socket) => principals.get(socket));
+    return new HttpFront(server, frames, config, env.timers);
+  }
+
+  /**
+   * Stops accepting connections and resolves when all requests have finished. Connections still open
+   * after `graceMs` are closed.
+   */
+  async close(graceMs: number): Promise<void> {
+    const server = this.#server;
+    const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+    server.closeIdleConnections();
+    this.#frames.drain();
+    const timer = this.#timers.after(graceMs, () => {
+      server.closeAllConnections();
+      this.#frames.cut();
+    });
+    await closed;
+    timer.cancel();
+  }
+}
+
+/** The URL of a port for clients on this machine. */
+export function urlOf({ host, certs }: Pick<ServerConfig, 'host' | 'certs'>, port: number): string {
+  const scheme = certs === '' ? 'http' : 'https';
+  const name = anyAddress.has(host) ? 'localhost' : host;
+  return `${scheme}://${name.includes(':') ? `[${name}]` : name}:${port}`;
+}
+
+/** Wildcard addresses, which bind to all interfaces. */
+const anyAddress: ReadonlySet<string> = new Set(['0.0.0.0', '::']);
+
+/**
+ * Creates an HTTP server or, given certificates, an HTTPS server that records the principal of each
+ * client certificate.
+ */
+function makeServer(
+  certificates: CertificateFolder | undefined,
+  principals: WeakMap<Socket, Principal>,
+  options: ServerOptions,
+): Server {
+  if (certificates === undefined) return createServer(options);
+  const server = createTlsServer({
+    ...options,
+    ...certificates.current.context,
+    SNICallback: (name, use) => use(null, certificates.current.publicContext(name)),
+    requestCert: true,
+    // Most clients have no certificate; wrong ones are refused below.
+    rejectUnauthorized: false,
+  });
+  certificates.onChange(({ context }) => server.setSecureContext(context));
+  server.on('secureConnection', (socket: TLSSocket) => {
+    // The event fires again after each declined upgrade.
+    if (principals.has(socket)) return;
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) return;
+    const principal = socket.authorized ? principalOf(certificate, certificates) : undefined;
+    certificates.onHandshake(socket, principal && nameOf(principal));
+    if (principal === undefined) return void socket.destroy();
+    certificates.watch(socket, certificate);
+    principals.set(socket, principal);
+  });
+  return server;
+}
+
+function bind(server: Server, config: ServerConfig): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      const why =
+        error.code === 'EADDRINUSE'
+          ? `the port is in use; give another with --port${config.processes === 1 ? '' : `, after which ${config.processes} more are free for the processes`}`
+          : (error.code ?? error.message);
+      reject(
+        themisError('CONFIG_INVALID', {
+          message: `cannot listen on ${config.host} port ${config.port}: ${why}`,
+          cause: error,
+        }),
+      );
+    });
+    server.listen(config.port, config.host, () => resolve());
+  });
+}
+
+/**
+ * Closes a socket that has been idle for `idleMs` while the server waits for the client, either to send
+ * the rest
+ * of a request or to read a response. Clients that are waiting for the server are not affected.
+ */
+function dropStalled(server: Server, idleMs: number): void {
+  server.setTimeout(idleMs, (socket: Socket) => {
+    if (socket.writableLength > 0 || isReceiving(socket)) socket.destroy();
+  });
+}

@@ -1,0 +1,92 @@
+import type { Value } from '@themisdb/base';
+import type { ClusterResponse } from '@themisdb/cluster';
+import { stringifyJson } from '@themisdb/protocol';
+import type { RequestTransport, WriteTimeout } from './request-transport.ts';
+import { jsonType } from './media-type.ts';
+
+/** The response that a handler returns. Header names are in lower case. */
+export interface HttpResponse extends ClusterResponse {
+  readonly status: number;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Default `application/json`, when there is a body. */
+  readonly contentType?: string;
+  readonly body?: string;
+  /** Used instead of `body` when another node has produced the response. */
+  readonly bytes?: Uint8Array;
+  /** Used instead of `body` for a streamed response, which is read as fast as the client accepts it. */
+  readonly stream?: AsyncIterable<string | Uint8Array>;
+}
+
+/**
+ * Builds a JSON response. `undefined` attributes are omitted, as in JSON.stringify. The trailing newline
+ * keeps
+ * a shell prompt off the last line.
+ */
+export function json(
+  status: number,
+  value: object | Value,
+  headers?: Readonly<Record<string, string>>,
+): HttpResponse {
+  const body = stringifyJson(value) + '\n';
+  return headers === undefined ? { status, body } : { status, body, headers };
+}
+
+export function empty(status: number, headers?: Readonly<Record<string, string>>): HttpResponse {
+  return headers === undefined ? { status } : { status, headers };
+}
+
+export interface SendOptions {
+  /** The version of the shard map, if there are several shards. */
+  readonly shardMap?: string | undefined;
+  readonly requestId: string;
+  readonly closeConnection: boolean;
+  /** The URL at which clients reach the leader. */
+  readonly leaderUrl: string | undefined;
+}
+
+/** Sends a response that is not streamed. */
+export function sendWhole(
+  transport: RequestTransport,
+  response: HttpResponse,
+  options: SendOptions,
+): void {
+  const body = response.body ?? response.bytes;
+  const head = headOf(response, options);
+  if (body !== undefined) head.push('content-length', String(Buffer.byteLength(body)));
+  else if (response.status !== 204 && response.status !== 304) head.push('content-length', '0');
+  transport.send(response.status, head, body);
+}
+
+/**
+ * Sends a streamed response, holding at most one piece in memory besides the transport's buffer. Closes the
+ * source when the client disconnects or stalls.
+ */
+export async function sendStream(
+  transport: RequestTransport,
+  response: HttpResponse,
+  options: SendOptions & WriteTimeout,
+): Promise<void> {
+  transport.begin(response.status, headOf(response, options));
+  for await (const piece of response.stream!) {
+    if (transport.isDisconnected) return;
+    const taken = transport.write(piece, options);
+    if (taken !== undefined) await taken;
+    if (transport.isDisconnected) return;
+  }
+  transport.finish();
+}
+
+function headOf(response: HttpResponse, options: SendOptions): string[] {
+  const head = ['x-request-id', options.requestId];
+  const { body, bytes, stream, headers } = response;
+  if (body !== undefined || bytes !== undefined || stream !== undefined) {
+    head.push('content-type', response.contentType ?? jsonType);
+  }
+  if (headers !== undefined) {
+    for (const name of Object.keys(headers)) head.push(name, headers[name]!);
+  }
+  if (options.leaderUrl !== undefined) head.push('x-themis-leader', options.leaderUrl);
+  if (options.shardMap !== undefined) head.push('x-themis-shard-map', options.shardMap);
+  if (options.closeConnection) head.push('connection', 'close');
+  return head;
+}

@@ -1,0 +1,10 @@
+/** The exit code after a broken invariant (EX_SOFTWARE in sysexits.h). */
+export const bugExitCode = 70;
+
+/**
+ * Ends the process at once, without flushing anything. Acknowledged writes are in the log, and anything
+ * else that a process in an inconsistent state would write cannot be trusted.
+ */
+export function exitForBug(): never {
+  process.exit(bugExitCode);
+}

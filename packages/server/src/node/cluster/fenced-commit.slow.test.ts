@@ -1,0 +1,40 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { TestCluster } from '../../testing/test-cluster.ts';
+
+const patience = { timeout: 60_000, interval: 100 };
+
+test('with shards, other nodes report the true outcome of the commits of a lost node', async () => {
+  const cluster = await TestCluster.start(3, { 'cluster-shards': 2 });
+  onTestFinished(() => cluster.stop());
+  const [owner, others] = [await cluster.leader(), await cluster.followers()];
+  const done = async (...request: Parameters<typeof owner.send>): Promise<string> => {
+    const response = await owner.send(...request);
+    expect(response.status, response.text).toBeLessThan(300);
+    return String(response.json.id);
+  };
+  // Leaders of shards may still be changing.
+  const write = (key: string, commits: boolean): Promise<Record<string, string>> =>
+    vi.waitFor(async () => {
+      await done('POST', '/collections?if_not_exists=true', { json: { name: 'c' } });
+      const id = await done('POST', '/transaction/begin');
+      const inside = { 'x-themis-transaction': id };
+      await done('PUT', `/entity/c%2F${key}`, { json: {}, headers: inside });
+      const headers = { ...inside, 'idempotency-key': id };
+      if (commits) await done('POST', '/transaction/commit', { headers });
+      return headers;
+    }, patience);
+  const [committed, open] = [await write('a', true), await write('b', false)];
+  await cluster.stopNode(owner);
+  for (const node of others) {
+    const outcome = (headers: Record<string, string>): Promise<unknown> =>
+      vi.waitFor(async () => {
+        const response = await node.send('POST', '/transaction/commit', { headers });
+        expect(response.status).not.toBe(503);
+        return response.code ?? response.json.state;
+      }, patience);
+    expect(await outcome(committed)).toBe('committed');
+    expect(await outcome(open)).toBe('TRANSACTION_LOST');
+    // The idempotency key is now in use, which fences off a commit that is still in flight.
+    expect(await outcome({ ...open, 'if-match': 'x' })).toBe('IDEMPOTENCY_MISMATCH');
+  }
+});

@@ -1,0 +1,237 @@
+import { createHmac } from 'node:crypto';
+import { statfs } from 'node:fs/promises';
+import type { AuditLog } from '@themisdb/auth';
+import { isThemisError, type TimerHandle } from '@themisdb/base';
+import {
+  Admissions,
+  ShardGuard,
+  type Cluster,
+  type ClusterState,
+  type NodeReport,
+  type ShardAccess,
+  type StateCopy,
+} from '@themisdb/cluster';
+import type { OpenDatabase } from '@themisdb/database';
+import type { MetadataStore } from '@themisdb/metadata';
+import { openMetadata } from '@themisdb/metadata/servers';
+import type { Replica } from '@themisdb/replication';
+import { shardName } from '@themisdb/sharding';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { NodeData } from '../../contract/node-data.ts';
+import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
+import { EmbeddedMetadata } from './embedded-metadata.ts';
+import { RecentLatencies } from './recent-latencies.ts';
+
+export interface ShardedNodeDeps {
+  readonly config: ServerConfig;
+  readonly data: NodeData;
+  readonly database: OpenDatabase;
+  readonly cluster: Cluster;
+  readonly shards: ShardAccess;
+  readonly copy: StateCopy;
+  readonly signedRequests?: SignedRequests | undefined;
+  readonly audit?: AuditLog;
+  /** etcd or PostgreSQL; undefined for the embedded store. */
+  readonly external: MetadataStore | undefined;
+  /** Called with the replica of each shard that is added while the node runs. */
+  readonly onReplica: (replica: Replica) => void;
+}
+
+const metadataTimeoutMs = 3000;
+const pollMs = 50;
+
+/**
+ * Creates a client for the store in `cluster.metadata`, without connecting. Returns undefined for the
+ * embedded store.
+ *
+ * @throws CONFIG_INVALID
+ */
+export function externalMetadata({
+  cluster: { metadata },
+}: ServerConfig): MetadataStore | undefined {
+  return metadata === 'embedded'
+    ? undefined
+    : openMetadata(metadata, { timeoutMs: metadataTimeoutMs });
+}
+
+/**
+ * Connects a node to the manager of a sharded cluster: applies the cluster state it sends, and reports
+ * back.
+ */
+export class ShardedNode {
+  readonly latencies: RecentLatencies = new RecentLatencies();
+  readonly #deps: ShardedNodeDeps;
+  readonly #admissions: Admissions | undefined;
+  #reviewTimer: TimerHandle | undefined;
+  #isFull = false;
+  #timer: TimerHandle | undefined;
+
+  constructor(deps: ShardedNodeDeps) {
+    const { config, data, database, cluster, copy, external } = deps;
+    const settings = config.cluster;
+    this.#deps = deps;
+    copy.onAdopt((state) => this.#follow(state));
+    const embedded = new EmbeddedMetadata(database);
+    const [kind] = /^(etcd|postgres)/.exec(settings.metadata) ?? ['embedded'];
+    const metadata = {
+      kind,
+      store: external ?? embedded,
+      embedded,
+      cluster: settings.id,
+      mac: external && hmac,
+    };
+    this.#admissions = deps.signedRequests && admissionsOf(deps, deps.signedRequests);
+    const guard = deps.signedRequests && guardOf(deps, deps.signedRequests, this.#admissions!);
+    if (guard !== undefined) this.#keepReviewing();
+    if (guard !== undefined) deps.shards.setGuard(guard);
+    cluster.manageShards({
+      guard,
+      settings,
+      metadata,
+      orders: deps.signedRequests,
+      copy,
+      ranges: data.ranges!,
+      everyMs: settings.manageMs,
+    });
+    void this.#measureDisk();
+  }
+
+  get copy(): StateCopy {
+    return this.#deps.copy;
+  }
+
+  /** Returns the status fields that only the nodes of a sharded cluster have. */
+  report(): NodeReport & { readonly shard_count: number } {
+    const { config, data, shards, copy } = this.#deps;
+    // Not awaited, because a hung disk must not delay the status. The next report includes the result.
+    void this.#measureDisk();
+    const refusal = this.#admissions?.refusal;
+    return {
+      refusal: refusal && `node ${this.#deps.cluster.nodes.nodeId} refuses: ${refusal}`,
+      roles: config.roles,
+      state: { uuid: copy.state?.uuid, version: copy.state?.version },
+      is_full: this.#isFull,
+      p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
+      repeated_scan_ms: data.ranges!.repeatedScanMs,
+      shard_requests: shards.requests,
+      shard_count: data.ranges!.shardCount,
+    };
+  }
+
+  async close(): Promise<void> {
+    const { cluster, copy, external } = this.#deps;
+    cluster.manager!.close();
+    this.#reviewTimer?.cancel();
+    await copy.close();
+    this.#timer?.cancel();
+    await external?.close();
+  }
+
+  async #follow(state: ClusterState): Promise<void> {
+    const { nodes, initialVoters = [] } = state;
+    const { data, cluster, shards, onReplica } = this.#deps;
+    cluster.nodes.setRegistered(nodes);
+    const count = await this.#shardsAdmitted(state);
+    for (let shard = data.shards.size + 1; shard <= count; shard++) {
+      // A node that is not a member yet may be reusing the ID of an initial voter that lost its disk.
+      const isInitial = shard === state.shards && data.replica.status().replicaId > 0;
+      const replica = await data.addShard(isInitial ? initialVoters : []);
+      shards.add(shard, replica);
+      onReplica(replica);
+    }
+    this.#addElectedShards();
+  }
+
+  async #shardsAdmitted(state: ClusterState): Promise<number> {
+    const { data, audit, cluster } = this.#deps;
+    if (this.#admissions === undefined) return state.shards;
+    const before = this.#admissions.refusal;
+    const count = await this.#admissions.review(state, data.shards.size);
+    const reason = this.#admissions.refusal;
+    if (reason !== undefined && reason !== before)
+      audit?.count('SIGNATURE_FAILED', { who: `node ${cluster.nodes.nodeId}`, reason });
+    return count;
+  }
+
+  /**
+   * Rechecks admissions periodically, because members and certificate authorities can change without a
+   * new cluster state.
+   */
+  #keepReviewing(): void {
+    const { data, config, copy } = this.#deps;
+    this.#reviewTimer = data.env.timers.after(config.cluster.manageMs, () => {
+      this.#keepReviewing();
+      copy.followAgain().catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+        data.env.log.write('warn', 'could not apply the cluster state', {
+          reason: error.message,
+        });
+      });
+    });
+  }
+
+  /**
+   * Adds new shards to the coordinator once they have a leader. Reads wait for every shard, so adding
+   * one earlier would block them.
+   */
+  #addElectedShards(): void {
+    const { data, shards } = this.#deps;
+    const ranges = data.ranges!;
+    this.#timer?.cancel();
+    for (let shard = ranges.shardCount + 1; shard <= shards.shards.size; shard++) {
+      const { leader, replica } = shards.leaderships.get(shard)!;
+      if (leader === undefined) {
+        this.#timer = data.env.timers.after(pollMs, () => this.#addElectedShards());
+        return;
+      }
+      ranges.addShard(shards.shards.get(shard)!, replica.store);
+    }
+  }
+
+  async #measureDisk(): Promise<void> {
+    const { config } = this.#deps;
+    // With the memory engine, the data folder may not exist.
+    const disk = await statfs(config.data).catch(() => undefined);
+    this.#isFull = disk !== undefined && disk.bavail * disk.bsize < config.cluster.diskReserveBytes;
+  }
+}
+
+function admissionsOf(
+  { config, cluster, data, audit }: ShardedNodeDeps,
+  { read }: SignedRequests,
+): Admissions {
+  return new Admissions({
+    settings: config.cluster,
+    disk: config.engine === 'memory' ? undefined : data.env.disk,
+    members() {
+      const { isMember, members } = data.replica.status();
+      return isMember ? members.map(({ nodeId }) => nodeId) : undefined;
+    },
+    read,
+    onVerified: ({ id }) =>
+      audit?.count('SIGNATURE_VERIFIED', { who: `node ${cluster.nodes.nodeId}`, operation_id: id }),
+  });
+}
+
+function guardOf(
+  { config, cluster, data, copy, audit }: ShardedNodeDeps,
+  { read }: SignedRequests,
+  admissions: Admissions,
+): ShardGuard {
+  return new ShardGuard({
+    settings: config.cluster,
+    nodes: cluster.nodes,
+    shards: cluster.shards,
+    ranges: data.ranges!,
+    copy,
+    read,
+    admissions,
+    onVerified: (shard, { id }) =>
+      audit?.count('SIGNATURE_VERIFIED', { who: shardName(shard), operation_id: id }),
+    onRefused: (shard) => audit?.count('SIGNATURE_FAILED', { who: shardName(shard) }),
+  });
+}
+
+function hmac(secret: string, text: string): string {
+  return createHmac('sha256', secret).update(text).digest('hex');
+}

@@ -1,0 +1,31 @@
+import type { Services } from '../http/routing/services.ts';
+
+const everyMs = 10_000;
+
+/**
+ * On the leader, periodically collects login activity from all nodes and saves it, so that requests need
+ * not write it.
+ */
+export function keepLoginsAlive(services: Services): void {
+  const { env, stopping } = services;
+  env.timers.after(everyMs, () => {
+    if (stopping.aborted) return;
+    storeUses(services)
+      .catch((error: unknown) =>
+        env.log.write('debug', 'could not save login activity', { error: String(error) }),
+      )
+      .finally(() => keepLoginsAlive(services));
+  });
+}
+
+async function storeUses({
+  cluster: { nodes, leadership },
+  access,
+  users,
+}: Services): Promise<void> {
+  if (!leadership.isLeading || access.snapshot.tokens('login').length === 0) return;
+  // An unreachable node reports its activity in a later round.
+  const reported = await Promise.all(nodes.ids.map((id) => nodes.loginsAt(id).catch(() => [])));
+  const newest = new Map(reported.flat().sort(([, a], [, b]) => a - b));
+  if (newest.size > 0) await users.noteUses(newest);
+}

@@ -1,0 +1,529 @@
+import { randomBytes } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import {
+  AuditForwarder,
+  AuditHeads,
+  AuditLog,
+  Authenticator,
+  AuthState,
+  MemoryFile,
+  Users,
+} from '@themisdb/auth';
+import { hasCode, type Env, type Log, type InvariantError, type Network } from '@themisdb/base';
+import {
+  allNodes,
+  Cluster,
+  ClusterNodes,
+  ShardAccess,
+  StateCopy,
+  type ClusterNodesOptions,
+  type ShardService,
+} from '@themisdb/cluster';
+import {
+  KeyManager,
+  makeDatabase,
+  OpenDatabase,
+  type Database,
+  type Authorizer,
+} from '@themisdb/database';
+import { themisError, version } from '@themisdb/protocol';
+import type { Replica, ReplicaStatus } from '@themisdb/replication';
+import { watchCertificates } from './certificate-watch.ts';
+import { keepLoginsAlive } from './keep-logins-alive.ts';
+import { prepareRevocation } from './prepare-revocation.ts';
+import { externalMetadata, ShardedNode, type ShardedNodeDeps } from './cluster/sharded-node.ts';
+import { checkCluster } from '../config/cluster.ts';
+import { readEncryptionKeys } from '../config/encryption-keys.ts';
+import type { ServerConfig } from '../config/server-config.ts';
+import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
+import type { NodeData } from '../contract/node-data.ts';
+import { envOf, openData, type OpenDataOptions, type OpenOptions } from './storage/open.ts';
+import { exitForBug } from './bug-exit.ts';
+import { CertificateFolder } from '../env/certificate-folder.ts';
+import { makeJsonLog, nodeNetwork } from '../env/index.ts';
+import { nodeLimits } from '../env/node-profile.ts';
+import { makeTlsNetwork } from '../env/tls-network.ts';
+import { forwardedRequestHandler } from '../http/forwarding/forwarded-transport.ts';
+import { ServerMetrics } from '../telemetry/metrics.ts';
+import { openApiOf } from '../http/routes/admin/openapi.ts';
+import { ownStatus } from '../http/routes/admin/topology.ts';
+import { routes } from '../http/routes/index.ts';
+import { brokenInvariant } from '../http/routing/broken-invariant.ts';
+import { Listener } from '../http/routing/listener.ts';
+import type { Services } from '../http/routing/services.ts';
+import type { RequestTransport } from '../http/transport/request-transport.ts';
+import { HostGuard } from '../http/transport/host-guard.ts';
+import { SignedRequests } from '../signed-requests/signed-requests.ts';
+import { routingTableOf } from './routing-table.ts';
+import { isSafeUrl } from '../config/external-urls.ts';
+
+export interface NodeOptions extends Pick<OpenOptions, 'env' | 'log' | 'rules'> {
+  /**
+   * Called after a broken invariant was logged and its request has received an error. The node must not
+   * keep serving. Default: exits the process with code 70.
+   */
+  readonly onBrokenInvariant?: ((error: InvariantError) => void) | undefined;
+  /**
+   * Called when a replica on a node with peers has failed permanently. Default: exits the process with
+   * code 74. After a restart, the node recovers or fetches the damaged state from a peer.
+   */
+  readonly onReplicaFailed?: ((status: ReplicaStatus) => void) | undefined;
+  /** The network between cluster nodes. Default: TCP, with TLS if the node has certificates. */
+  readonly network?: Network | undefined;
+  /** Overrides authorization. Default: by users and roles, or unrestricted while there are no users. */
+  readonly isAllowed?: Authorizer | undefined;
+}
+
+interface NodeServices extends Services {
+  readonly sharded: ShardedNode | undefined;
+}
+
+/** Monitors the event loop of a node. */
+export interface NodeWatchdog {
+  readonly onTimeSlice: OpenDataOptions['onTimeSlice'];
+  start(): void;
+  stop(): Promise<void>;
+}
+
+/** The components of a node. Each depends on those before it. */
+interface NodeDeps extends Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica'> {
+  readonly config: ServerConfig;
+  readonly data: NodeData;
+  readonly nodes: ClusterNodes;
+  readonly shards: ShardAccess;
+  readonly isAllowed: Authorizer | undefined;
+  readonly onBrokenInvariant: (error: InvariantError) => void;
+  readonly watchdog: NodeWatchdog | undefined;
+  readonly certificates: CertificateFolder | undefined;
+  readonly audit: AuditLog;
+}
+
+/** A complete server without its HTTP port: data, cluster membership and request handling. */
+export class DatabaseNode {
+  readonly database: Database;
+  /** Undefined if the setting `certs` is empty. */
+  readonly certificates: CertificateFolder | undefined;
+  readonly #data: NodeData;
+  readonly #cluster: Cluster;
+  readonly #services: NodeServices;
+  readonly #listener: Listener;
+  readonly #shardServer: ShardService;
+  readonly #watchdog: NodeWatchdog | undefined;
+  readonly #stopping = new AbortController();
+  readonly #stopNow = new AbortController();
+
+  private constructor(deps: NodeDeps) {
+    const { config, data, nodes } = deps;
+    const { env } = data;
+    const run = shortId();
+    const { leaderWaitMs } = config.cluster;
+    this.#data = data;
+    this.#watchdog = deps.watchdog;
+    this.certificates = deps.certificates;
+    const shards = deps.shards.leaderships;
+    this.#shardServer = deps.shards.server;
+    this.#cluster = new Cluster({ env, nodes, shards, run, leaderWaitMs });
+    // Every request in progress may add a listener.
+    setMaxListeners(0, this.#stopping.signal, this.#stopNow.signal);
+    this.#services = makeServices(deps, this.#cluster, {
+      stopping: this.#stopping.signal,
+      stopNow: this.#stopNow.signal,
+    });
+    this.#listener = new Listener({
+      services: this.#services,
+      routes,
+      guard: new HostGuard(
+        [...config.hosts, ...(this.certificates?.current.hosts ?? [])],
+        config.origins,
+      ),
+      idPrefix: `${randomBytes(5).toString('base64url')}-`,
+    });
+    this.database = makeDatabase(this.#services.database, 'default');
+    const { access, database } = this.#services;
+    if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
+    if (this.certificates && data.ranges) prepareRevocation(this.#services);
+    keepLoginsAlive(this.#services);
+    access.onChange((mayContinue) => {
+      const authorizer: Authorizer = (who, accessRequest) =>
+        database.isAllowed(who, accessRequest) && mayContinue(who, accessRequest);
+      this.#endRevoked();
+      this.#listener.endDenied(authorizer);
+      database.closeUnauthorized(authorizer).catch((error: unknown) => {
+        failedInBackground(env, error, deps.onBrokenInvariant);
+      });
+    });
+    // Open write transactions cannot be committed once this node is no longer the leader.
+    // With several shards, any node may commit.
+    if (data.ranges === undefined)
+      whenLeadershipEnds(data.replica, () => this.#services.database.transactions.abortWriters());
+  }
+
+  /**
+   * Opens the node's data and connects to its peers.
+   *
+   * @throws The errors of `open`, and CONFIG_INVALID if the cluster port is in use.
+   */
+  static async open(
+    config: ServerConfig,
+    options: NodeOptions,
+    makeWatchdog?: (log: Log) => NodeWatchdog,
+  ): Promise<DatabaseNode> {
+    const {
+      onBrokenInvariant = exitForBug,
+      onReplicaFailed = exitForFailedReplica,
+      network: givenNetwork,
+      isAllowed,
+      ...given
+    } = options;
+    const { historyMs, changesMs } = config.store;
+    const log = given.log ?? makeJsonLog({ level: config.logLevel });
+    const opening = { log, ...given, engine: config.engine };
+    const env = envOf(config.data, opening);
+    const onBug = (error: unknown): void => {
+      const broken = brokenInvariant(error);
+      if (broken !== undefined) onBrokenInvariant(broken);
+    };
+    const external = externalMetadata(config);
+    const copy = config.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
+    const certificates = CertificateFolder.of(config, env);
+    const network =
+      givenNetwork ??
+      (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates, config.processes));
+    const watchdog = makeWatchdog?.(log);
+    const limitsOf = certificates && nodeLimits(certificates, config.processes);
+    const nodes = await openNodes(config, { env, network, onBug, limitsOf });
+    nodes.setRegistered(copy.state?.nodes ?? []);
+    const { leaderWaitMs } = config.cluster;
+    let shards: ShardAccess | undefined;
+    const connectShards: OpenDataOptions['connectShards'] = (replicas) => {
+      shards = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
+      return shards.shards;
+    };
+    try {
+      const data = await openData(config.data, {
+        ...opening,
+        env,
+        rootKeys: readEncryptionKeys(config),
+        cacheBytes: config.cacheBytes,
+        indexMemoryBytes: config.indexMemoryBytes,
+        queryLimits: config.query,
+        retention: { historyMs, changesMs },
+        member: memberOf(nodes, config),
+        shards: config.cluster.shards === 0 ? undefined : config.cluster.shards,
+        connectShards,
+        onTimeSlice: watchdog?.onTimeSlice,
+      });
+      shards ??= new ShardAccess({ env, nodes, replicas: data.shards, leaderWaitMs });
+      const audit =
+        config.engine === 'memory'
+          ? await AuditLog.on(new MemoryFile().open, env)
+          : await AuditLog.open(env);
+      endWhenReplicaFails(data.shards.values(), env, onReplicaFailed);
+      watchdog?.start();
+      return new DatabaseNode({
+        config,
+        data,
+        nodes,
+        shards,
+        isAllowed,
+        onBrokenInvariant,
+        watchdog,
+        certificates,
+        audit,
+        copy,
+        external,
+        onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
+      });
+    } catch (error) {
+      certificates?.close();
+      await nodes.close();
+      throw error;
+    }
+  }
+
+  get env(): Env {
+    return this.#data.env;
+  }
+
+  /** Serves one request. Never rejects. */
+  handle(transport: RequestTransport): Promise<void> {
+    return this.#listener.handle(transport);
+  }
+
+  /** Starts accepting requests forwarded by other nodes. `url` is where clients reach this node. */
+  serveAt(url: string): void {
+    const { nodes } = this.#cluster;
+    nodes.setOwnUrl(url);
+    nodes.service = {
+      take: forwardedRequestHandler((transport) => this.handle(transport)),
+      status: () => ownStatus(this.#services),
+      shard: this.#shardServer,
+      routes: () => routingTableOf(this.#services),
+      logins: () => this.#services.access.loginActivity.unsaved(),
+      copy: this.#services.sharded?.copy,
+      changeMembers: (body, context) => this.#cluster.takeMemberChange(body, context),
+    };
+  }
+
+  reload({ cluster, roles }: ServerConfig): void {
+    // With several processes, the supervisor has already validated the original settings.
+    if (this.#services.config.processes === 1) checkCluster({ cluster, roles });
+    this.#cluster.nodes.setNodes(cluster.peers);
+  }
+
+  /** Transfers leadership to other nodes, then rejects new requests. */
+  async drain(): Promise<void> {
+    await this.#cluster.drain();
+    this.#stopping.abort(themisError('SHUTTING_DOWN', { message: 'the server is stopping' }));
+  }
+
+  /**
+   * Closes connections whose certificates were revoked. If this node's own certificate was revoked, it
+   * can no longer reach its peers, so it stops serving and clients fail over at once.
+   */
+  #endRevoked(): void {
+    if (this.certificates === undefined) return;
+    this.certificates.endInvalid();
+    const { isRevoked, current } = this.certificates;
+    if (!isRevoked(current.serial) || this.#stopping.signal.aborted) return;
+    const message = 'the certificate of this node was revoked; start it again with a new one';
+    this.env.log.write('error', message);
+    this.#stopping.abort(themisError('SHUTTING_DOWN', { message }));
+    this.abortRequests();
+  }
+
+  /** Aborts the requests that are still in flight. */
+  abortRequests(): void {
+    const message = 'the server stopped before the request finished';
+    this.#stopNow.abort(themisError('SHUTTING_DOWN', { message }));
+    this.#listener.giveUpCommits();
+  }
+
+  /**
+   * Called when no client is connected any more. Finishes the requests of other nodes, writes a
+   * checkpoint and closes the database.
+   */
+  async close(): Promise<void> {
+    await this.#listener.idle();
+    await this.#services.sharded?.close();
+    this.#services.access.close();
+    this.#services.keyChanges.close();
+    this.#services.auditHeads.close();
+    await this.#services.audit.close();
+    await this.#services.auditForwarder?.close();
+    this.certificates?.close();
+    const { transactions, cursors } = this.#services.database;
+    transactions.rollbackAll();
+    await cursors.closeAll();
+    if (!(await this.#finishesWithin(this.#checkpoint(), checkpointMsMax))) {
+      this.#logCheckpointFailure(`it takes longer than ${checkpointMsMax / 1000} s`);
+    }
+    const timeoutMs = this.#closeMsMax;
+    const hasClosed = await this.#finishesWithin(this.database.close(), timeoutMs);
+    await this.#cluster.close();
+    await this.#watchdog?.stop();
+    if (!hasClosed) throw notClosed(timeoutMs);
+  }
+
+  async #checkpoint(): Promise<void> {
+    await this.database.checkpoint().catch((error: unknown) => {
+      // Acknowledged writes are in the log, which the next start replays.
+      if (!hasCode(error, 'STORE_FAILED', 'DISK_FULL')) throw error;
+      this.#logCheckpointFailure(error.message);
+    });
+  }
+
+  #logCheckpointFailure(reason: string): void {
+    const message = 'the checkpoint at shutdown failed; the next start replays the log';
+    this.env.log.write('warn', message, { reason });
+  }
+
+  /** The time allowed for closing. It includes a leadership transfer, in case the node was re-elected. */
+  get #closeMsMax(): number {
+    return this.#data.replica.isAlone
+      ? storeCloseMsMax
+      : storeCloseMsMax + transferElections * this.#services.config.cluster.electionMs;
+  }
+
+  /** Resolves to whether `work` finished in time. On a full disk, `work` may never finish. */
+  #finishesWithin(work: Promise<void>, timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const timer = this.env.timers.after(timeoutMs, () => resolve(false));
+      work.then(() => resolve(true), reject).finally(() => timer.cancel());
+    });
+  }
+}
+
+/** Long enough for a large checkpoint, but finite in case the disk hangs. */
+const checkpointMsMax = 60_000;
+const storeCloseMsMax = 10_000;
+/** A replica waits this many election timeouts for another node to take over leadership. */
+const transferElections = 2;
+
+function whenLeadershipEnds(replica: Replica, run: () => void): void {
+  let isLeading = replica.status().role === 'leader';
+  replica.onRoleChange(({ role }) => {
+    const hasEnded = isLeading && role !== 'leader';
+    isLeading = role === 'leader';
+    if (hasEnded) run();
+  });
+}
+
+function notClosed(timeoutMs: number): Error {
+  return themisError('STORE_FAILED', {
+    message: `the store did not close within ${timeoutMs / 1000} s (is the disk full?); acknowledged writes are safe and are replayed at the next start`,
+  });
+}
+
+/** Opens the connections to other nodes. A standalone node (`cluster.node` 0) has none. */
+function openNodes(
+  { cluster }: ServerConfig,
+  world: Pick<ClusterNodesOptions, 'env' | 'network' | 'onBug' | 'limitsOf'>,
+): Promise<ClusterNodes> {
+  const isAlone = cluster.node === 0;
+  return ClusterNodes.open({
+    ...world,
+    clusterId: cluster.id,
+    nodeId: isAlone ? 1 : cluster.node,
+    listen: isAlone ? undefined : cluster.listen,
+    nodes: isAlone ? [] : cluster.peers,
+  });
+}
+
+function memberOf(nodes: ClusterNodes, { cluster }: ServerConfig): OpenDataOptions['member'] {
+  if (cluster.node === 0) return undefined;
+  const { nodeId, ids, transport } = nodes;
+  const { tickMs, heartbeatMs, electionMs, leaseMs, snapshotBytesPerSecond, replicas } = cluster;
+  const listed = [...new Set([nodeId, ...cluster.peers.map(({ id }) => id)])];
+  return {
+    nodeId,
+    grows: listed.length === 1 || cluster.metadata !== 'embedded',
+    replicas,
+    // A node that is waiting to be added does not know the members yet.
+    members: cluster.join ? [] : listed,
+    peers: ids.filter((id) => id !== nodeId),
+    transport,
+    snapshotBytesPerSecond,
+    timing: { tickMs, heartbeatMs, electionMs, leaseMs },
+  };
+}
+
+function makeServices(
+  { config, data, audit, onBrokenInvariant, ...given }: NodeDeps,
+  cluster: Cluster,
+  ends: Pick<Services, 'stopping' | 'stopNow'>,
+): NodeServices {
+  const { env } = data;
+  const { limits } = config;
+  const database = new OpenDatabase(data, {
+    limits,
+    makeId: () => cluster.ids.make(randomBytes(18).toString('base64url')),
+    onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
+    isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
+  });
+  const access = new AuthState({
+    replica: data.replica.store,
+    loginIdleMs: limits.loginIdleMs,
+    isSecured: config.certs !== '',
+    // With several shards no check is needed, because reading the users fails on a partitioned node.
+    isCutOff: () => data.ranges === undefined && !data.replica.status().leader,
+    env,
+    database,
+    // Every node audits the revocation, because the node that accepted it may be the one being revoked.
+    onRevoked: ({ who, serial, reason }) =>
+      audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
+    catchUp: () =>
+      data.ranges !== undefined
+        ? Promise.resolve(data.store.refresh())
+        : data.replica.awaitReadable({ type: 'strong' }, { timeoutMs: cluster.leaderWaitMs }),
+  });
+  const hasIssuer = config.oidc.issuer !== '';
+  const authenticator = new Authenticator({
+    env,
+    state: access,
+    passwordCost: limits.passwordCost,
+    oidc: hasIssuer ? { ...config.oidc, isSafeUrl } : undefined,
+    onLogin: ({ succeeded, ...facts }) => audit.count(succeeded ? 'LOGIN' : 'LOGIN_FAILED', facts),
+  });
+  const { isAllowed = access.isAllowed } = given;
+  const signedRequests =
+    given.certificates && new SignedRequests(database, given.certificates, env.clock);
+  const sharded =
+    data.ranges &&
+    new ShardedNode({ ...given, config, data, database, cluster, signedRequests, audit });
+  const metrics = new ServerMetrics();
+  if (given.certificates !== undefined) {
+    metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock });
+  }
+  metrics.watch({ database, data, cluster, startedMs: env.clock.nowMs() });
+  const auditForwarder = config.audit.url
+    ? new AuditForwarder(audit, env, {
+        ...config.audit,
+        cluster: config.cluster.id,
+        node: config.cluster.node || 1,
+        isDurable: config.engine !== 'memory',
+      })
+    : undefined;
+  metrics.watchAudit(audit, auditForwarder);
+  const auditHeads = new AuditHeads({
+    env,
+    database,
+    collectHeads: async () => {
+      if (data.replica.status().role !== 'leader') return [];
+      const nodes = await allNodes(
+        cluster.nodes,
+        ownStatus({ cluster, data, database, audit, sharded }),
+      );
+      return nodes.flatMap(({ id, audit: head }) =>
+        head === undefined ? [] : [{ node: id, ...head }],
+      );
+    },
+  });
+  let document: string | undefined;
+  return {
+    config,
+    env,
+    jsonLimits: { depthMax: limits.depthMax, attributesMax: limits.attributesMax },
+    database,
+    data,
+    cluster,
+    sharded,
+    access,
+    authenticator,
+    users: new Users(access, env.clock, {
+      authenticator,
+      hasIssuer,
+      passwordCost: limits.passwordCost,
+      // Without certificates, no operator could reset the expired password of the last administrator.
+      firstPasswordMs: config.certs === '' ? 0 : limits.firstPasswordMs,
+    }),
+    keyChanges: new KeyManager(database, () => data.replica.status().role === 'leader'),
+    signedRequests,
+    isAllowed,
+    audit,
+    auditForwarder,
+    auditHeads,
+    certificates: given.certificates,
+    metrics,
+    metricsHistory: metrics.keepHistory(data, ends.stopping),
+    ...ends,
+    onBrokenInvariant,
+    openApi: () => (document ??= JSON.stringify(openApiOf(routes, version))),
+  };
+}
+
+function failedInBackground(
+  env: Env,
+  error: unknown,
+  onBrokenInvariant: (error: InvariantError) => void,
+): void {
+  env.log.write('error', 'a cursor could not be closed', {
+    error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+  });
+  const broken = brokenInvariant(error);
+  if (broken !== undefined) onBrokenInvariant(broken);
+}
+
+function shortId(): string {
+  return randomBytes(3).toString('base64url');
+}

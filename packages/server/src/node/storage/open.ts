@@ -1,0 +1,260 @@
+import { getHeapStatistics } from 'node:v8';
+import { tmpdir, totalmem } from 'node:os';
+import { resolve } from 'node:path';
+import { MemoryBudget, type Env, type Log } from '@themisdb/base';
+import {
+  DocumentCipher,
+  makeDatabase,
+  OpenDatabase,
+  type Database,
+  type DatabaseLimits,
+} from '@themisdb/database';
+import { defaultNamespace } from '@themisdb/protocol';
+import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
+import { openRocksDB } from '@themisdb/kv-rocksdb';
+import { checkCollectionSpec, collectionRules, indexKinds } from '@themisdb/models';
+import { makeQueryEngine, type QueryEngineOptions, type QueryLimits } from '@themisdb/query';
+import { NodeReplicas, type NodeReplicasOptions, type Replica } from '@themisdb/replication';
+import type { RootKeys } from '@themisdb/pki';
+import { equalArcs, type ShardMap } from '@themisdb/sharding';
+import { Coordinator } from '@themisdb/coordinator';
+import {
+  ownedPrefixBytes,
+  participantOf,
+  type Retention,
+  type RulesFactory,
+  type Shard,
+} from '@themisdb/storage';
+import { openWal, type Wal } from '@themisdb/wal';
+import { makeNodeEnv } from '../../env/index.ts';
+import { mustFitProcesses } from './process-folders.ts';
+import { openNew, openOrRebuild, openWhole } from './damaged-state.ts';
+import { makeMemoryWal } from './memory-wal.ts';
+import { NodeShards, type ShardMember } from './node-shards.ts';
+import type { NodeData } from '../../contract/node-data.ts';
+
+export interface OpenOptions {
+  /** The namespace in which names are looked up. Default `default`. */
+  readonly namespace?: string | undefined;
+  /** The storage engine. `memory` writes no files and loses all data on close. Default `rocksdb`. */
+  readonly engine?: 'rocksdb' | 'memory' | undefined;
+  /** The size of RocksDB's read cache. Default (0): an eighth of the machine's memory, at most 1 GiB. */
+  readonly cacheBytes?: number | undefined;
+  /** The memory budget for full-text and vector indexes. Default (0): a quarter of the machine's memory. */
+  readonly indexMemoryBytes?: number | undefined;
+  readonly log?: Log | undefined;
+  /** Replaces the real environment, for example by a simulated clock and disk. `path` is then ignored. */
+  readonly env?: Env | undefined;
+  readonly rules?: RulesFactory | undefined;
+  /** The keys for encrypted attributes. Without them such attributes can be neither read nor written. */
+  readonly rootKeys?: (() => RootKeys) | undefined;
+  readonly queryLimits?: Partial<QueryLimits> | undefined;
+  /** How long old versions and changes are kept. Default: 24 hours. */
+  readonly retention?: Partial<Retention> | undefined;
+}
+
+export interface OpenDataOptions extends OpenOptions {
+  /** Makes this node a member of a cluster. Without it, the node runs standalone. */
+  readonly member?: MemberOptions | undefined;
+  /**
+   * The number of shards, which cannot be reduced. Default: the existing number, or one in a new folder.
+   */
+  readonly shards?: number | undefined;
+  /** Returns a connection to the leader of each shard. Default: all leaders are on this node. */
+  readonly connectShards?:
+    ((replicas: ReadonlyMap<number, Replica>) => ReadonlyMap<number, Shard>) | undefined;
+  /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
+  readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
+}
+
+export type MemberOptions = ShardMember &
+  Pick<NodeReplicasOptions, 'transport' | 'timing' | 'snapshotBytesPerSecond'>;
+
+/**
+ * Opens the database in the folder `path` for use within this process, creating it if necessary.
+ *
+ * @throws DATA_LOCKED if another process has the folder open.
+ * @throws LOG_CORRUPT, DATA_CORRUPT or FORMAT_UNKNOWN if the existing data cannot be used.
+ * @example
+ * const database = await open('./data');
+ * const rows = await database.query('FOR n IN 1..3 RETURN n').all();
+ * await database.close();
+ */
+export async function open(path: string, options: OpenOptions = {}): Promise<Database> {
+  const data = await openData(path, options);
+  return makeDatabase(embedded(data), options.namespace ?? defaultNamespace);
+}
+
+/** Wraps node data as an embedded database, which has no server-side cursors or transactions. */
+export function embedded(data: NodeData): OpenDatabase {
+  const { log, random } = data.env;
+  return new OpenDatabase(data, {
+    limits: embeddedLimits,
+    makeId: () => Buffer.from(random.bytes(12)).toString('base64url'),
+    onFailure: (error) => log.write('error', 'a cursor could not be closed', { error }),
+  });
+}
+
+/** An embedding program holds its own transactions and results, so there are none to limit. */
+const embeddedLimits: DatabaseLimits = {
+  cursorsMax: 0,
+  cursorIdleMs: 0,
+  transactionsMax: 0,
+  transactionIdleMs: 0,
+  transactionLifeMs: 0,
+};
+
+/**
+ * Opens the data of a node: the engine in `state/` and the log in `log/`. The engine comes first, because
+ * its lock also protects the log from a second process.
+ */
+export async function openData(path: string, given: OpenDataOptions): Promise<NodeData> {
+  const cipher = new DocumentCipher(given.rootKeys);
+  const options = { ...given, rules: given.rules ?? cipher.rules(collectionRules) };
+  const isMemory = options.engine === 'memory';
+  const env = envOf(path, options);
+  if (!isMemory) await mustFitProcesses(env.disk, 1);
+  const openEngine = async (): Promise<KvEngine> =>
+    isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0);
+  const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
+    openReplicasOn(env, engine, { ...options, rebuild });
+  // `members` cannot be used here, because it is empty on a node that joined later.
+  const hasPeers = (options.member?.peers.length ?? 0) > 0;
+  // A damaged engine is discarded only if other nodes have replicas of its shards.
+  const hasCopies = hasPeers && options.member?.replicas !== 1;
+  const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openWhole;
+  const { engine, parts } = await openAll(env, openEngine, openOn);
+  const { wal, held } = parts;
+  const shards = held.replicas;
+  const firstMap = equalArcs(held.first ?? shards.size);
+  const replica = shards.get(1)!;
+  const ranges = held.isSharded
+    ? await openCoordinator(env, shards, {
+        ...options,
+        firstMap,
+        isMapKnown: held.first !== undefined,
+      })
+    : undefined;
+  const store = ranges ?? replica.store;
+  cipher.keyrings.followCatalogOf(store);
+  const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * queryHeapShare);
+  const limits = { memoryBytesTotalMax, ...options.queryLimits };
+  const queries = makeQueryEngine({ store, env, limits, onTimeSlice: options.onTimeSlice });
+  return {
+    env,
+    store,
+    shards,
+    replica,
+    ranges,
+    addShard: (initialVoters) => held.add(initialVoters),
+    get shardMap() {
+      return ranges?.shardMap ?? firstMap;
+    },
+    queries,
+    cipher,
+    checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
+    stats: { engine: () => engine.stats(), wal: () => wal.stats() },
+    close: async () => {
+      if (store !== replica.store) await store.close();
+      await Promise.all([...shards.values()].map((shard) => shard.close()));
+      for (const part of [wal, engine]) await part.close();
+    },
+  };
+}
+
+type WithRules = OpenDataOptions & { readonly rules: RulesFactory };
+
+/** Opens the coordinator, which presents all shards as one store. */
+function openCoordinator(
+  env: Env,
+  replicas: ReadonlyMap<number, Replica>,
+  {
+    rules,
+    connectShards = localShards,
+    firstMap,
+    isMapKnown,
+  }: WithRules & { readonly firstMap: ShardMap; readonly isMapKnown: boolean },
+): Promise<Coordinator> {
+  const first = replicas.get(1)!;
+  return Coordinator.open({
+    env,
+    map: firstMap,
+    isMapKnown,
+    shards: connectShards(replicas),
+    stores: new Map([...replicas].map(([shard, { store }]) => [shard, store])),
+    rules,
+    catchUp: async (timestamp) => {
+      if (first.isAlone) return;
+      await first.awaitReadable({ type: 'atLeast', timestamp }, { timeoutMs: catchUpMsMax });
+    },
+  });
+}
+
+/** How long to wait for this node to apply a catalog change. */
+const catchUpMsMax = 5000;
+
+/** Shards whose only replicas are on this node. */
+function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number, Shard> {
+  return new Map([...replicas].map(([shard, { store }]) => [shard, participantOf(store)]));
+}
+
+/** The share of the heap that all queries together may use. Garbage, caches and responses need the rest. */
+const queryHeapShare = 0.4;
+
+/**
+ * Estimates the size of V8's old generation. The heap limit also includes up to 192 MiB for the young
+ * generation.
+ */
+function oldSpaceBytes(): number {
+  const limit = getHeapStatistics().heap_size_limit;
+  return Math.max(limit / 3, limit - 192 * 2 ** 20);
+}
+
+interface OnEngine {
+  readonly wal: Wal;
+  readonly held: NodeShards;
+}
+
+async function openReplicasOn(
+  env: Env,
+  engine: KvEngine,
+  options: WithRules & { readonly rebuild: boolean },
+): Promise<OnEngine> {
+  const isMemory = options.engine === 'memory';
+  const { rules, rebuild, retention, member, shards: wanted } = options;
+  const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
+  const wal = isMemory ? makeMemoryWal() : await openWal(env, { directory: 'log' });
+  try {
+    const replicas = new NodeReplicas({ env, engine, wal, ...member });
+    const { indexMemoryBytes: given = 0 } = options;
+    const indexMemoryBytes = new MemoryBudget(given > 0 ? given : defaultIndexMemoryBytes());
+    await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes });
+    return { wal, held };
+  } catch (error) {
+    await wal.close();
+    throw error;
+  }
+}
+
+/** Returns the `Env` in the options, or else creates a real one for the folder. */
+export function envOf(path: string, { engine, env, log }: OpenOptions): Env {
+  if (env !== undefined) return env;
+  const dataRoot = resolve(engine === 'memory' ? tmpdir() : path);
+  return makeNodeEnv(log === undefined ? { dataRoot } : { dataRoot, log });
+}
+
+function openRocks(env: Env, cacheBytes: number): Promise<KvEngine> {
+  return openRocksDB({
+    path: env.disk.nativePath('state'),
+    cacheBytes: cacheBytes > 0 ? cacheBytes : defaultCacheBytes(),
+    regionPrefixBytes: ownedPrefixBytes,
+  });
+}
+
+export function defaultCacheBytes(): number {
+  return Math.min(2 ** 30, Math.floor(totalmem() / 8));
+}
+
+export function defaultIndexMemoryBytes(): number {
+  return Math.floor(totalmem() / 4);
+}

@@ -1,0 +1,183 @@
+import {
+  emptyBytes,
+  hasCode,
+  isThemisError,
+  utf8Decode,
+  type Env,
+  type TimerHandle,
+} from '@themisdb/base';
+import type { ShardChannel } from '@themisdb/channel';
+import { mayHaveTakenEffect, unknownOutcome, type ClusterNodes } from '@themisdb/cluster';
+import { idOfReference } from '@themisdb/database';
+import {
+  collectionUuidNamespace,
+  defaultNamespace,
+  looksLikeUrn,
+  parseUrn,
+  splitEntityId,
+  themisError,
+  uuidOfKey,
+} from '@themisdb/protocol';
+import { tokenText } from '@themisdb/sharding';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { CertificateFolder } from '../../env/certificate-folder.ts';
+import { proxyRequest, respondWithError } from '../../http/forwarding/proxy.ts';
+import type { RequestTransport } from '../../http/transport/request-transport.ts';
+import { HostGuard } from '../../http/transport/host-guard.ts';
+import { jsonType } from '../../http/transport/media-type.ts';
+import type { RoutingTable } from '../../node/routing-table.ts';
+
+export interface RouterDeps {
+  readonly env: Env;
+  readonly config: ServerConfig;
+  readonly nodes: ClusterNodes;
+  readonly certificates: CertificateFolder | undefined;
+  readonly tokenOf: (uuid: string) => bigint;
+}
+
+const refreshMs = 1000;
+const refreshMsMax = 2000;
+const retryMs = 50;
+
+/**
+ * A stateless node that proxies requests. A request for one entity goes to the leader of its shard;
+ * other requests are distributed round-robin. The receiving node authenticates and authorizes the
+ * request.
+ */
+export class RouterNode {
+  readonly #deps: RouterDeps;
+  readonly #guard: HostGuard;
+  #table: RoutingTable = { nodes: [], ready: [], ranges: [], revoked: [] };
+  readonly #revoked = new Set<string>();
+  #roundRobin = 0;
+  #refreshes = 0;
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(deps: RouterDeps) {
+    const { config, certificates } = deps;
+    this.#deps = deps;
+    this.#guard = new HostGuard([...config.hosts, ...(certificates?.current.hosts ?? [])]);
+    if (certificates !== undefined)
+      certificates.isRevokedByCluster = (serial) => this.#revoked.has(serial);
+    void this.#refresh();
+  }
+
+  /** Serves one request. Never rejects. */
+  async handle(transport: RequestTransport): Promise<void> {
+    try {
+      this.#guard.check(transport.headers.host, undefined);
+    } catch (error) {
+      return respondWithError(this.#deps, transport, error);
+    }
+    const [path] = transport.url.split('?', 1) as [string];
+    if (path === '/livez' || path === '/startupz') return sendHealth(transport, true);
+    if (path === '/readyz')
+      return sendHealth(transport, this.#connected(this.#table.ready).length > 0);
+    const duplex: ShardChannel['duplex'] = (...call) => this.#send(transport, path, call);
+    await proxyRequest({ ...this.#deps, channel: { duplex } }, transport);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /**
+   * Sends a request to a node, and retries on other nodes as long as the request certainly had no effect.
+   *
+   * @throws NO_LEADER, UNKNOWN_OUTCOME
+   */
+  async #send(
+    transport: RequestTransport,
+    path: string,
+    call: Parameters<ShardChannel['duplex']>,
+  ): ReturnType<ShardChannel['duplex']> {
+    const { env, nodes, config } = this.#deps;
+    const endMs = env.clock.monotonicMs() + config.cluster.leaderWaitMs;
+    const uuid = uuidOfPath(
+      path,
+      String(transport.headers['x-themis-namespace'] ?? defaultNamespace),
+    );
+    do {
+      const node = this.#choose(uuid);
+      try {
+        if (node !== undefined) return await nodes.peerOf(node)!.duplex(...call);
+      } catch (error) {
+        if (!hasCode(error, 'CONNECTION_FAILED', 'NOT_LEADER')) throw error;
+        if (transport.method !== 'GET' && mayHaveTakenEffect(error)) throw unknownOutcome(error);
+        // Part of a streamed body may already be consumed, so the request cannot be resent.
+        if (hasCode(error, 'NOT_LEADER') && transport.method !== 'GET') throw error;
+      }
+      await env.timers.sleep(retryMs);
+    } while (env.clock.monotonicMs() < endMs && !transport.isDisconnected);
+    throw themisError('NO_LEADER', {
+      message: `this router reaches no node of the cluster ${config.cluster.id}: are those in cluster.peers running, and do they accept this router?`,
+    });
+  }
+
+  #choose(uuid: string | undefined): number | undefined {
+    const { ready, ranges, nodes } = this.#table;
+    const best = this.#connected(ready);
+    // If one shard has no leader, no node is ready, but all nodes still serve the other shards.
+    const usable = best.length > 0 ? best : this.#connected(nodes.map(({ id }) => id));
+    const token = uuid && tokenText(this.#deps.tokenOf(uuid));
+    const leader = token && ranges.findLast(({ first }) => first <= token)?.leader;
+    return leader && usable.includes(leader) ? leader : usable[this.#roundRobin++ % usable.length];
+  }
+
+  #connected(ids: readonly number[]): readonly number[] {
+    return ids.filter((id) => this.#deps.nodes.peerOf(id)?.state === 'up');
+  }
+
+  async #refresh(): Promise<void> {
+    const { env, nodes } = this.#deps;
+    const connected = this.#connected(nodes.ids);
+    const peer = nodes.peerOf(connected[this.#refreshes++ % connected.length] ?? 0);
+    try {
+      const body = await peer?.call('routes', emptyBytes, { deadlineMs: refreshMsMax });
+      if (body !== undefined && !this.#isClosed)
+        this.#applyTable(JSON.parse(utf8Decode(body)) as RoutingTable);
+    } catch (error) {
+      // The next refresh asks another node.
+      if (!isThemisError(error)) throw error;
+    }
+    const delayMs = this.#table.nodes.length === 0 ? retryMs : refreshMs;
+    if (!this.#isClosed) this.#timer = env.timers.after(delayMs, () => void this.#refresh());
+  }
+
+  #applyTable(table: RoutingTable): void {
+    // A node that was removed or has not joined yet returns an empty table.
+    if (table.nodes.length === 0) return;
+    this.#table = table;
+    this.#deps.nodes.setRegistered(table.nodes);
+    for (const serial of table.revoked) this.#revoked.add(serial);
+    this.#deps.certificates?.endInvalid();
+  }
+}
+
+/**
+ * Returns the UUID of the entity in a path, if any. Invalid paths are left for the receiving node to
+ * reject.
+ */
+function uuidOfPath(path: string, namespace: string): string | undefined {
+  const encoded = /^\/entit(?:y|ies)\/(.+)$/.exec(path)?.[1];
+  if (encoded === undefined) return undefined;
+  try {
+    const reference = decodeURIComponent(encoded);
+    if (looksLikeUrn(reference)) return parseUrn(reference).uuid;
+    const id = splitEntityId(idOfReference(reference));
+    return id && uuidOfKey(collectionUuidNamespace(namespace, id.collection), id.key);
+  } catch {
+    return undefined;
+  }
+}
+
+function sendHealth(transport: RequestTransport, isHealthy: boolean): void {
+  const body = `${JSON.stringify({ status: isHealthy ? 'ok' : 'no-leader', is_router: true })}\n`;
+  transport.send(
+    isHealthy ? 200 : 503,
+    ['content-type', jsonType, 'content-length', String(body.length)],
+    body,
+  );
+}

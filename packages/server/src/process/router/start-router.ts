@@ -1,0 +1,62 @@
+import { ClusterNodes } from '@themisdb/cluster';
+import { themisError } from '@themisdb/protocol';
+import { loadTokenHash } from '@themisdb/sharding';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { CertificateFolder } from '../../env/certificate-folder.ts';
+import { makeJsonLog, nodeNetwork } from '../../env/index.ts';
+import { makeTlsNetwork } from '../../env/tls-network.ts';
+import { HttpFront } from '../../http/transport/http-front.ts';
+import { envOf } from '../../node/storage/open.ts';
+import type { StartOptions } from '../running-server.ts';
+import { once, type RunningServer, type StopOptions } from '../running-server.ts';
+import { RouterNode } from './router-node.ts';
+
+/** Starts a node whose only role is `router`. It has no data folder and is not a cluster member. */
+export async function startRouter(
+  config: ServerConfig,
+  options: StartOptions,
+): Promise<RunningServer> {
+  const { cluster } = config;
+  const log = options.log ?? makeJsonLog({ level: config.logLevel });
+  const env = envOf(config.data, { engine: 'memory', env: options.env, log });
+  const certificates = CertificateFolder.of(config, env);
+  const nodes = await ClusterNodes.open({
+    env,
+    network:
+      options.network ??
+      (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates, config.processes)),
+    clusterId: cluster.id,
+    nodeId: cluster.node,
+    role: 'router',
+    listen: undefined,
+    nodes: cluster.peers,
+    onBug: (error) => log.write('error', 'a call from a node failed', { error: String(error) }),
+  });
+  const router = new RouterNode({
+    env,
+    config,
+    nodes,
+    certificates,
+    tokenOf: await loadTokenHash(),
+  });
+  const close = async (): Promise<void> => {
+    router.close();
+    certificates?.close();
+    await nodes.close();
+  };
+  const front = await HttpFront.open(
+    config,
+    env,
+    (transport) => router.handle(transport),
+    certificates,
+  ).catch((error: unknown) => close().then(() => Promise.reject(error as Error)));
+  return {
+    url: front.url,
+    port: front.port,
+    get database(): never {
+      throw themisError('NOT_IMPLEMENTED', { message: 'a router has no data: reach it over HTTP' });
+    },
+    reload: (next) => nodes.setNodes(next.cluster.peers),
+    stop: once(({ graceMs = 30_000 }: StopOptions = {}) => front.close(graceMs).then(close)),
+  };
+}

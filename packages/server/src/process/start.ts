@@ -1,0 +1,68 @@
+import { isRouter } from '../config/cluster.ts';
+import type { ServerConfig } from '../config/server-config.ts';
+import { tuneGarbageCollector } from '../env/tune-gc.ts';
+import { HttpFront } from '../http/transport/http-front.ts';
+import { DatabaseNode } from '../node/node.ts';
+import { startRouter } from './router/start-router.ts';
+import { once, type RunningServer, type StartOptions, type StopOptions } from './running-server.ts';
+import { Watchdog } from './watchdog/watchdog.ts';
+
+/** Coordinates a process with the other processes of the same node. */
+interface Siblings {
+  /** The port on which all processes listen, in addition to their own ports. */
+  readonly sharedPort: number;
+  /**
+   * Resolves when all processes have drained. Until then, their requests may need this process's shards.
+   */
+  untilAllDrained(): Promise<void>;
+}
+
+/** Starts a node or router in the current process. `config` must already be validated. */
+export async function startInThisProcess(
+  config: ServerConfig,
+  options: StartOptions,
+  siblings?: Siblings,
+): Promise<RunningServer> {
+  const { watchdog = false, ...nodeOptions } = options;
+  // The watchdog option implies that the server owns the process, so it may change V8's flags.
+  if (watchdog) tuneGarbageCollector();
+  if (isRouter(config)) return startRouter(config, options);
+  const node = await DatabaseNode.open(
+    config,
+    nodeOptions,
+    watchdog ? (log) => new Watchdog(config, log) : undefined,
+  );
+  const listen = (port: number): Promise<HttpFront> =>
+    HttpFront.open(
+      { ...config, port },
+      node.env,
+      (transport) => node.handle(transport),
+      node.certificates,
+    );
+  let front: HttpFront;
+  let shared: HttpFront | undefined;
+  try {
+    shared = siblings && (await listen(siblings.sharedPort));
+    front = await listen(config.port);
+  } catch (error) {
+    await shared?.close(0);
+    await node.close();
+    throw error;
+  }
+  node.serveAt(front.url);
+  return {
+    url: front.url,
+    port: front.port,
+    database: node.database,
+    reload: (next) => node.reload(next),
+    stop: once(async ({ graceMs = 30_000 }: StopOptions = {}) => {
+      await node.drain();
+      // This also aborts requests forwarded by other nodes, which bypass the HTTP front end.
+      const timer = node.env.timers.after(graceMs, () => node.abortRequests());
+      await Promise.all([front.close(graceMs), shared?.close(graceMs)]);
+      await siblings?.untilAllDrained();
+      await node.close();
+      timer.cancel();
+    }),
+  };
+}

@@ -1,0 +1,39 @@
+import { tmpdir } from 'node:os';
+import { expect, test } from 'vitest';
+import { makeFakeTime } from '../testing/fake-time.ts';
+import { historyMs, MetricsHistory } from './metrics-history.ts';
+
+/** `reads` counts requests of up to 1 ms, up to 100 ms, and slower ones. */
+function start() {
+  const time = makeFakeTime(tmpdir());
+  const history = new MetricsHistory(time.env, [0.001, 0.1]);
+  const reads = [0, 0, 0];
+  const rest = { commits: 0, syncs: 0, errors: 0, cpuSeconds: 0, memoryBytes: 1 };
+  history.record(
+    () => ({ ...rest, durations: { reads: [...reads], writes: [0, 0, 0], queries: [0, 0, 0] } }),
+    new AbortController().signal,
+  );
+  return { time, history, reads };
+}
+
+test('a point has the rate and the percentiles of all requests in its step', () => {
+  const { time, history, reads } = start();
+  reads[0] = 1000;
+  time.advance(5_000);
+  reads[2] = 5;
+  time.advance(5_000);
+  expect(history.points(60_000, 5_000)).toMatchObject([
+    { rates: { reads: 200, writes: 0 }, p50: { reads: 0.5, writes: undefined } },
+    { rates: { reads: 1 }, p99: { reads: 100 } },
+  ]);
+  expect(history.points(60_000, 10_000)).toMatchObject([
+    { rates: { reads: 100.5 }, p99: { reads: 0.995 } },
+  ]);
+});
+
+test('an hour is kept in full, a day by the minute, and no more', () => {
+  const { time, history } = start();
+  time.advance(historyMs + 3_600_000);
+  expect(history.points(3_600_000, 5_000)).toHaveLength(720);
+  expect(history.points(Infinity, 5_000)).toHaveLength(720 + 23 * 60);
+});

@@ -1,0 +1,284 @@
+import { auditEvents, type AuditLog, type AuthState } from '@themisdb/auth';
+import type { Clock } from '@themisdb/base';
+import type { Cluster } from '@themisdb/cluster';
+import type { OpenDatabase } from '@themisdb/database';
+import type { ReplicaStatus } from '@themisdb/replication';
+import type { CertificateFolder } from '../env/certificate-folder.ts';
+import type { NodeData } from '../contract/node-data.ts';
+import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-history.ts';
+import { watchCaches } from './cache-metrics.ts';
+import { MetricsRegistry, type HistogramSeries, type Reader } from './metrics-registry.ts';
+
+// In seconds, from a point read served from memory to a long query.
+const durationBuckets = [
+  0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60,
+];
+
+const dayMs = 86_400_000;
+
+/** The metrics of the HTTP layer, and those read from other components at each scrape. */
+export class ServerMetrics {
+  readonly registry: MetricsRegistry = new MetricsRegistry();
+  readonly #requests = this.registry.counter(
+    'themis_http_requests_total',
+    'Completed requests, by route and status.',
+    ['method', 'route', 'status'],
+  );
+  readonly #durations = this.registry.histogram(
+    'themis_http_request_duration_seconds',
+    'Time from the request line to the end of the response, including long polls and streams.',
+    durationBuckets,
+    ['method', 'route'],
+  );
+  readonly #errors = this.registry.counter('themis_errors_total', 'Error responses, by code.', [
+    'code',
+  ]);
+  readonly #durationsByKind = byKind(() => new Set<HistogramSeries>());
+  #errorCount = 0;
+  inFlight = 0;
+
+  constructor() {
+    this.registry.gauge(
+      'themis_http_requests_in_flight',
+      'Requests in flight.',
+      () => this.inFlight,
+    );
+  }
+
+  forRoute(method: string, route: string): RouteMetrics {
+    const durations = this.#durations.series(method, route);
+    const kind = kindOfRoute(method, route);
+    if (kind !== undefined) this.#durationsByKind[kind].add(durations);
+    const byStatus = new Map<number, { value: number }>();
+    return {
+      durations,
+      recordResponse: (status, durationMs) => {
+        let series = byStatus.get(status);
+        if (series === undefined) {
+          series = this.#requests.series(method, route, String(status));
+          byStatus.set(status, series);
+        }
+        series.value++;
+        this.#durations.observe(durations, durationMs / 1000);
+      },
+    };
+  }
+
+  failed(code: string): void {
+    this.#errors.series(code).value++;
+    this.#errorCount++;
+  }
+
+  /** Samples the main metrics into a history until `stopping` aborts. */
+  keepHistory({ env, store, stats }: NodeData, stopping: AbortSignal): MetricsHistory {
+    const read = (): Totals => ({
+      durations: byKind((kind) =>
+        Array.from({ length: durationBuckets.length + 1 }, (_, bucket) =>
+          [...this.#durationsByKind[kind]].reduce((sum, { counts }) => sum + counts[bucket]!, 0),
+        ),
+      ),
+      commits: store.stats().commits,
+      syncs: stats.wal().syncs,
+      errors: this.#errorCount,
+      cpuSeconds: cpuSeconds(),
+      memoryBytes: process.memoryUsage.rss(),
+    });
+    const history = new MetricsHistory(env, durationBuckets);
+    history.record(read, stopping);
+    return history;
+  }
+
+  watchAudit(audit: AuditLog, forwarder?: { readonly unsent: number }): void {
+    this.registry.gauge(
+      'themis_audit_unsent_entries',
+      'Audit log entries not yet delivered to audit.url.',
+      () => forwarder?.unsent ?? 0,
+    );
+    const events = this.registry.counter(
+      'themis_pki_events_total',
+      'Events recorded in the audit log.',
+      ['event'],
+    );
+    // An alert on `increase` misses the first event of a series that did not exist before.
+    for (const event of auditEvents) events.series(event);
+    audit.onEvent = (event) => events.series(event).value++;
+  }
+
+  /** Registers the certificate metrics of a secured node. */
+  watchCertificates({
+    certificates,
+    access,
+    clock,
+  }: {
+    readonly certificates: CertificateFolder;
+    readonly access: AuthState;
+    readonly clock: Clock;
+  }): void {
+    this.registry.gauge(
+      'themis_certificate_expiry_days',
+      'Days until the certificate of this node expires.',
+      () => {
+        const { identity, expiresMs } = certificates.current;
+        return [['node', identity.name, (expiresMs - clock.nowMs()) / dayMs]];
+      },
+    );
+    this.registry.gauge(
+      'themis_crl_size_bytes',
+      'Size of crl.pem and of the revocations in the database.',
+      () =>
+        access.snapshot
+          .revocations()
+          .reduce((sum, one) => sum + JSON.stringify(one).length, certificates.current.crlBytes),
+    );
+    this.registry.gauge(
+      'themis_certificates_revoked',
+      'Certificates that were revoked.',
+      () => access.snapshot.revocations().length,
+    );
+  }
+
+  /** Registers the gauges and counters that other components maintain. */
+  watch(parts: {
+    readonly database: OpenDatabase;
+    readonly data: NodeData;
+    readonly cluster: Cluster;
+    readonly startedMs: number;
+  }): void {
+    const { registry } = this;
+    const { store, queries, cursors, transactions } = parts.database;
+    const { stats } = parts.data;
+    registry.gauge('themis_cursors_open', 'Cursors waiting to be read.', () => cursors.count);
+    registry.gauge(
+      'themis_transactions_open',
+      'Transactions held open between requests.',
+      () => transactions.count,
+    );
+    registry.gauge('themis_queries_running', 'Queries running.', () => queries.running().length);
+    registry.counted('themis_commits_total', 'Commits.', () => store.stats().commits);
+    registry.counted(
+      'themis_write_conflicts_total',
+      'Transactions refused because of a conflicting write.',
+      () => store.stats().conflicts,
+    );
+    registry.gauge(
+      'themis_log_applied_index',
+      'Last log record applied to the state.',
+      () => store.stats().appliedIndex,
+    );
+    registry.gauge(
+      'themis_log_flushed_index',
+      'Last log record whose effect the engine has flushed to disk.',
+      () => store.stats().flushedIndex,
+    );
+    registry.gauge('themis_log_bytes', 'Size of the log.', () => stats.wal().bytes);
+    registry.counted('themis_log_syncs_total', 'Syncs of the log.', () => stats.wal().syncs);
+    registry.counted('themis_log_records_total', 'Records logged.', () => stats.wal().records);
+    registry.counted('themis_engine_gets_total', 'Keys looked up.', () => stats.engine().gets);
+    registry.counted('themis_engine_scans_total', 'Scans started.', () => stats.engine().scans);
+    registry.counted(
+      'themis_engine_operations_total',
+      'Keys written or removed.',
+      () => stats.engine().operations,
+    );
+    watchCaches(registry, {
+      entities: () => stats.engine().cache,
+      results: () => queries.resultCache,
+    });
+    this.#watchShards(parts.data.shards, parts.cluster);
+    registry.gauge(
+      'themis_process_start_time_seconds',
+      'Start time of the server, in seconds since 1970.',
+      () => parts.startedMs / 1000,
+    );
+    registry.gauge('themis_process_resident_memory_bytes', 'Resident memory.', () =>
+      process.memoryUsage.rss(),
+    );
+    registry.counted('themis_process_cpu_seconds_total', 'CPU time, user and system.', cpuSeconds);
+  }
+
+  /** With several shards there is a series for each, with the label `shard`. */
+  #watchShards(replicas: NodeData['shards'], { nodes, shards }: Cluster): void {
+    const { registry } = this;
+    const each =
+      (valueOf: (status: ReplicaStatus) => number): Reader =>
+      () =>
+        bySeries(replicas, (replica) => valueOf(replica.status()));
+    registry.gauge(
+      'themis_raft_is_leader',
+      'Whether this node leads the shard.',
+      each(({ role }) => (role === 'leader' ? 1 : 0)),
+    );
+    registry.gauge(
+      'themis_raft_has_leader',
+      'Whether this node knows the leader.',
+      each(({ leader }) => (leader === undefined ? 0 : 1)),
+    );
+    registry.gauge(
+      'themis_raft_term',
+      'Current Raft term of the shard.',
+      each(({ term }) => term),
+    );
+    registry.gauge(
+      'themis_raft_commit_index',
+      'Last entry this node knows to be committed.',
+      each(({ commitIndex }) => commitIndex),
+    );
+    registry.gauge(
+      'themis_raft_applied_index',
+      'Last entry this node has applied.',
+      each(({ appliedIndex }) => appliedIndex),
+    );
+    registry.gauge(
+      'themis_raft_last_index',
+      'Last entry in the log of this node.',
+      each(({ lastIndex }) => lastIndex),
+    );
+    registry.gauge(
+      'themis_raft_lag_entries',
+      'Entries committed but not yet applied on this node.',
+      each(({ commitIndex, appliedIndex }) => Math.max(0, commitIndex - appliedIndex)),
+    );
+    registry.gauge(
+      'themis_raft_members',
+      'Members of the shard.',
+      each(({ members }) => members.length),
+    );
+    if (!nodes.hasOthers) return;
+    registry.counted('themis_raft_leader_changes_total', 'Leader changes seen by this node.', () =>
+      bySeries(shards, ({ changes }) => changes),
+    );
+    registry.counted(
+      'themis_raft_snapshots_fetched_total',
+      'Snapshots completely fetched from other nodes.',
+      () => nodes.transport.snapshotsFetched,
+    );
+    registry.counted(
+      'themis_raft_snapshots_served_total',
+      'Snapshots completely served to other nodes.',
+      () => nodes.transport.snapshotsServed,
+    );
+    registry.gauge(
+      'themis_cluster_peers_up',
+      'Other nodes that this node is connected to.',
+      () => nodes.peersUp,
+    );
+  }
+}
+
+function cpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
+
+function bySeries<Shard>(
+  shards: ReadonlyMap<number, Shard>,
+  valueOf: (shard: Shard) => number,
+): ReturnType<Reader> {
+  const values = [...shards].map(([id, shard]) => ['shard', String(id), valueOf(shard)] as const);
+  return values.length === 1 ? values[0]![2] : values;
+}
+
+export interface RouteMetrics {
+  readonly durations: HistogramSeries;
+  recordResponse(status: number, durationMs: number): void;
+}

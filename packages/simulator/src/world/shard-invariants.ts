@@ -1,0 +1,121 @@
+import {
+  preparedOn,
+  type ShardSnapshot,
+  type Shard,
+  type Store,
+  type Timestamp,
+} from '@themisdb/storage';
+import { overriding } from './shard-calls.ts';
+import type { Violations } from './violation.ts';
+
+/** The highest timestamps that a shard has returned to any node. */
+interface ReturnedTimestamps {
+  stamp: Timestamp;
+  readTimestamp: Timestamp;
+}
+
+/**
+ * Checks the guarantees of the shard interface on every call. This detects a violation immediately,
+ * whereas client histories reveal it only if a second fault follows.
+ */
+export class ShardInvariants {
+  readonly #violations: Violations;
+  readonly #newestStore: (shard: number) => Store | undefined;
+  readonly #returned = new Map<number, ReturnedTimestamps>();
+  readonly #outcomes = new Map<string, Timestamp | 'aborted'>();
+  readonly #forgotten = new Set<string>();
+
+  /** `newestStore` returns a replica's store that has applied all committed entries, if one exists. */
+  constructor(violations: Violations, newestStore: (shard: number) => Store | undefined) {
+    this.#violations = violations;
+    this.#newestStore = newestStore;
+  }
+
+  watch(shard: Shard): Shard {
+    const answered = this.#returned.get(shard.id) ?? { stamp: 0n, readTimestamp: 0n };
+    this.#returned.set(shard.id, answered);
+    return overriding(shard, {
+      open: async (readTimestamp) =>
+        noteRead(answered, readTimestamp, await shard.open(readTimestamp)),
+      openNow: async (readTimestamp) => {
+        const { stamp } = answered;
+        const state = await shard.openNow(readTimestamp);
+        if (state === undefined) return undefined;
+        this.#mustBeAbove(state.timestamp + 1n, stamp, 'no read is stale');
+        return noteRead(answered, readTimestamp ?? 0n, state);
+      },
+      commit: (part) => this.#stamped(answered, () => shard.commit(part)),
+      prepare: (...given) => this.#stamped(answered, () => shard.prepare(...given)),
+      decide: async (id, part, decision) => {
+        const version = await this.#stamped(answered, () => shard.decide(id, part, decision));
+        for (const stamp of decision.after)
+          this.#mustBeAbove(version, stamp, 'a decision follows its parts');
+        this.#noteOutcome(id, version);
+        return version;
+      },
+      commitPrepared: async (id, version) => {
+        this.#noteOutcome(id, version);
+        const wasThere = await shard.commitPrepared(id, version);
+        const store = this.#newestStore(shard.id);
+        const isOver = store === undefined || !preparedOn(store).includes(id);
+        this.#violations.check(
+          isOver,
+          'a confirmed part has ended',
+          () => `${id} on shard ${shard.id}`,
+        );
+        return wasThere;
+      },
+      abort: (id) => {
+        // A late abort is harmless once all participants have finished and the decision record is deleted.
+        if (!this.#forgotten.has(id)) this.#noteOutcome(id, 'aborted');
+        return shard.abort(id);
+      },
+      outcome: async (id) => {
+        const outcome = await shard.outcome(id);
+        if (outcome.type === 'committed') this.#noteOutcome(id, outcome.version);
+        if (outcome.type === 'aborted' && !this.#forgotten.has(id))
+          this.#noteOutcome(id, 'aborted');
+        return outcome;
+      },
+      forget: (ids) => {
+        for (const id of ids) this.#forgotten.add(id);
+        return shard.forget(ids);
+      },
+    });
+  }
+
+  async #stamped(
+    answered: ReturnedTimestamps,
+    write: () => Promise<Timestamp>,
+  ): Promise<Timestamp> {
+    const before = { ...answered };
+    const stamp = await write();
+    this.#mustBeAbove(stamp, before.stamp, 'stamps rise');
+    this.#mustBeAbove(stamp, before.readTimestamp, 'what was read never changes');
+    if (stamp > answered.stamp) answered.stamp = stamp;
+    return stamp;
+  }
+
+  #mustBeAbove(later: Timestamp, earlier: Timestamp, invariant: string): void {
+    this.#violations.check(later > earlier, invariant, () => `${later} came after ${earlier}`);
+  }
+
+  #noteOutcome(id: string, outcome: Timestamp | 'aborted'): void {
+    const known = this.#outcomes.get(id) ?? outcome;
+    this.#outcomes.set(id, known);
+    this.#violations.check(
+      known === outcome,
+      'a transaction has one outcome',
+      () => `${id}: ${known}, then ${outcome}`,
+    );
+  }
+}
+
+function noteRead(
+  answered: ReturnedTimestamps,
+  readTimestamp: Timestamp,
+  state: ShardSnapshot,
+): ShardSnapshot {
+  if (readTimestamp > answered.readTimestamp) answered.readTimestamp = readTimestamp;
+  return state;
+}

@@ -1,0 +1,73 @@
+import { makeObject, type Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { isDerived, valueAt } from '../format/codec/path-reader.ts';
+import type { IndexInfo, IndexSpec } from '../contract/catalog.ts';
+import type { IndexDefinition, IndexKind } from '../contract/index-kind.ts';
+import { parseAttributePath } from './attribute-path.ts';
+
+type Tuple = readonly Value[];
+
+const none: readonly Tuple[] = [];
+
+/** A sorted index over the values of its fields, like ArangoDB's persistent index. */
+export const persistentIndex: IndexKind = {
+  type: 'persistent',
+  define: definePersistent,
+  tuplesOf: (index) => {
+    const expanded = index.paths.findIndex(({ expandAfter }) => expandAfter !== undefined);
+    if (expanded >= 0) return (document) => expandedTuples(index, expanded, document);
+    const { paths, sparse } = index;
+    return (document) => {
+      const values = paths.map(({ steps }) => valueAt(document, steps));
+      return sparse && values.includes(null) ? none : [values];
+    };
+  },
+};
+
+/**
+ * Whether an index's tuples are the plain values of its fields, so that conditions on those fields map
+ * to ranges.
+ */
+export function isPersistent({ type }: Pick<IndexInfo, 'type'>): boolean {
+  return type === persistentIndex.type;
+}
+
+function definePersistent(spec: IndexSpec): IndexDefinition {
+  const { fields, storedValues = [], unique = false, sparse = false, deduplicate = true } = spec;
+  if (!Array.isArray(fields) || fields.length === 0 || fields.length > 32)
+    refuse('an index needs 1 to 32 fields');
+  if (storedValues.length > 32) refuse('an index can store at most 32 values');
+  if (new Set(fields).size !== fields.length) refuse('an index names a field twice');
+  const paths = fields.map(parseAttributePath);
+  if (paths.filter(({ expandAfter }) => expandAfter !== undefined).length > 1)
+    refuse('an index can expand one field only');
+  const storedPaths = storedValues.map(parseAttributePath);
+  if (storedPaths.some(({ expandAfter }) => expandAfter !== undefined))
+    refuse('stored values cannot expand arrays');
+  if ([...paths, ...storedPaths].some(({ steps }) => isDerived(steps[0])))
+    refuse('_id, _rev and _urn cannot be indexed; _key can');
+  if (spec.params !== undefined && Object.keys(spec.params).length > 0)
+    refuse('a persistent index takes no "params"');
+  return { fields, storedValues, unique, sparse, deduplicate, params: makeObject() };
+}
+
+/** One tuple per element. An attribute that is not an array has no elements, so it has no entries. */
+function expandedTuples(
+  { paths, sparse }: IndexInfo,
+  expanded: number,
+  document: Value,
+): readonly Tuple[] {
+  const path = paths[expanded]!;
+  const array = valueAt(document, path.steps.slice(0, path.expandAfter));
+  if (!Array.isArray(array)) return none;
+  const outer = paths.map((each, i) => (i === expanded ? null : valueAt(document, each.steps)));
+  const inner = path.steps.slice(path.expandAfter);
+  const tuples = (array as readonly Value[]).map((element) =>
+    outer.with(expanded, valueAt(element, inner)),
+  );
+  return sparse ? tuples.filter((values) => !values.includes(null)) : tuples;
+}
+
+function refuse(why: string): never {
+  throw themisError('INVALID_INDEX', { message: why });
+}

@@ -1,0 +1,69 @@
+import type { Timestamp } from '../contract/transaction.ts';
+import { CommandWriter } from '../format/command.ts';
+import { keyText } from '../format/keys.ts';
+import type { BuiltCommand, ShardState } from '../mvcc/shard-state.ts';
+import { decodeIdempotencyRecord } from './idempotency-records.ts';
+
+/** The most records that one command deletes, so that writers never wait long for it. */
+const deletesMax = 2000;
+
+/** Deletes idempotency records whose retention has passed. */
+export class ExpiredIdempotencyRecords {
+  readonly #context: ShardState;
+
+  constructor(context: ShardState) {
+    this.#context = context;
+  }
+
+  async run(): Promise<void> {
+    const { engine, keys, clock, views } = this.#context;
+    const view = views.hold();
+    try {
+      const gte = keys.idempotencyExpiry(0n, new Uint8Array(0));
+      const lt = keys.idempotencyExpiry(clock.now(), new Uint8Array(0));
+      const snapshot = view.snapshot();
+      for await (const batch of engine.scan({ gte, lt }, { snapshot, batchEntries: deletesMax })) {
+        const suffixes = batch.map(({ key }) => key.subarray(gte.length));
+        const idempotencyRecords = await engine.multiGet(
+          suffixes.map((suffix) => keys.idempotencyRecord(suffix)),
+          { snapshot },
+        );
+        // A key that was reused after it expired has a newer record, which must stay.
+        const dead = suffixes.filter((_, i) => {
+          const idempotencyRecord = idempotencyRecords[i];
+          return (
+            idempotencyRecord !== undefined &&
+            decodeIdempotencyRecord(idempotencyRecord).expires <= clock.now()
+          );
+        });
+        await this.#deleteRecords(
+          view.index,
+          batch.map(({ key }) => key),
+          dead,
+        );
+      }
+    } finally {
+      views.release(view);
+    }
+  }
+
+  async #deleteRecords(
+    seenIndex: number,
+    expiries: readonly Uint8Array[],
+    suffixes: readonly Uint8Array[],
+  ): Promise<void> {
+    const { keys, recent, pipeline } = this.#context;
+    const build = (timestamp: Timestamp): BuiltCommand => {
+      const command = new CommandWriter(timestamp, 256 * expiries.length);
+      const idempotencyRecords = suffixes
+        .map((suffix) => keys.idempotencyRecord(suffix))
+        .filter((key) => !recent.changedSince(keyText(key), seenIndex));
+      for (const key of [...expiries, ...idempotencyRecords]) command.delete(key);
+      return {
+        command: command.finish(),
+        written: idempotencyRecords.map((key) => ({ text: keyText(key) })),
+      };
+    };
+    await pipeline.submit({ build, sizeHint: 256 * expiries.length });
+  }
+}

@@ -1,0 +1,84 @@
+import { assert, objectFrom, pooledBytes, utf8Encode, type ValueObject } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import { tokenOfBytes } from '@themisdb/sharding';
+import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
+import { setU64 } from '../format/codec/integers.ts';
+import { openValue, sealValue } from '../format/sealed-value.ts';
+import {
+  formatTimestamp,
+  msOfTimestamp,
+  timestampOfMs,
+  tryTimestamp,
+} from '../format/timestamp.ts';
+
+/** The maximum length of an idempotency key. */
+export const idempotencyKeyBytesMax = 1024;
+
+/**
+ * A small cache, because each write needs its suffix four times: for lookup, buffering, validation and
+ * encoding.
+ */
+const recentSuffixes = new Map<string, Uint8Array>();
+const recentSuffixesMax = 512;
+
+/**
+ * Returns the key suffix of an idempotency record: the ring token of the idempotency key, followed by
+ * that key. Records therefore move between shards with their token range.
+ * @throws INVALID_FIELD
+ */
+export function idempotencySuffix(key: string): Uint8Array {
+  const known = recentSuffixes.get(key);
+  if (known !== undefined) return known;
+  const name = utf8Encode(key);
+  if (name.length > 0 && name.length <= idempotencyKeyBytesMax) {
+    if (recentSuffixes.size === recentSuffixesMax) recentSuffixes.clear();
+    const suffix = suffixOfName(name);
+    recentSuffixes.set(key, suffix);
+    return suffix;
+  }
+  throw themisError('INVALID_FIELD', {
+    message: `an idempotency key must have 1 to ${idempotencyKeyBytesMax} bytes, but has ${name.length}`,
+  });
+}
+
+/**
+ * A key that ends in `@` and an entity's uuid gets the ring token of that entity. The write and its
+ * idempotency record are then on the same shard, which avoids two-phase commit.
+ */
+function hashedPart(name: Uint8Array): Uint8Array {
+  return name.length > uuidLength && name[name.length - uuidLength - 1] === atSign
+    ? name.subarray(-uuidLength)
+    : name;
+}
+
+const uuidLength = 36;
+const atSign = 0x40;
+
+export function suffixOfName(name: Uint8Array): Uint8Array {
+  const suffix = pooledBytes(8 + name.length);
+  setU64(suffix, 0, tokenOfBytes(hashedPart(name)));
+  suffix.set(name, 8);
+  return suffix;
+}
+
+export interface StoredIdempotencyRecord extends IdempotencyRecord {
+  readonly timestamp: Timestamp;
+  readonly expires: Timestamp;
+}
+
+export function encodeIdempotencyRecord(idempotencyRecord: StoredIdempotencyRecord): Uint8Array {
+  const { fingerprint, body, timestamp, expires } = idempotencyRecord;
+  assert(expires >= timestamp, 'an idempotency record expires after it was written');
+  const version = formatTimestamp(timestamp);
+  return sealValue(objectFrom({ fingerprint, body, version, expiresMs: msOfTimestamp(expires) }));
+}
+
+export function decodeIdempotencyRecord(bytes: Uint8Array): StoredIdempotencyRecord {
+  const stored = openValue(bytes, 'an idempotency record') as ValueObject;
+  return {
+    fingerprint: stored['fingerprint'] as string,
+    body: stored['body']!,
+    timestamp: tryTimestamp(stored['version'] as string)!,
+    expires: timestampOfMs(stored['expiresMs'] as number),
+  };
+}

@@ -1,0 +1,162 @@
+import { assert, crc32c, pooledBytes } from '@themisdb/base';
+import { getU16, getU32, getU64, setU16, setU32, setU64 } from './codec/integers.ts';
+import { themisError, uuidFromBytes, writeUuid, type Uuid } from '@themisdb/protocol';
+import type { Change } from '../contract/store.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
+
+export type ChangeOperation = Change['operation'];
+
+/** A change as stored in the change space. The document is read separately, at the change's version. */
+export interface ChangeRecord {
+  readonly operation: ChangeOperation;
+  readonly collectionId: number;
+  /** Absent for truncate and drop. */
+  readonly uuid?: Uuid | undefined;
+  readonly previousVersion?: Timestamp | undefined;
+}
+
+/** Optional fields of a change log entry. Most entries have none. */
+export interface ChangeExtras {
+  /**
+   * The version of the writes, if it differs from the command's timestamp. A distributed transaction has
+   * one version, but its command on each shard has its own timestamp.
+   */
+  readonly version?: Timestamp | undefined;
+  /**
+   * The keys, without shard prefix, of claims and idempotency records that were written or removed.
+   * Unlike records, these cannot be found from a uuid.
+   */
+  readonly placedKeys?: readonly Uint8Array[] | undefined;
+}
+
+export interface DecodedChanges extends ChangeExtras {
+  /** The timestamp of the command, which increases from one command to the next. */
+  readonly timestamp: Timestamp;
+  readonly version: Timestamp;
+  readonly changes: readonly ChangeRecord[];
+  readonly placedKeys: readonly Uint8Array[];
+}
+
+/**
+ * The changes of one command: `[crc32c u32][timestamp u64]`, then 29 bytes a change:
+ * `[operation u8][collection u32][uuid 16][previous version u64, 0 = none]`.
+ *
+ * Extras, if any, precede the changes: `[0xff][bytes of the extras u32][version u64]`,
+ * then each key as `[length u16][bytes]`.
+ */
+const headerBytes = 12;
+export const changeBytes = 29;
+const operations: readonly ChangeOperation[] = ['insert', 'update', 'remove', 'truncate', 'drop'];
+const extrasMark = 0xff;
+const extrasHeaderBytes = 13;
+
+export function encodeChanges(
+  timestamp: Timestamp,
+  changes: readonly ChangeRecord[],
+  extras?: ChangeExtras,
+): Uint8Array {
+  const extraBytes = extras === undefined ? 0 : extrasBytes(extras);
+  const out = pooledBytes(headerBytes + extraBytes + changes.length * changeBytes);
+  setU64(out, 4, timestamp);
+  if (extras !== undefined) writeExtras(out, timestamp, extras);
+  let at = headerBytes + extraBytes;
+  for (const { operation, collectionId, uuid, previousVersion } of changes) {
+    out[at] = operations.indexOf(operation) + 1;
+    setU32(out, at + 1, collectionId);
+    if (uuid !== undefined) writeUuid(uuid, out, at + 5);
+    if (previousVersion !== undefined) setU64(out, at + 21, previousVersion);
+    at += changeBytes;
+  }
+  setU32(out, 0, crc32c(out, 4));
+  return out;
+}
+
+function extrasBytes({ placedKeys = [] }: ChangeExtras): number {
+  return placedKeys.reduce((sum, key) => sum + 2 + key.length, extrasHeaderBytes);
+}
+
+function writeExtras(out: Uint8Array, timestamp: Timestamp, extras: ChangeExtras): void {
+  const { version = timestamp, placedKeys = [] } = extras;
+  assert(version <= timestamp, 'the version is not later than the command');
+  out[headerBytes] = extrasMark;
+  setU32(out, headerBytes + 1, extrasBytes(extras));
+  setU64(out, headerBytes + 5, version);
+  let at = headerBytes + extrasHeaderBytes;
+  for (const key of placedKeys) {
+    assert(key.length <= 0xffff, 'a key in the change log has a length of 16 bits');
+    setU16(out, at, key.length);
+    out.set(key, at + 2);
+    at += 2 + key.length;
+  }
+}
+
+/** Encodes the changes of a bulk insert. `keys` is the concatenation of the record keys. */
+export function encodeInserts(
+  timestamp: Timestamp,
+  collectionId: number,
+  { keys, accepted }: { readonly keys: Uint8Array; readonly accepted: readonly number[] },
+): Uint8Array {
+  const out = new Uint8Array(headerBytes + accepted.length * changeBytes);
+  setU64(out, 4, timestamp);
+  let at = headerBytes;
+  for (const row of accepted) {
+    const from = row * recordKeyBytes + uuidOffsetInRecordKey();
+    out[at] = operations.indexOf('insert') + 1;
+    setU32(out, at + 1, collectionId);
+    for (let j = 0; j < 16; j++) out[at + 5 + j] = keys[from + j]!;
+    at += changeBytes;
+  }
+  setU32(out, 0, crc32c(out, 4));
+  return out;
+}
+
+/** Returns the offset of the first change. */
+function changesStart(bytes: Uint8Array): number {
+  const hasExtras = bytes.length > headerBytes && bytes[headerBytes] === extrasMark;
+  return hasExtras ? headerBytes + getU32(bytes, headerBytes + 1) : headerBytes;
+}
+
+export function changeCount(bytes: Uint8Array): number {
+  const count = (bytes.length - changesStart(bytes)) / changeBytes;
+  assert(Number.isInteger(count) && count >= 0, 'a change takes 29 bytes');
+  return count;
+}
+
+/** Returns the version of the command's writes. */
+export function versionOfChanges(bytes: Uint8Array): Timestamp {
+  return getU64(bytes, changesStart(bytes) === headerBytes ? 4 : headerBytes + 5);
+}
+
+/** @throws DATA_CORRUPT */
+export function decodeChanges(bytes: Uint8Array): DecodedChanges {
+  if (bytes.length < headerBytes || getU32(bytes, 0) !== crc32c(bytes, 4))
+    throw themisError('DATA_CORRUPT', { message: 'a change record failed its checksum' });
+  const timestamp = getU64(bytes, 4);
+  const start = changesStart(bytes);
+  const changes: ChangeRecord[] = [];
+  for (let at = start; at < bytes.length; at += changeBytes) {
+    const operation = operations[bytes[at]! - 1];
+    assert(operation !== undefined, 'the change log knows five operations');
+    const previous = getU64(bytes, at + 21);
+    const ofEntity = operation !== 'truncate' && operation !== 'drop';
+    changes.push({
+      operation,
+      collectionId: getU32(bytes, at + 1),
+      uuid: ofEntity ? uuidFromBytes(bytes, at + 5) : undefined,
+      previousVersion: previous === 0n ? undefined : previous,
+    });
+  }
+  if (start === headerBytes) return { timestamp, version: timestamp, changes, placedKeys: none };
+  const version = getU64(bytes, headerBytes + 5);
+  return { timestamp, version, changes, placedKeys: readKeys(bytes, start) };
+}
+
+const none: readonly Uint8Array[] = [];
+
+function readKeys(bytes: Uint8Array, end: number): Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  for (let at = headerBytes + extrasHeaderBytes; at < end; at += 2 + keys.at(-1)!.length)
+    keys.push(bytes.subarray(at + 2, at + 2 + getU16(bytes, at)));
+  return keys;
+}

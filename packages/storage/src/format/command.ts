@@ -1,0 +1,211 @@
+import { getU64 } from './codec/integers.ts';
+import { assert, ByteWriter } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { KvOperation, KvWrite } from '@themisdb/kv';
+import type { Timestamp } from '../contract/transaction.ts';
+import { envelopeBytes, sealEnvelope } from './envelope.ts';
+import type { KeySpace } from './keys.ts';
+
+/**
+ * A command is the encoded effect of one commit on the engine. Applying it needs no clock, catalog or
+ * reads, so every replica and every replay reaches the same state.
+ *
+ * `[format u8 = 5][timestamp u64]`, then operations: a type byte, then
+ * - 1 put: key, value; 2 delete: key; 3 delete range: gte, lt;
+ * - 4 changes: value, put under the change key of the log index the command got;
+ * each byte string preceded by its length as varint.
+ *
+ * `log/entries.ts` splits large commands into log entries, and reserves formats 2 to 4 for that.
+ */
+export const commandFormat = 5;
+const type = { put: 1, delete: 2, deleteRange: 3, changes: 4 } as const;
+
+const arenaBytes = 256 * 1024;
+let arena: ByteWriter = new ByteWriter(0);
+
+/**
+ * Commands are built sequentially and are mostly small, so they share buffers: allocation costs more
+ * than encoding. Bytes that were handed out are never overwritten.
+ */
+function arenaFor(bytes: number): ByteWriter {
+  if (arena.length + bytes > arena.bytes.length)
+    arena = new ByteWriter(Math.max(arenaBytes, bytes));
+  return arena;
+}
+
+export interface Command {
+  readonly payload: Uint8Array;
+  /** All operations except the change log entry, whose key depends on the log index. */
+  readonly operations: readonly KvWrite[];
+  readonly changes: Uint8Array | undefined;
+}
+
+/** The size of the header before the first operation. */
+export const commandHeaderBytes = 9;
+
+/**
+ * Puts that are already encoded in command format, after room for the header, with their offsets (see
+ * `KvPuts`). The command takes ownership of the buffer.
+ */
+export interface CommandBlock {
+  readonly out: ByteWriter;
+  readonly places: Uint32Array;
+}
+
+/** Writes the type and key length of a put, and returns the offset at which the key starts. */
+export function startPut(out: ByteWriter, keyBytes: number): number {
+  out.u8(type.put);
+  out.varint(keyBytes);
+  return out.length;
+}
+
+/** Builds a command in two forms at once: its encoded bytes, and the equivalent engine operations. */
+export class CommandWriter {
+  readonly #out: ByteWriter;
+  readonly #start: number;
+  /**
+   * The operations that `operationsOf` would decode. Record values are sliced from the payload in
+   * `finish`.
+   */
+  readonly #operations: KvWrite[] = [];
+  readonly #records: { readonly at: number; readonly start: number; readonly end: number }[] = [];
+  readonly #block: CommandBlock | undefined;
+  #changes: Uint8Array | undefined;
+
+  /** `sizeHint` is the expected size in bytes. If `block` is given, the command is built in its buffer. */
+  constructor(timestamp: Timestamp, sizeHint: number, block?: CommandBlock) {
+    this.#out = block?.out ?? arenaFor(sizeHint + 64);
+    this.#start = block === undefined ? this.#out.length : 0;
+    const { length } = this.#out;
+    this.#out.length = this.#start;
+    this.#out.u8(commandFormat);
+    this.#out.u64(timestamp);
+    if (block === undefined) return;
+    this.#out.length = length;
+    this.#block = block;
+    this.#operations.push({ type: 'puts', bytes: this.#out.bytes, places: block.places });
+  }
+
+  put(key: Uint8Array, value: Uint8Array): void {
+    this.#out.u8(type.put);
+    this.#bytes(key);
+    this.#bytes(value);
+    this.#operations.push({ type: 'put', key, value });
+  }
+
+  /** Puts a record, wrapping `body` in an envelope. */
+  putRecord(key: Uint8Array, body: Uint8Array, timestamp: Timestamp): void {
+    const out = this.#out;
+    out.u8(type.put);
+    this.#bytes(key);
+    out.varint(envelopeBytes + body.length);
+    out.reserve(envelopeBytes + body.length);
+    const at = out.length;
+    out.bytes.set(body, at + envelopeBytes);
+    sealEnvelope(out.bytes, at, { timestamp, bodyBytes: body.length });
+    out.length = at + envelopeBytes + body.length;
+    const start = at - this.#start;
+    const end = out.length - this.#start;
+    this.#records.push({ at: this.#operations.length, start, end });
+    this.#operations.push({ type: 'put', key, value: body });
+  }
+
+  delete(key: Uint8Array): void {
+    this.#out.u8(type.delete);
+    this.#bytes(key);
+    this.#operations.push({ type: 'delete', key });
+  }
+
+  deleteRange(gte: Uint8Array, lt: Uint8Array): void {
+    this.#out.u8(type.deleteRange);
+    this.#bytes(gte);
+    this.#bytes(lt);
+    this.#operations.push({ type: 'deleteRange', gte, lt });
+  }
+
+  /** Adds the change log entry. May be called at most once. */
+  changes(value: Uint8Array): void {
+    assert(this.#changes === undefined, 'a command has one list of changes');
+    this.#changes = value;
+    this.#out.u8(type.changes);
+    this.#bytes(value);
+  }
+
+  finish(): Command {
+    const payload = this.#out.subarray(this.#start);
+    assert(payload[0] === commandFormat, 'a command starts with its format');
+    for (const { at, start, end } of this.#records) {
+      const { key } = this.#operations[at] as { key: Uint8Array };
+      this.#operations[at] = { type: 'put', key, value: payload.subarray(start, end) };
+    }
+    if (this.#block !== undefined)
+      this.#operations[0] = { type: 'puts', bytes: payload, places: this.#block.places };
+    return { payload, operations: this.#operations, changes: this.#changes };
+  }
+
+  #bytes(bytes: Uint8Array): void {
+    this.#out.varint(bytes.length);
+    this.#out.raw(bytes);
+  }
+}
+
+export function timestampOfCommand(payload: Uint8Array): Timestamp {
+  return getU64(payload, 1);
+}
+
+/** The engine operations of a command. They share `payload`. */
+export function operationsOf(payload: Uint8Array, index: number, keys: KeySpace): KvOperation[] {
+  if (payload[0] !== commandFormat)
+    throw themisError('FORMAT_UNKNOWN', {
+      message: `log record ${index} has command format ${payload[0]}; this version knows ${commandFormat}. A newer version wrote it: open the data with that one`,
+    });
+  const reader = new CommandReader(payload);
+  const operations: KvOperation[] = [];
+  while (reader.at < payload.length) operations.push(reader.operation(index, keys));
+  assert(reader.at === payload.length, 'a command ends with its last operation');
+  return operations;
+}
+
+class CommandReader {
+  readonly #payload: Uint8Array;
+  at: number = commandHeaderBytes;
+
+  constructor(payload: Uint8Array) {
+    this.#payload = payload;
+  }
+
+  operation(index: number, keys: KeySpace): KvOperation {
+    const kind = this.#payload[this.at++];
+    switch (kind) {
+      case type.put:
+        return { type: 'put', key: this.#bytes(), value: this.#bytes() };
+      case type.delete:
+        return { type: 'delete', key: this.#bytes() };
+      case type.deleteRange:
+        return { type: 'deleteRange', gte: this.#bytes(), lt: this.#bytes() };
+      case type.changes:
+        return { type: 'put', key: keys.change(index), value: this.#bytes() };
+      default:
+        throw themisError('LOG_CORRUPT', {
+          message: `log record ${index} holds an operation of unknown type ${kind}`,
+        });
+    }
+  }
+
+  #bytes(): Uint8Array {
+    const length = this.#varint();
+    const start = this.at;
+    this.at += length;
+    return this.#payload.subarray(start, this.at);
+  }
+
+  #varint(): number {
+    let value = 0;
+    for (let shift = 0; ; shift += 7) {
+      assert(shift <= 28, 'a varint holds a 32-bit number');
+      const byte = this.#payload[this.at++]!;
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return value >>> 0;
+    }
+  }
+}

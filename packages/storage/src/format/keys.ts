@@ -1,0 +1,301 @@
+import { assert, latin1Decode, pooledBytes, prefixEnd } from '@themisdb/base';
+import { writeUuid, type Uuid } from '@themisdb/protocol';
+import type { KvRange } from '@themisdb/kv';
+import { tokenOfBytes } from '@themisdb/sharding';
+import { getU32, getU53, getU64, setU32, setU53, setU64 } from './codec/integers.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+
+/**
+ * The key layout of data format 3. Every key starts with `[shard u32][space u8]`. Integers are
+ * big-endian, so byte order equals numeric order. "Token" means ring token.
+ *
+ * | Space | Key after the prefix | Value |
+ * |---|---|---|
+ * | meta | name, see `metaName` | depends on the name |
+ * | record | `[collection u32][token u64][uuid 16]` | envelope (`envelope.ts`) |
+ * | history | as for record, then `[~timestamp u64]`: newest first | old envelope, or tombstone |
+ * | index | `[index u32][tuple of values][token u64][uuid 16]` | see `index/entries.ts` |
+ * | placed | `[token u64][claims u32][tuple of values]` | claim: `[token u64][uuid 16]` of its entity |
+ * | series | `[collection u32][token u64][uuid 16]`, then see `series/keys.ts` | time series points |
+ * | change | `[log index u64]` | the changes of one command (`change-codec.ts`) |
+ * | version | `[version u64][shard u32][log index u64]` | empty: orders changes across shards |
+ * | dedup | `[2][token u64][idempotency key]` | idempotency record |
+ * | dedup | `[3][expiry timestamp u64][token u64][idempotency key]` | empty: expiry entry |
+ * | txn | `[1][transaction id]` | a transaction prepared on this shard |
+ * | txn | `[2][transaction id]` | a commit decision of this shard |
+ *
+ * A claim is the entry that reserves one value of a unique index for one entity.
+ *
+ * Records, history, points, claims and idempotency records are ordered by token, within a collection
+ * where there is one. A token range that moves between shards therefore maps to a few key ranges. The
+ * token of an entity is the hash of its uuid, that of a claim is the hash of the rest of its key, and
+ * that of an idempotency record is the hash of the idempotency key.
+ *
+ * The spaces text, vector and digest are reserved.
+ */
+export const space = {
+  meta: 1,
+  record: 2,
+  history: 3,
+  index: 4,
+  text: 5,
+  vector: 6,
+  series: 7,
+  change: 8,
+  txn: 9,
+  dedup: 10,
+  digest: 11,
+  placed: 12,
+  version: 13,
+} as const;
+
+export type Space = (typeof space)[keyof typeof space];
+
+/** Names in the meta space: one letter, followed by an id if the name has several entries. */
+export const metaName = {
+  /** Format version of the store. */
+  format: 'f',
+  /** Log index, term and timestamp applied last. */
+  applied: 'a',
+  /** Next collection and index id. */
+  ids: 'i',
+  /** `k` + collection u32: catalog entry. */
+  collection: 'k',
+  /** All named graphs (`catalog/graphs.ts`). */
+  graphs: 'g',
+  /** All named analyzers (`catalog/analyzers.ts`). */
+  analyzers: 'y',
+  /** `c` + collection u32: number of entities. */
+  count: 'c',
+  /** `s` + index u32: index statistics, local to this node. */
+  statistics: 's',
+  /** The watermarks of garbage collection (`retained.ts`). */
+  retention: 'r',
+  /** Members of the shard's group as of the applied index; encoded by the replicated log. */
+  membership: 'm',
+  /** `v` + claims u32: claims that a dropped index or a truncation left behind, to be removed. */
+  voidClaims: 'v',
+
+  /** The read timestamp limit (`participant/read-timestamp-limit.ts`). */
+  readLimit: 'h',
+  /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
+  ownedRanges: 'o',
+  /** `w` + version u64: the history keys that arrived with a range move (`mvcc/moved-history.ts`). */
+  movedHistory: 'w',
+  /** `e` + collection u32: a virtual key, served from memory (`mvcc/collection-versions.ts`). */
+  collectionVersion: 'e',
+} as const;
+
+const prefixBytes = 5;
+export const tokenBytes = 8;
+/** The length of `[shard][space][id]`, the prefix of keys in the record, history and index spaces. */
+export const ownedPrefixBytes: number = prefixBytes + 4;
+/**
+ * The length of an owner: an entity's token and uuid, as they appear in record keys, index entries and
+ * claims.
+ */
+export const ownerBytes: number = tokenBytes + 16;
+export const recordKeyBytes: number = prefixBytes + 4 + 8 + 16;
+const uuidOffset = prefixBytes + 4 + 8;
+const claimIdOffset: number = prefixBytes + tokenBytes;
+/** The offset of the values in a claim's key. */
+export const claimPrefixBytes: number = claimIdOffset + 4;
+
+const idempotencyTag = { idempotencyRecord: 2, expiry: 3 } as const;
+
+const transactionTag = { prepared: 1, decided: 2 } as const;
+export type TransactionRecord = keyof typeof transactionTag;
+
+/** Builds the keys of one shard. Keys must not be modified, because small ones share pooled buffers. */
+export class KeySpace {
+  readonly shard: number;
+
+  constructor(shard: number) {
+    assert(shard === shard >>> 0, 'a shard id is a 32-bit number');
+    this.shard = shard;
+  }
+
+  meta(name: string, id?: number): Uint8Array {
+    const key = this.#start(space.meta, 1 + (id === undefined ? 0 : 4));
+    key[prefixBytes] = name.charCodeAt(0);
+    if (id !== undefined) setU32(key, prefixBytes + 1, id);
+    return key;
+  }
+
+  record(collectionId: number, token: bigint, uuid: Uuid): Uint8Array {
+    const key = this.#start(space.record, recordKeyBytes - prefixBytes);
+    setU32(key, prefixBytes, collectionId);
+    setU64(key, ownedPrefixBytes, token);
+    writeUuid(uuid, key, uuidOffset);
+    return key;
+  }
+
+  /** The history key of a record key at a version. */
+  history(recordKey: Uint8Array, version: Timestamp): Uint8Array {
+    assert(recordKey.length === recordKeyBytes, 'history belongs to a record');
+    const key = this.#start(space.history, recordKey.length - prefixBytes + 8);
+    key.set(recordKey.subarray(prefixBytes), prefixBytes);
+    setU64(key, recordKey.length, ~version);
+    return key;
+  }
+
+  change(index: number): Uint8Array {
+    const key = this.#start(space.change, 8);
+    setU53(key, prefixBytes, index);
+    return key;
+  }
+
+  /** The key that indexes a command's changes by version. */
+  changeAt(version: Timestamp, index: number): Uint8Array {
+    const key = this.#start(space.version, 20);
+    setU64(key, prefixBytes, version);
+    setU32(key, prefixBytes + 8, this.shard);
+    setU53(key, prefixBytes + 12, index);
+    return key;
+  }
+
+  /** A bound that sorts before all changes of a version. */
+  version(version: Timestamp): Uint8Array {
+    const key = this.#start(space.version, 8);
+    setU64(key, prefixBytes, version);
+    return key;
+  }
+
+  /** The key of the claim for an entry of a unique index. */
+  claim(claimsId: number, entryKey: Uint8Array): Uint8Array {
+    return this.claimOfTuple(claimsId, entryKey, entryKey.length - ownerBytes);
+  }
+
+  /** The key of the claim for the values in `entryKey`, between the index id and `end`. */
+  claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number): Uint8Array {
+    assert(entryKey[4] === space.index, 'a claim goes with an index entry');
+    const key = this.#start(space.placed, tokenBytes + 4 + end - ownedPrefixBytes);
+    setU32(key, claimIdOffset, claimsId);
+    for (let from = ownedPrefixBytes, to = claimIdOffset + 4; from < end; from++, to++)
+      key[to] = entryKey[from]!;
+    setU64(key, prefixBytes, tokenOfBytes(key.subarray(claimIdOffset)));
+    return key;
+  }
+
+  /** The argument is the result of `idempotencySuffix`. */
+  idempotencyRecord(suffix: Uint8Array): Uint8Array {
+    const key = this.#start(space.dedup, 1 + suffix.length);
+    key[prefixBytes] = idempotencyTag.idempotencyRecord;
+    key.set(suffix, prefixBytes + 1);
+    return key;
+  }
+
+  idempotencyExpiry(expires: Timestamp, suffix: Uint8Array): Uint8Array {
+    const key = this.#start(space.dedup, 9 + suffix.length);
+    key[prefixBytes] = idempotencyTag.expiry;
+    setU64(key, prefixBytes + 1, expires);
+    key.set(suffix, prefixBytes + 9);
+    return key;
+  }
+
+  /** The key of the prepare record or commit decision of a distributed transaction. */
+  transaction(kind: TransactionRecord, id: string): Uint8Array {
+    const key = this.#start(space.txn, 1 + id.length);
+    key[prefixBytes] = transactionTag[kind];
+    for (let i = 0; i < id.length; i++) key[prefixBytes + 1 + i] = id.charCodeAt(i);
+    return key;
+  }
+
+  /** Prefix of all entries of an index, or records (or history) of a collection. */
+  owned(of: Space, id: number): Uint8Array {
+    const key = this.#start(of, 4);
+    setU32(key, prefixBytes, id);
+    return key;
+  }
+
+  whole(of: Space): Uint8Array {
+    return this.#start(of, 0);
+  }
+
+  /** The prefix of every key of the shard. */
+  prefix(): Uint8Array {
+    return this.#start(space.meta, 0).subarray(0, 4);
+  }
+
+  #start(of: Space, extra: number): Uint8Array {
+    const key = pooledBytes(prefixBytes + extra);
+    setU32(key, 0, this.shard);
+    key[4] = of;
+    return key;
+  }
+}
+
+/** All keys that start with `prefix`. */
+export function rangeOf(prefix: Uint8Array): Required<KvRange> & {
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array;
+} {
+  return { gte: prefix, lt: prefixEnd(prefix)! };
+}
+
+/** The offset of the uuid in a record key. */
+export function uuidOffsetInRecordKey(): number {
+  return uuidOffset;
+}
+
+/** The space byte of a key. */
+export function spaceOf(key: Uint8Array): number {
+  return key[4]!;
+}
+
+/** The collection or index id of a key in record, history or index space, the claims id of a claim. */
+export function ownerOf(key: Uint8Array): number {
+  return getU32(key, key[4] === space.placed ? claimIdOffset : prefixBytes);
+}
+
+/** Decodes a key made by `changeAt`. */
+export function changeOfKey(key: Uint8Array): {
+  readonly version: Timestamp;
+  readonly shard: number;
+  readonly index: number;
+} {
+  return {
+    version: getU64(key, prefixBytes),
+    shard: getU32(key, prefixBytes + 8),
+    index: getU53(key, prefixBytes + 12),
+  };
+}
+
+/** Decodes a key in the txn space. */
+export function transactionOf(key: Uint8Array): { kind: TransactionRecord; id: string } {
+  const kind = key[prefixBytes] === transactionTag.prepared ? 'prepared' : 'decided';
+  return { kind, id: keyText(key.subarray(prefixBytes + 1)) };
+}
+
+/** Whether a key is in meta space and has that name. */
+export function isMeta(key: Uint8Array, name: string): boolean {
+  return key[4] === space.meta && key[prefixBytes] === name.charCodeAt(0);
+}
+
+/** The id of a key in meta space whose name has one. */
+export function idAtEnd(key: Uint8Array): number {
+  assert(key[4] === space.meta && key.length === prefixBytes + 5, 'the name has no id');
+  return getU32(key, key.length - 4);
+}
+
+/**
+ * A key as a string with one character per byte, for use in maps and sets. These strings sort in the
+ * same order as the bytes.
+ */
+export type KeyText = string & { readonly __keyText: unique symbol };
+
+export function keyText(key: Uint8Array): KeyText {
+  return latin1Decode(key) as KeyText;
+}
+
+export function keyBytes(text: KeyText): Uint8Array {
+  const key = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) key[i] = text.charCodeAt(i);
+  return key;
+}
+
+/** Keys [gte, lt), as texts. */
+export interface TextRange {
+  readonly gte: KeyText;
+  readonly lt: KeyText;
+}

@@ -1,0 +1,70 @@
+import { ByteReader, ByteWriter, concatBytes } from '@themisdb/base';
+import type { TokenRange } from '@themisdb/sharding';
+import type { OwnedRanges } from '../contract/shard.ts';
+
+/** `[count]`, then first and last token of each range as u64. */
+export function encodeOwned(ranges: OwnedRanges): Uint8Array {
+  const out = new ByteWriter(64);
+  out.varint(ranges.length);
+  for (const { start, end } of ranges) {
+    out.u64(start);
+    out.u64(end - 1n);
+  }
+  return out.slice();
+}
+
+export function decodeOwned(bytes: Uint8Array): OwnedRanges {
+  return readOwned(new ByteReader(bytes));
+}
+
+export function readOwned(from: ByteReader): OwnedRanges {
+  const token = (): bigint => (BigInt(from.u32()) << 32n) | BigInt(from.u32());
+  return Array.from({ length: from.varint() }, () => ({ start: token(), end: token() + 1n }));
+}
+
+/** The stored record of the ring tokens that a shard owns. */
+export interface Ownership {
+  readonly owned: OwnedRanges;
+  /** The range that moved last, from which followers learn which keys changed. */
+  readonly moved: TokenRange;
+  /** Whether it gave that range to a shard that owned nothing; see `Transfer`. */
+  readonly addsOwner?: boolean | undefined;
+}
+
+export function encodeOwnership({ owned, moved, addsOwner }: Ownership): Uint8Array {
+  return concatBytes(
+    encodeOwned([moved]),
+    encodeOwned(owned),
+    Uint8Array.of(addsOwner === true ? 1 : 0),
+  );
+}
+
+export function decodeOwnership(bytes: Uint8Array): Ownership {
+  const from = new ByteReader(bytes);
+  const [moved] = readOwned(from);
+  return { moved: moved!, owned: readOwned(from), addsOwner: from.u8() === 1 };
+}
+
+export function ownsStill(before: OwnedRanges, now: OwnedRanges): boolean {
+  return encodeOwned(before).join() === encodeOwned(now).join();
+}
+
+export function withRange(ranges: OwnedRanges, added: TokenRange): OwnedRanges {
+  const out: TokenRange[] = [];
+  for (const range of [...ranges, added].sort((a, b) => (a.start < b.start ? -1 : 1))) {
+    const last = out[out.length - 1];
+    if (last?.end === range.start) out[out.length - 1] = { start: last.start, end: range.end };
+    else out.push(range);
+  }
+  return out;
+}
+
+export function withoutRange(ranges: OwnedRanges, removed: TokenRange): OwnedRanges {
+  return ranges.flatMap(({ start, end }) => {
+    if (removed.end <= start || end <= removed.start) return [{ start, end }];
+    return [
+      { start, end: removed.start },
+      { start: removed.end, end },
+    ].filter((part) => part.start < part.end);
+  });
+}

@@ -1,0 +1,142 @@
+import { compareBytes, type Value } from '@themisdb/base';
+import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import { PathReader } from '../../format/codec/path-reader.ts';
+import type { EdgeList, EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
+import type { StoredRecord } from '../../contract/transaction.ts';
+import { tokenBytes } from '../../format/keys.ts';
+import { grown, type SlotTable } from './slot-table.ts';
+
+/** The edges of larger vertices are read from the index, a page at a time. */
+const degreeMax = 8192;
+/**
+ * Once a response holds this many characters of targets, the remaining vertices are also read from the
+ * index.
+ */
+const responseUnitsMax = 1_000_000;
+/** The ids of vertices are on the JavaScript heap, which has a limit of its own. */
+const idBytesMax = 256 * 1024 * 1024;
+const endsReader = new PathReader([{ steps: ['_from'] }, { steps: ['_to'] }]);
+
+/**
+ * In-memory adjacency lists for one edge collection, in both directions. Like an in-memory index, they
+ * are append-only: each version of an edge has a slot, and readers skip slots outside their snapshot.
+ */
+export class Adjacency {
+  readonly #table: SlotTable;
+  readonly #ids: string[] = [];
+  readonly #numbers = new Map<string, number>();
+  #idBytes = 0;
+  /** Where each list begins in `cells`, and its length. Vertex n has the lists 2n (outgoing) and 2n + 1 (incoming). */
+  #starts = new Uint32Array(64);
+  #lengths = new Uint32Array(64);
+  /** For each edge its slot and the number of the other vertex. A list has room up to the next power of two. */
+  #cells = new Int32Array(256);
+  #end = 0;
+
+  constructor(table: SlotTable) {
+    this.#table = table;
+  }
+
+  get bytes(): number {
+    return this.#idBytes + 2 * this.#starts.byteLength + this.#cells.byteLength;
+  }
+
+  /** If true, edges may be missing and the lists must be evicted. */
+  get isFull(): boolean {
+    return this.#idBytes > idBytesMax;
+  }
+
+  put(slot: number, record: StoredRecord): void {
+    if (this.isFull) return;
+    const ends: Value[] = [null, null];
+    record.readPaths(endsReader, ends, 0);
+    const from = this.#numberOf(ends[0] as string);
+    const to = this.#numberOf(ends[1] as string);
+    this.#insert(2 * from, slot, to);
+    this.#insert(2 * to + 1, slot, from);
+  }
+
+  read({ end, vertices }: EdgeRequest, isVisible: (slot: number) => boolean): EdgeLists {
+    const cells = this.#cells;
+    let units = 0;
+    return vertices.map((vertex) => {
+      const number = this.#numbers.get(vertex);
+      const targets: string[] = [];
+      const slots: number[] = [];
+      if (number !== undefined) {
+        const list = 2 * number + (end === '_from' ? 0 : 1);
+        const length = this.#lengths[list]!;
+        if (length > degreeMax || units > responseUnitsMax) return undefined;
+        for (let i = 0, at = this.#starts[list]!; i < length; i++, at += 2) {
+          if (!isVisible(cells[at]!)) continue;
+          const target = this.#ids[cells[at + 1]!]!;
+          units += target.length;
+          slots.push(cells[at]!);
+          targets.push(target);
+        }
+      }
+      return { targets, ownerAt: (position) => this.#table.ownerOf(slots[position]!) };
+    });
+  }
+
+  #numberOf(id: string): number {
+    const known = this.#numbers.get(id);
+    if (known !== undefined) return known;
+    const number = this.#ids.push(id) - 1;
+    this.#numbers.set(id, number);
+    this.#idBytes += 64 + id.length;
+    if (2 * number === this.#starts.length) {
+      this.#starts = grown(this.#starts, new Uint32Array(4 * number));
+      this.#lengths = grown(this.#lengths, new Uint32Array(4 * number));
+    }
+    return number;
+  }
+
+  #insert(list: number, slot: number, other: number): void {
+    const length = this.#lengths[list]!++;
+    if (length >= degreeMax) return;
+    if ((length & (length - 1)) === 0) this.#moveToEnd(list, length);
+    const start = this.#starts[list]!;
+    const at = start + 2 * this.#insertPosition(slot, start, length);
+    if (at < start + 2 * length) this.#cells.copyWithin(at + 2, at, start + 2 * length);
+    this.#cells[at] = slot;
+    this.#cells[at + 1] = other;
+  }
+
+  /** A binary search that tries the end first, since records are loaded in their order. */
+  #insertPosition(slot: number, start: number, length: number): number {
+    let low = 0;
+    for (let high = length, middle = length - 1; low < high; middle = (low + high) >> 1) {
+      if (this.#table.compare(this.#cells[start + 2 * middle]!, slot) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Moves a full list to the end of `cells`, doubling its capacity. */
+  #moveToEnd(list: number, length: number): void {
+    const end = this.#end + 2 * Math.max(1, 2 * length);
+    if (end > this.#cells.length)
+      this.#cells = grown(this.#cells, new Int32Array(Math.ceil(1.5 * end)));
+    const start = this.#starts[list]!;
+    this.#cells.copyWithin(this.#end, start, start + 2 * length);
+    this.#starts[list] = this.#end;
+    this.#end = end;
+  }
+}
+
+/** Merges the edges of one vertex from several shards into the order that a single shard would return. */
+export function mergeEdges(parts: readonly EdgeList[]): EdgeList {
+  const edges: { readonly target: string; readonly owner: Uint8Array }[] = [];
+  for (const part of parts)
+    part.targets.forEach((target, i) => edges.push({ target, owner: part.ownerAt(i) }));
+  edges.sort((a, b) => compareBytes(a.owner, b.owner));
+  return {
+    targets: edges.map(({ target }) => target),
+    ownerAt: (position) => edges[position]!.owner,
+  };
+}
+
+export function edgeUuid(list: EdgeList, position: number): Uuid {
+  return uuidFromBytes(list.ownerAt(position), tokenBytes);
+}

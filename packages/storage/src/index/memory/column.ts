@@ -1,0 +1,88 @@
+import { isArray, isNumber, type Value } from '@themisdb/base';
+import type { AttributePath } from '../../contract/catalog.ts';
+import type { Comparison } from '../../contract/in-memory-index.ts';
+import type { StoredRecord } from '../../contract/transaction.ts';
+import { grown } from './slot-table.ts';
+
+/**
+ * One attribute of all slots, encoded as numbers, so that a search can prefilter without reading
+ * records. It allows false positives but no false negatives.
+ */
+export class Column {
+  isLoaded = false;
+  readonly #path: AttributePath;
+  /** NaN where the value is not known. */
+  #codes: Float64Array;
+
+  constructor(steps: readonly string[], slots: number) {
+    this.#path = { steps };
+    this.#codes = new Float64Array(slots).fill(NaN);
+  }
+
+  get bytes(): number {
+    return this.#codes.byteLength;
+  }
+
+  put(slot: number, record: StoredRecord): void {
+    if (slot >= this.#codes.length)
+      this.#codes = grown(this.#codes, new Float64Array(2 * slot + 1));
+    this.#codes[slot] = codeOf(record.read(this.#path));
+  }
+
+  /**
+   * Returns the slots that may satisfy the comparison, out of `given` or else out of all slots below
+   * `end`.
+   */
+  select([, operator, value]: Comparison, given: Int32Array | undefined, end: number): Int32Array {
+    const codes = this.#codes;
+    const length = given?.length ?? end;
+    if (scratch.length < length) scratch = new Int32Array(length + (length >> 2));
+    const out = scratch;
+    let count = 0;
+    if (operator === 'IN') {
+      const wanted =
+        isArray(value) && value.length <= listMax
+          ? new Set([NaN, ...value.map(codeOf)])
+          : undefined;
+      for (let i = 0; i < length; i++) {
+        const slot = given === undefined ? i : given[i]!;
+        if (wanted?.has(codes[slot]!) !== false) out[count++] = slot;
+      }
+      return out.slice(0, count);
+    }
+    const code = codeOf(value);
+    const isHashed = operator !== '==' && typeof value === 'string';
+    const low = operator.startsWith('<') ? -Infinity : isHashed ? strings : code;
+    const high = operator.startsWith('>') ? Infinity : isHashed ? others : code;
+    const isAlone = code < -numberMax || Math.abs(code) < numberMax;
+    const excluded = isAlone && !operator.endsWith('=') ? code : NaN;
+    // Without branches, which the processor could not predict.
+    for (let i = 0; i < length; i++) {
+      const slot = given === undefined ? i : given[i]!;
+      const own = codes[slot]!;
+      out[count] = slot;
+      count += 1 ^ (+(own < low) | +(own > high) | +(own === excluded));
+    }
+    return out.slice(0, count);
+  }
+}
+
+let scratch = new Int32Array(0);
+const listMax = 10_000;
+/** Larger numbers share a code. */
+const numberMax = 2 ** 52;
+const strings = numberMax + 1;
+const others = strings + 2 ** 32;
+const hashedUnits = 256;
+
+/** Equal values have equal codes, and codes rise as values do in AQL, except among strings. */
+function codeOf(value: Value): number {
+  if (isNumber(value)) return Math.max(-numberMax, Math.min(numberMax, Number(value)));
+  if (value === null) return -numberMax - 3;
+  if (typeof value === 'boolean') return -numberMax - (value ? 1 : 2);
+  if (typeof value !== 'string') return others;
+  let hash = value.length;
+  for (let i = Math.min(value.length, hashedUnits) - 1; i >= 0; i--)
+    hash = Math.imul(hash ^ value.charCodeAt(i), 0x01000193);
+  return strings + (hash >>> 0);
+}

@@ -1,0 +1,252 @@
+import { expect, test } from 'vitest';
+import type { Prng } from '@themisdb/base';
+import { makeMemoryEngine } from '@themisdb/kv';
+import { makeSimEnv } from '@themisdb/testing';
+import type { CollectionInfo, IndexInfo } from '../../contract/catalog.ts';
+import type { LogEntry } from '../../contract/command-log.ts';
+import type { Transaction } from '../../contract/transaction.ts';
+import type { ShardStore } from '../../store.ts';
+import { openMachine } from '../../open.ts';
+import { openHeld } from '../../testing/held-log.ts';
+import { mustAgree, nearIndex } from '../../testing/near-index.ts';
+import { runTransaction } from '../../transaction/run.ts';
+import { doc, idOf, openTestStore, write } from '../../testing/test-store.ts';
+
+const indexKinds = [nearIndex];
+const spec = { type: 'near', fields: ['n'] };
+
+async function change(t: Transaction, c: CollectionInfo, prng: Prng): Promise<void> {
+  const key = String(prng.below(60));
+  if (prng.below(4) === 0) await t.remove(c, idOf(c, key)).catch(() => undefined);
+  else await t.put(c, doc({ _key: key, n: prng.below(1000) }));
+}
+
+async function workOn(store: ShardStore, c: CollectionInfo, prng: Prng): Promise<void> {
+  const open: Transaction[] = [];
+  for (let step = 0; step < 80; step++) {
+    const what = prng.below(12);
+    if (what === 0) open.push(store.begin({ readOnly: true }));
+    else if (what === 1 && open.length > 0) {
+      const [t] = open.splice(prng.below(open.length), 1);
+      await mustAgree(t!, c, prng.below(1000));
+      t!.rollback();
+    } else if (what === 2 && prng.below(10) === 0) await store.truncateCollection(c);
+    else {
+      const t = store.begin();
+      for (let i = prng.below(5); i >= 0; i--) await change(t, c, prng);
+      if (what === 3) await mustAgree(t, c, prng.below(1000));
+      await t.commit();
+    }
+  }
+  for (const t of open) {
+    await mustAgree(t, c, 500);
+    t.rollback();
+  }
+}
+
+test.each([1, 2, 3, 4, 5])(
+  'a search sees what a scan sees: in old snapshots, with own writes, after a restart, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const prng = env.prng.fork();
+    await env.run(async () => {
+      const { engine, store, wal } = await openTestStore(env, undefined, { indexKinds });
+      const c = await store.createCollection('default', { name: 'c' });
+      await write(store, async (t) => {
+        for (let i = 0; i < 300; i++) await t.put(c, doc({ _key: String(i), n: i }));
+      });
+      // Both indexes are loaded while others write.
+      const [index] = await Promise.all([store.createIndex(c, spec), writeMuch(store, c, prng)]);
+      expect(index).toMatchObject({ type: 'near', state: 'ready' });
+      await workOn(store, c, prng);
+      expect(store.indexStatistics(index).inMemory?.state).toBe('ready');
+      await store.close();
+      await wal.close();
+
+      const again = await openTestStore(env, engine, { indexKinds });
+      const early = again.store.begin({ readOnly: true });
+      const searched = mustAgree(early, c, 7);
+      await writeMuch(again.store, c, prng);
+      await searched;
+      early.rollback();
+      await workOn(again.store, c, prng);
+      await again.store.close();
+      await again.wal.close();
+    });
+  },
+);
+
+async function writeMuch(store: ShardStore, c: CollectionInfo, prng: Prng): Promise<void> {
+  for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, c, prng));
+}
+
+test('an index that is mostly dead is rebuilt, while older transactions read the old one', async () => {
+  const env = makeSimEnv(9);
+  await env.run(async () => {
+    const { store, wal } = await openTestStore(env, undefined, { indexKinds });
+    const c = await store.createCollection('default', { name: 'c' });
+    const index = await store.createIndex(c, spec);
+    const rewrite = (to: number): Promise<void> =>
+      write(store, async (t) => {
+        for (let i = 0; i < 100; i++) await t.put(c, doc({ _key: String(i), n: i * to }));
+      });
+    await rewrite(1);
+    const before = store.indexStatistics(index).inMemory!.bytes;
+    const early = store.begin({ readOnly: true });
+    for (let to = 2; to < 40; to++) {
+      await rewrite(to);
+      const late = store.begin({ readOnly: true });
+      await Promise.all([mustAgree(early, c, 50), mustAgree(late, c, 50)]);
+      late.rollback();
+    }
+    early.rollback();
+    for (let to = 1; to < 4; to++) await rewrite(to);
+    expect(store.indexStatistics(index).inMemory).toMatchObject({ state: 'ready', entities: 100 });
+    // 42 versions of each entity would take far more.
+    expect(store.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 17);
+    await store.close();
+    await wal.close();
+  });
+});
+
+test.each([1, 2, 3])(
+  'a replica has the index of the commands it applies, and of a snapshot, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const prng = env.prng.fork();
+    await env.run(async () => {
+      const leader = await openHeld({ env, engine: makeMemoryEngine(), indexKinds });
+      const replica = await openMachine({ env, engine: makeMemoryEngine(), indexKinds });
+      const sent: LogEntry[] = [];
+      const propose = leader.log.propose.bind(leader.log);
+      leader.log.propose = (datas) => {
+        const { nextIndex, term } = leader.log;
+        sent.push(...datas.map((data, i) => ({ index: nextIndex + i, term, data })));
+        return propose(datas);
+      };
+      const compare = async (): Promise<void> => {
+        const t = replica.store.begin({ readOnly: true });
+        await mustAgree(t, t.catalog.find('default', 'c')!, prng.below(1000));
+        t.rollback();
+      };
+      const c = await leader.store.createCollection('default', { name: 'c' });
+      await writeMuch(leader.store, c, prng);
+      await leader.store.createIndex(c, spec);
+      for (let round = 0; round < 6; round++) {
+        await writeMuch(leader.store, c, prng);
+        if (round === 3) {
+          // It was away for too long: the log no longer has what it lacks.
+          sent.length = 0;
+          const state = leader.machine.hold();
+          await replica.machine.install(state.entries());
+          state.release();
+        } else await replica.machine.apply(sent.splice(0));
+        await compare();
+      }
+      await leader.store.close();
+      await replica.store.close();
+    });
+  },
+);
+
+test('an index that takes too much memory is evicted, and reloaded when there is room', async () => {
+  const env = makeSimEnv(4);
+  await env.run(async () => {
+    const options = { indexKinds, indexMemoryBytes: 120_000 };
+    const { store, wal } = await openTestStore(env, undefined, options);
+    const [small, large] = [
+      await store.createCollection('default', { name: 'small' }),
+      await store.createCollection('default', { name: 'large' }),
+    ];
+    const fill = (c: CollectionInfo, from: number, count: number): Promise<void> =>
+      write(store, async (t) => {
+        for (let i = from; i < from + count; i++) await t.insert(c, doc({ n: i }));
+      });
+    const [ofSmall, ofLarge] = [
+      await store.createIndex(small, spec),
+      await store.createIndex(large, spec),
+    ];
+    await fill(small, 0, 300);
+    await fill(large, 0, 1500);
+    const stateOf = (index: IndexInfo): unknown => store.indexStatistics(index).inMemory?.state;
+    expect([stateOf(ofSmall), stateOf(ofLarge)]).toEqual(['ready', 'over-memory']);
+    const t = store.begin({ readOnly: true });
+    const search = async (): Promise<void> => mustAgree(t, large, 5);
+    await expect(search()).rejects.toMatchObject({ code: 'INDEX_MEMORY_EXCEEDED' });
+    await mustAgree(t, small, 5);
+    t.rollback();
+    await expect(store.createIndex(large, { ...spec, fields: ['m'] })).rejects.toMatchObject({
+      code: 'INDEX_MEMORY_EXCEEDED',
+    });
+
+    await store.dropIndex(small, ofSmall);
+    const again = store.begin({ readOnly: true });
+    await mustAgree(again, large, 5);
+    again.rollback();
+    await store.close();
+    await wal.close();
+  });
+});
+
+test('adjacency lists give way to an index that needs their memory', async () => {
+  const env = makeSimEnv(5);
+  await env.run(async () => {
+    const { store, wal } = await openTestStore(env, undefined, {
+      indexKinds,
+      indexMemoryBytes: 120_000,
+    });
+    const links = await store.createCollection('default', { name: 'links', type: 'edge' });
+    const c = await store.createCollection('default', { name: 'c' });
+    await write(store, async (t) => {
+      for (let i = 0; i < 400; i++) await t.insert(links, doc({ _from: 'c/a', _to: 'c/b' }));
+      for (let i = 0; i < 1500; i++) await t.insert(c, doc({ n: i }));
+    });
+    const t = store.begin({ readOnly: true });
+    const degree = async (): Promise<unknown> =>
+      (await t.edges(links, { end: '_from', vertices: ['c/a'] }))[0]?.targets.length;
+    expect(await degree()).toBeUndefined();
+    await env.timers.sleep(100);
+    expect(await degree()).toBe(400);
+    const index = await store.createIndex(c, spec);
+    expect(store.indexStatistics(index).inMemory?.state).toBe('ready');
+    expect(await degree()).toBeUndefined();
+    t.rollback();
+    await store.close();
+    await wal.close();
+  });
+});
+
+test('a search of a slowly loading index reports its progress without blocking others', async () => {
+  const env = makeSimEnv(6);
+  await env.run(async () => {
+    const first = await openTestStore(env, undefined, { indexKinds });
+    const c = await first.store.createCollection('default', { name: 'c' });
+    await write(first.store, async (t) => {
+      for (let i = 0; i < 300; i++) await t.insert(c, doc({ n: i }));
+    });
+    await first.store.createIndex(c, spec);
+    await first.store.close();
+    await first.wal.close();
+
+    const { engine } = first;
+    const scan = engine.scan.bind(engine);
+    engine.scan = async function* (range, options) {
+      for await (const batch of scan(range, options)) {
+        yield batch;
+        if (batch.length === 256) await env.timers.sleep(15_000);
+      }
+    };
+    const { store, wal } = await openTestStore(env, engine, { indexKinds });
+    engine.scan = scan;
+    const t = store.begin({ readOnly: true });
+    await expect(mustAgree(t, c, 5)).rejects.toMatchObject({
+      code: 'INDEX_LOADING',
+      details: { entities: 256, expected: 300 },
+    });
+    await write(store, (other) => other.insert(c, doc({ n: 5 })));
+    await mustAgree(t, c, 5);
+    t.rollback();
+    await store.close();
+    await wal.close();
+  });
+});

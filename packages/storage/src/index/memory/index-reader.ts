@@ -1,0 +1,40 @@
+import type { Value } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type { EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
+import type { IndexInfo } from '../../contract/catalog.ts';
+import type { SearchHit, SearchRequest } from '../../contract/in-memory-index.ts';
+import type { StoredRecord } from '../../contract/transaction.ts';
+import type { ReadView } from '../../mvcc/read-views.ts';
+
+/**
+ * Reads in-memory indexes as of a view, on one shard or across several. `changes` overrides the view's
+ * version of some entities. See `Transaction.search` and `Transaction.measure`.
+ */
+export interface IndexReader {
+  search(
+    view: ReadView,
+    index: IndexInfo,
+    request: SearchRequest,
+    changes: readonly EntityChange[],
+  ): AsyncGenerator<readonly SearchHit[], void>;
+  edges(
+    view: ReadView,
+    collectionId: number,
+    request: EdgeRequest,
+    changes: readonly EntityChange[],
+  ): Promise<EdgeLists>;
+  measure(
+    view: ReadView,
+    index: IndexInfo,
+    query: Value,
+    changes: readonly EntityChange[],
+  ): AsyncGenerator<void, readonly number[], void>;
+}
+
+export interface EntityChange {
+  readonly uuid: Uuid;
+  /** The entity's record in the view. Not needed for a read of one shard, whose index already has it. */
+  readonly committed?: StoredRecord | undefined;
+  /** Undefined: removed. */
+  readonly after: StoredRecord | undefined;
+}

@@ -1,0 +1,177 @@
+import type { KvOperation } from '@themisdb/kv';
+import { decodeAnalyzers } from '../catalog/analyzers.ts';
+import { decodeEntry } from '../catalog/catalog-codec.ts';
+import type { CatalogView } from '../catalog/catalog.ts';
+import { decodeGraphs } from '../catalog/graphs.ts';
+import { decodeNextIds } from '../catalog/stored-ids.ts';
+import { getU32 } from '../format/codec/integers.ts';
+import { decodeCount } from '../format/counters.ts';
+import {
+  keyText,
+  metaName,
+  ownerOf,
+  space,
+  spaceOf,
+  transactionOf,
+  type TextRange,
+} from '../format/keys.ts';
+import { decodeOwnership } from '../format/owned-ranges.ts';
+import { decodeRetained } from '../format/retained.ts';
+import type { Written } from '../mvcc/recent-writes.ts';
+import { decodeDecision, decodePrepared } from '../participant/proposals.ts';
+import { decodeReadLimit } from '../participant/read-timestamp-limit.ts';
+import { writtenBy } from '../participant/transfer.ts';
+import { isFresh } from '../series/keys.ts';
+import type { StoreContext } from './context.ts';
+
+/** The keys and ranges that a command wrote, for validating later commands. */
+interface Changed {
+  readonly written: Written[];
+  readonly ranges: TextRange[];
+}
+
+/**
+ * Updates memory (counts, catalog, page cache, statistics and recent writes) from the operations of
+ * commands that another replica built. Local commands do this while they are built.
+ */
+export class ReplicatedEffects {
+  readonly #context: StoreContext;
+  readonly #after: (() => void)[] = [];
+
+  constructor(context: StoreContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Returns the catalog after the command. The page cache and recent writes are updated now, and the
+   * rest in `publish`.
+   */
+  note(index: number, operations: readonly KvOperation[], catalog: CatalogView): CatalogView {
+    const written: Written[] = [];
+    const ranges: TextRange[] = [];
+    let current = catalog;
+    for (const operation of operations) {
+      if (operation.type === 'deleteRange') this.#noteRange(operation, ranges);
+      else current = this.#noteKey(operation, { written, ranges }, current);
+    }
+    this.#context.recent.record(index, written, ranges);
+    return current;
+  }
+
+  /** The changes of a command, if it has any. */
+  changesOf(operations: readonly KvOperation[]): Uint8Array | undefined {
+    for (const operation of operations)
+      if (operation.type === 'put' && spaceOf(operation.key) === space.change)
+        return operation.value;
+    return undefined;
+  }
+
+  publish(): void {
+    for (const run of this.#after) run();
+  }
+
+  #noteRange(
+    { gte, lt }: { readonly gte: Uint8Array; readonly lt: Uint8Array },
+    ranges: TextRange[],
+  ): void {
+    const { pages, statistics } = this.#context;
+    const where = spaceOf(gte);
+    if (where === space.record) pages.drop(ownerOf(gte));
+    if (where === space.index) this.#after.push(() => statistics.drop(ownerOf(gte)));
+    if (where === space.record || where === space.index)
+      ranges.push({ gte: keyText(gte), lt: keyText(lt) });
+  }
+
+  #noteKey(
+    operation: Exclude<KvOperation, { type: 'deleteRange' }>,
+    into: Changed,
+    catalog: CatalogView,
+  ): CatalogView {
+    const { written } = into;
+    const { pages, keyFilters, statistics } = this.#context;
+    const { key } = operation;
+    const where = spaceOf(key);
+    if (where === space.txn) this.#noteTransaction(operation);
+    if (where === space.meta && operation.type === 'put')
+      return this.#noteMeta(key, operation.value, into, catalog);
+    if (where === space.record) {
+      pages.invalidate(ownerOf(key), key);
+      keyFilters.add(key);
+      written.push(new WrittenKey(key));
+    } else if (where === space.placed) {
+      keyFilters.add(key);
+      written.push(new WrittenKey(key));
+    } else if (where === space.index) {
+      written.push(new WrittenKey(key));
+      const change = operation.type === 'put' ? 1 : -1;
+      this.#after.push(() => statistics.note(ownerOf(key), key, false, change));
+    } else if (where === space.dedup) written.push(new WrittenKey(key));
+    else if (operation.type === 'put' && isFresh(key)) written.push(new WrittenKey(key));
+    return catalog;
+  }
+
+  /**
+   * Only the leader uses the locks of prepared transactions, but followers track them in case they are
+   * elected.
+   */
+  #noteTransaction(operation: Exclude<KvOperation, { type: 'deleteRange' }>): void {
+    const { prepared } = this.#context;
+    const { kind, id } = transactionOf(operation.key);
+    if (operation.type === 'delete')
+      this.#after.push(() => {
+        if (kind === 'prepared') prepared.remove(id);
+        else prepared.decisions.delete(id);
+      });
+    else if (kind === 'prepared') prepared.add(decodePrepared(id, operation.value));
+    else prepared.decisions.set(id, decodeDecision(operation.value));
+  }
+
+  #noteMeta(
+    key: Uint8Array,
+    value: Uint8Array,
+    { written, ranges }: Changed,
+    catalog: CatalogView,
+  ): CatalogView {
+    const { counters, ids, retained, keys } = this.#context;
+    const id = key.length > 9 ? getU32(key, key.length - 4) : 0;
+    switch (String.fromCharCode(key[5]!)) {
+      case metaName.collection:
+        written.push(new WrittenKey(key));
+        return catalog.with(decodeEntry(id, value));
+      case metaName.graphs:
+        return catalog.withNamed({ graphs: decodeGraphs(value) });
+      case metaName.analyzers:
+        return catalog.withNamed({ analyzers: decodeAnalyzers(value) });
+      case metaName.ownedRanges: {
+        const { owned, moved, addsOwner } = decodeOwnership(value);
+        ranges.push(...writtenBy(keys, catalog, { range: moved, addsOwner }));
+        return catalog.withOwned(owned);
+      }
+      case metaName.count:
+        counters.set(id, decodeCount(value));
+        break;
+      case metaName.readLimit:
+        this.#context.clock.observe(decodeReadLimit(value));
+        break;
+      case metaName.ids:
+        this.#after.push(() => ids.set(decodeNextIds(value)));
+        break;
+      case metaName.retention:
+        this.#after.push(() => (retained.current = decodeRetained(value)));
+    }
+    return catalog;
+  }
+}
+
+/** A written key whose text is computed on demand, because followers rarely need it. */
+class WrittenKey implements Written {
+  readonly #key: Uint8Array;
+
+  constructor(key: Uint8Array) {
+    this.#key = key;
+  }
+
+  get text(): Written['text'] {
+    return keyText(this.#key);
+  }
+}

@@ -1,0 +1,42 @@
+import { eachOperation, type KvBatch } from '@themisdb/kv';
+import { ownerOf, space, spaceOf } from '../format/keys.ts';
+
+/**
+ * Tracks the log index at which each collection last changed. A collection version is a log index at
+ * which the collection had its current contents, so equal versions imply equal contents on every
+ * replica. Tracking starts only with the first request for a version.
+ */
+export class CollectionVersions {
+  /** The index from which on changes are known. */
+  #since: number | undefined;
+  readonly #changed = new Map<number, number>();
+
+  /** Records the writes of a batch that ends at `index`. Call this before they become visible. */
+  note(operations: KvBatch, index: number): void {
+    if (this.#since === undefined) return;
+    for (const operation of eachOperation(operations)) {
+      const key = operation.type === 'deleteRange' ? operation.gte : operation.key;
+      const where = spaceOf(key);
+      if (where === space.record || where === space.series) this.#changed.set(ownerOf(key), index);
+    }
+  }
+
+  /** Resets tracking after a Raft snapshot was installed. */
+  clear(): void {
+    this.#since = undefined;
+    this.#changed.clear();
+  }
+
+  /**
+   * Returns the collection version at `index`, or undefined if the collection may have changed between
+   * `index` and `current`.
+   */
+  of(
+    collectionId: number,
+    { index, current }: { readonly index: number; readonly current: number },
+  ): number | undefined {
+    this.#since ??= current;
+    const collectionVersion = this.#changed.get(collectionId) ?? this.#since;
+    return collectionVersion <= index && index <= current ? collectionVersion : undefined;
+  }
+}

@@ -1,0 +1,166 @@
+import { assert } from '@themisdb/base';
+import type { Timestamp } from '../contract/transaction.ts';
+import { decodeChanges } from '../format/change-codec.ts';
+import { getU53 } from '../format/codec/integers.ts';
+import { CommandWriter } from '../format/command.ts';
+import { metaName, rangeOf, space } from '../format/keys.ts';
+import { encodeRetained, type Retained } from '../format/retained.ts';
+import { timestampOfMs } from '../format/timestamp.ts';
+import { movedHistoryUpTo } from './moved-history.ts';
+import type { BuiltCommand, ShardState } from './shard-state.ts';
+
+/** The maximum number of deletes per command, kept small so that writers are not delayed. */
+const deletesMax = 2000;
+
+/**
+ * MVCC garbage collection: deletes old versions and change log entries that are past their retention.
+ * The leader runs it at each checkpoint and deletes through ordinary log commands, so all replicas stay
+ * identical.
+ *
+ * A superseded version is needed as long as a read timestamp before the superseding change is allowed.
+ * That change names the version, so the collector finds garbage in the change log and never scans the
+ * history space:
+ *
+ * 1. Delete expired versions that arrived with a range move (see `moved-history.ts`).
+ * 2. Read the change log from `historyIndex` up to the cutoff, and delete the versions that those
+ * changes superseded.
+ * 3. Trim the change log by age and by length.
+ *
+ * Each command carries its deletes together with the new `Retained` watermarks, and is its own commit
+ * point. After a crash or leader change at any step, the next run resumes from the stored watermarks.
+ * Open transactions are unaffected, because they read engine snapshots.
+ *
+ * Invariants:
+ * 1. The watermarks never move backwards.
+ * 2. Versions are deleted in the same command that raises `historyStart`, so a read that would need them
+ * fails with SNAPSHOT_TOO_OLD.
+ * 3. A change record is physically deleted only after step 2 has processed it.
+ */
+export class GarbageCollector {
+  readonly #context: ShardState;
+
+  constructor(context: ShardState) {
+    this.#context = context;
+  }
+
+  get #retained(): Retained {
+    return this.#context.retained.current;
+  }
+
+  async run(): Promise<void> {
+    await this.#collectHistory();
+    await this.#trimChanges();
+  }
+
+  #ago(ms: number): Timestamp {
+    return timestampOfMs(Math.max(0, this.#context.env.clock.nowMs() - ms));
+  }
+
+  async #collectHistory(): Promise<void> {
+    const cutoff = this.#ago(this.#context.retention.historyMs);
+    // Moved versions are the oldest and go first. Once its successor is deleted, an older version would
+    // appear current at later timestamps.
+    if (this.#context.pipeline.catalog.owned !== undefined) await this.#collectMoved(cutoff);
+    for (;;) {
+      const step = await this.#tooOldHistory(cutoff);
+      if (step === undefined) return;
+      await this.#commit(step.next, (command) => step.keys.forEach((key) => command.delete(key)));
+    }
+  }
+
+  async #collectMoved(cutoff: Timestamp): Promise<void> {
+    for await (const { version, dead } of movedHistoryUpTo(this.#context, cutoff))
+      await this.#commit(this.#withoutHistoryBefore(version), (command) =>
+        dead.forEach((key) => command.delete(key)),
+      );
+  }
+
+  #withoutHistoryBefore(historyStart: Timestamp): Retained {
+    const now = this.#retained;
+    return historyStart > now.historyStart ? { ...now, historyStart } : now;
+  }
+
+  /** Returns the keys of the versions that the next few commands before `cutoff` superseded. */
+  async #tooOldHistory(
+    cutoff: Timestamp,
+  ): Promise<{ readonly keys: Uint8Array[]; readonly next: Retained } | undefined> {
+    const { engine, keys, tokenOf } = this.#context;
+    const gte = keys.change(this.#retained.historyIndex + 1);
+    const found: Uint8Array[] = [];
+    let next: Retained | undefined;
+    for await (const batch of engine.scan({ gte, lt: rangeOf(keys.whole(space.change)).lt })) {
+      for (const { key, value } of batch) {
+        const { timestamp, version, changes } = decodeChanges(value);
+        if (timestamp > cutoff || found.length >= deletesMax) return next && { keys: found, next };
+        for (const { operation, collectionId, uuid, previousVersion } of changes) {
+          if (uuid === undefined || previousVersion === undefined) continue;
+          const record = keys.record(collectionId, tokenOf(uuid), uuid);
+          found.push(keys.history(record, previousVersion));
+          if (operation === 'remove') found.push(keys.history(record, version));
+        }
+        next = { ...this.#withoutHistoryBefore(timestamp), historyIndex: indexOf(key) };
+      }
+    }
+    return next && { keys: found, next };
+  }
+
+  async #trimChanges(): Promise<void> {
+    const { retention, keys, views } = this.#context;
+    const byCount = views.current.index - retention.changesMax;
+    const byAge = await this.#lastChangeBefore(this.#ago(retention.changesMs));
+    const trimmedIndex = Math.max(byCount, byAge);
+    if (trimmedIndex <= this.#retained.trimmedIndex) return;
+    const trimmedVersion = await this.#versionAt(trimmedIndex);
+    await this.#commit({ ...this.#retained, trimmedIndex, trimmedVersion }, (command) => {
+      const last = Math.min(trimmedIndex, this.#retained.historyIndex);
+      command.deleteRange(keys.change(0), keys.change(last + 1));
+
+      command.deleteRange(keys.version(0n), keys.version(trimmedVersion + 1n));
+    });
+  }
+
+  /** Returns an upper bound for the versions of all changes up to a log index. */
+  async #versionAt(index: number): Promise<Timestamp> {
+    const { engine, keys } = this.#context;
+    const range = { gte: keys.change(0), lt: keys.change(index + 1) };
+    for await (const [entry] of engine.scan(range, { reverse: true, limit: 1 }))
+      if (entry !== undefined) return decodeChanges(entry.value).timestamp;
+    return this.#retained.trimmedVersion;
+  }
+
+  async #lastChangeBefore(cutoff: Timestamp): Promise<number> {
+    const { engine, keys } = this.#context;
+    const gte = keys.change(this.#retained.trimmedIndex + 1);
+    let last = 0;
+    for await (const batch of engine.scan({ gte, lt: rangeOf(keys.whole(space.change)).lt })) {
+      for (const { key, value } of batch) {
+        if (decodeChanges(value).timestamp > cutoff) return last;
+        last = indexOf(key);
+      }
+    }
+    return last;
+  }
+
+  async #commit(next: Retained, write: (command: CommandWriter) => void): Promise<void> {
+    const { keys, pipeline } = this.#context;
+    const now = this.#retained;
+    assert(next.historyStart >= now.historyStart, 'invariant 1: historyStart never decreases');
+    assert(next.historyIndex >= now.historyIndex, 'invariant 1: historyIndex never decreases');
+    assert(next.trimmedIndex >= now.trimmedIndex, 'invariant 1: trimmedIndex never decreases');
+    const build = (timestamp: Timestamp): BuiltCommand => {
+      const command = new CommandWriter(timestamp, 64 * deletesMax);
+      write(command);
+      command.put(keys.meta(metaName.retention), encodeRetained(next));
+      return {
+        command: command.finish(),
+        written: [],
+        applied: () => (this.#context.retained.current = next),
+      };
+    };
+    await pipeline.submit({ build, sizeHint: 64 * deletesMax });
+  }
+}
+
+function indexOf(changeKey: Uint8Array): number {
+  return getU53(changeKey, 5);
+}

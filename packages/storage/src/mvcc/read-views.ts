@@ -1,0 +1,142 @@
+// Multi-version concurrency control (MVCC). Readers never block writers, because versions are kept at
+// two levels:
+//
+// - Open transactions read engine snapshots. Each applied batch of commands publishes a new `ReadView`,
+// and a transaction pins the view that is current when it begins. The engine keeps the data of a
+// snapshot until its last holder releases it. Views exist only in memory, so a crash ends them along
+// with their transactions.
+// - Time travel (`asOf`) reads the history space, to which every update or removal copies the
+// superseded version in the same command. `GarbageCollector` deletes these versions after the retention
+// period.
+//
+// Invariants:
+// 1. A view never changes: its snapshot is taken before the next write to the engine (`freeze`).
+// 2. Views are published in log order. Only installing a Raft snapshot can replace a view by an earlier
+// one.
+// 3. Each `hold` is matched by exactly one `release`.
+import { assert } from '@themisdb/base';
+import type { KvEngine, KvSnapshot } from '@themisdb/kv';
+import type { CatalogView } from '../catalog/catalog.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+
+/** The state of a shard at one log index. All transactions that begin at that index share the view. */
+export class ReadView {
+  readonly index: number;
+  readonly timestamp: Timestamp;
+  readonly catalog: CatalogView;
+  readonly #engine: Pick<KvEngine, 'snapshot'>;
+  #holders = 0;
+  #snapshot: KvSnapshot | undefined;
+
+  constructor(
+    engine: Pick<KvEngine, 'snapshot'>,
+    at: { readonly index: number; readonly timestamp: Timestamp; readonly catalog: CatalogView },
+  ) {
+    this.#engine = engine;
+    this.index = at.index;
+    this.timestamp = at.timestamp;
+    this.catalog = at.catalog;
+  }
+
+  get isHeld(): boolean {
+    return this.#holders > 0;
+  }
+
+  /** Returns the engine snapshot, which is taken on first use or before the next write to the engine. */
+  snapshot(): KvSnapshot {
+    return (this.#snapshot ??= this.#engine.snapshot());
+  }
+
+  hold(): void {
+    this.#holders++;
+  }
+
+  release(): void {
+    this.#holders--;
+    assert(this.#holders >= 0, 'invariant 3: a view is released once for each hold');
+    if (this.#holders === 0) this.#drop();
+  }
+
+  #drop(): void {
+    this.#snapshot?.release();
+    this.#snapshot = undefined;
+  }
+}
+
+/** The current view and those that open transactions still hold. */
+export class ReadViews {
+  #current: ReadView;
+  #older: ReadView[] = [];
+  #openCount = 0;
+  #isClosed = false;
+
+  constructor(first: ReadView) {
+    this.#current = first;
+    first.hold();
+  }
+
+  get current(): ReadView {
+    return this.#current;
+  }
+
+  get openCount(): number {
+    return this.#openCount;
+  }
+
+  hold(): ReadView {
+    this.#openCount++;
+    this.#current.hold();
+    return this.#current;
+  }
+
+  /** Adds a holder to a view that is already held. */
+  holdAgain(view: ReadView): void {
+    this.#openCount++;
+    view.hold();
+  }
+
+  release(view: ReadView): void {
+    this.#openCount--;
+    view.release();
+  }
+
+  /** Call this right before the engine is written to, so that the current view does not see it. */
+  freeze(): void {
+    if (this.#current.isHeld) this.#current.snapshot();
+  }
+
+  /** Call this once the engine shows the new state. */
+  publish(next: ReadView): void {
+    assert(next.index >= this.#current.index, 'invariant 2: views are published in log order');
+    this.replace(next);
+  }
+
+  /**
+   * Like `publish`, after a Raft snapshot was installed or the data was deleted. The index may go
+   * backwards.
+   */
+  replace(next: ReadView): void {
+    const previous = this.#current;
+    this.#current = next;
+    if (!this.#isClosed) {
+      next.hold();
+      previous.release();
+    }
+    this.#older = [...this.#older, previous].filter((view) => view.isHeld);
+  }
+
+  /**
+   * Releases the current view. Open transactions release their own. Entries that the log applies after
+   * this call are not published to readers.
+   */
+  close(): void {
+    this.#isClosed = true;
+    this.#current.release();
+  }
+
+  /** The log index of the oldest view against which a transaction may still be validated. */
+  oldestIndex(): number {
+    this.#older = this.#older.filter((view) => view.isHeld);
+    return this.#older[0]?.index ?? this.#current.index;
+  }
+}

@@ -1,0 +1,96 @@
+import type { Env } from '@themisdb/base';
+import type { KvEngine } from '@themisdb/kv';
+import type { TokenHash } from '@themisdb/sharding';
+import type { CatalogView } from '../catalog/catalog.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+import type { Command } from '../format/command.ts';
+import type { Counters } from '../format/counters.ts';
+import type { KeySpace, TextRange } from '../format/keys.ts';
+import type { Retained } from '../format/retained.ts';
+import type { HybridClock } from '../format/timestamp.ts';
+import type { PageCache } from './page-cache.ts';
+import type { ReadViews } from './read-views.ts';
+import type { RecentWrites, Written } from './recent-writes.ts';
+
+/** A commit that is queued in the pipeline. */
+export interface Proposal {
+  /**
+   * Validates the commit against all earlier commits and builds its command. Called once. Throwing
+   * rejects the commit without effect.
+   */
+  build(timestamp: Timestamp): BuiltCommand;
+  /** The approximate size of the command in bytes. */
+  readonly sizeHint: number;
+}
+
+export interface BuiltCommand {
+  readonly command: Command;
+  /** The keys that the command writes; later commits are validated against them. */
+  readonly written: readonly Written[];
+  readonly ranges?: readonly TextRange[];
+  /** Reverts the changes that `build` made to memory, if the command does not reach the log. */
+  undo?(): void;
+  /** The catalog from this command on. */
+  readonly catalog?: CatalogView | undefined;
+  /** The version of the writes, if it differs from the command's timestamp. */
+  readonly version?: Timestamp | undefined;
+  /** The change in the number of entities, by collection, for reads across shards. */
+  readonly counts?: ReadonlyMap<number, number> | undefined;
+  /** Called when the effect is visible, before the commit resolves. */
+  applied?(position: CommitPosition): void;
+}
+
+export interface CommitPosition {
+  readonly index: number;
+  readonly timestamp: Timestamp;
+}
+
+/** The commit pipeline of a shard, as the layers below the log use it. See `CommitPipeline`. */
+export interface Proposer {
+  readonly isLeading: boolean;
+  /** The catalog after the last command that was built, whether or not it is applied. */
+  readonly catalog: CatalogView;
+  /** Resolves when the command is committed and applied. */
+  submit(proposal: Proposal): Promise<CommitPosition>;
+  /** Resolves when all commands up to `timestamp` are applied; undefined if they already are. */
+  visibleUpTo(timestamp: Timestamp): Promise<void> | undefined;
+  /** @throws STORE_FAILED */
+  mustBeAlive(): void;
+  /** @throws NOT_LEADER, STORE_FAILED, SHUTTING_DOWN */
+  mustLead(): void;
+  /** Stops the shard after an error that may have left memory and disk inconsistent. */
+  fail(cause: unknown): void;
+}
+
+/** The versioned data of one open shard, and the pipeline that changes it. */
+export interface ShardState {
+  readonly env: Env;
+  readonly engine: KvEngine;
+  readonly keys: KeySpace;
+  readonly clock: HybridClock;
+  readonly tokenOf: TokenHash;
+  readonly views: ReadViews;
+  readonly recent: RecentWrites;
+  readonly pages: PageCache;
+  readonly counters: Counters;
+  readonly retention: Retention;
+  /** The extent of garbage collection so far, as of the last applied command. */
+  readonly retained: { current: Retained };
+  readonly pipeline: Proposer;
+}
+
+/** The retention periods of old versions, changes and idempotency records. */
+export interface Retention {
+  readonly historyMs: number;
+  readonly changesMs: number;
+  /** The maximum length of the change log, in log entries. */
+  readonly changesMax: number;
+  readonly idempotencyMs: number;
+}
+
+export const defaultRetention: Retention = {
+  historyMs: 24 * 60 * 60 * 1000,
+  changesMs: 24 * 60 * 60 * 1000,
+  changesMax: 10_000_000,
+  idempotencyMs: 24 * 60 * 60 * 1000,
+};

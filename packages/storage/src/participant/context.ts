@@ -1,0 +1,11 @@
+import type { CatalogHistory } from '../catalog/catalog-history.ts';
+import type { StoredIds } from '../catalog/stored-ids.ts';
+import type { ShardContext } from '../transaction/context.ts';
+import type { PreparedTransactions } from './prepared-transactions.ts';
+
+/** The parts of one open shard that its side of two-phase commit needs. */
+export interface ParticipantContext extends ShardContext {
+  readonly prepared: PreparedTransactions;
+  readonly catalogs: CatalogHistory;
+  readonly ids: StoredIds;
+}

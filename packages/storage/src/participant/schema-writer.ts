@@ -1,0 +1,147 @@
+import { encodeAnalyzers } from '../catalog/analyzers.ts';
+import { encodeEntry } from '../catalog/catalog-codec.ts';
+import type { CatalogEntry } from '../catalog/catalog.ts';
+import { encodeGraphs } from '../catalog/graphs.ts';
+import type { SideEffects } from '../catalog/schema-changes.ts';
+import type { SchemaStep } from '../catalog/schema-step.ts';
+import type { IndexInfo } from '../contract/catalog.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+import { encodeChanges } from '../format/change-codec.ts';
+import { CommandWriter } from '../format/command.ts';
+import { encodeCount } from '../format/counters.ts';
+import { keyText, metaName, rangeOf, space, type TextRange } from '../format/keys.ts';
+import type { BuiltCommand } from '../mvcc/shard-state.ts';
+import type { CommitTimestamps } from '../transaction/effects-writer.ts';
+import type { Locks } from '../transaction/validation.ts';
+import type { ParticipantContext } from './context.ts';
+
+const noValue = new Uint8Array(0);
+
+/** Turns a change of the catalog into a log command of one shard, and names the keys that it locks. */
+export class SchemaWriter {
+  readonly #context: ParticipantContext;
+
+  constructor(context: ParticipantContext) {
+    this.#context = context;
+  }
+
+  /** Commits a change on this shard alone. */
+  commit(step: SchemaStep): Promise<unknown> {
+    const build = (timestamp: Timestamp): BuiltCommand => {
+      const command = new CommandWriter(timestamp, 1024);
+      const built = this.build(command, step, { timestamp, version: timestamp });
+      return { command: command.finish(), ...built };
+    };
+    return this.#context.pipeline.submit({ build, sizeHint: 1024 });
+  }
+
+  /** Writes a step into a command. */
+  build(
+    command: CommandWriter,
+    step: SchemaStep,
+    at: CommitTimestamps,
+  ): Omit<BuiltCommand, 'command'> {
+    if (step.type === 'collection') return this.#buildEntry(command, step, at);
+    const { keys, pipeline } = this.#context;
+    const { type, ...named } = step;
+    const encoded =
+      step.type === 'graphs' ? encodeGraphs(step.graphs) : encodeAnalyzers(step.analyzers);
+    command.put(keys.meta(metaName[type]), encoded);
+    return { written: [], ranges: [], catalog: pipeline.catalog.withNamed(named) };
+  }
+
+  /** Returns the keys that are locked while a step is being committed. */
+  locksOf(step: SchemaStep): Locks {
+    const { keys } = this.#context;
+    if (step.type !== 'collection')
+      return { keys: [keyText(keys.meta(metaName[step.type]))], ranges: [] };
+    const { id } = step.entry.info;
+    const ranges = this.#clearedIndexes(id, step.clear).map(({ id: index }) =>
+      textRangeOf(keys.owned(space.index, index)),
+    );
+    if (step.clear === 'collection') ranges.push(textRangeOf(keys.owned(space.record, id)));
+    const transfers = keyText(keys.meta(metaName.ownedRanges));
+    return { keys: [keyText(keys.meta(metaName.collection, id)), transfers], ranges };
+  }
+
+  #buildEntry(
+    command: CommandWriter,
+    { entry: given, clear, change }: Extract<SchemaStep, { type: 'collection' }>,
+    at: CommitTimestamps,
+  ): Omit<BuiltCommand, 'command'> {
+    const { keys, statistics } = this.#context;
+    const { id, indexes } = given.info;
+    const entry = clear === 'collection' ? { ...given, historyStart: at.version } : given;
+    const key = keys.meta(metaName.collection, id);
+    command.put(key, encodeEntry(entry));
+    // Advance the local counters past ids that another shard allocated.
+    this.#context.ids.noteTaken('collection', id + 1);
+    for (const index of indexes)
+      this.#context.ids.noteTaken('index', Math.max(index.id, index.claimsId) + 1);
+    command.put(keys.meta(metaName.ids), this.#context.ids.encode());
+    this.#startKeyFilters(entry);
+    const ranges: TextRange[] = [];
+    const cleared = this.#clearedIndexes(id, clear);
+    for (const index of cleared) {
+      ranges.push(this.#clear(command, keys.owned(space.index, index.id)));
+      // Claims are spread over the whole ring, so they are only marked void now and deleted later.
+      if (index.unique) command.put(keys.meta(metaName.voidClaims, index.claimsId), noValue);
+    }
+    const undo = clear === 'collection' ? this.#clearRecords(command, id, ranges) : undefined;
+    if (change !== undefined) {
+      const extras = at.version === at.timestamp ? undefined : { version: at.version };
+      const changes = [{ operation: change, collectionId: id }];
+      command.changes(encodeChanges(at.timestamp, changes, extras));
+    }
+    return {
+      written: [{ text: keyText(key) }],
+      ranges,
+      catalog: this.#context.pipeline.catalog.with(entry),
+      applied: () => cleared.forEach((index) => statistics.drop(index.id)),
+      ...(undo && { undo }),
+    };
+  }
+
+  /** The indexes to clear as the catalog has them now; the caller may hold an older description. */
+  #clearedIndexes(id: number, clear: SideEffects['clear']): readonly IndexInfo[] {
+    const indexes = this.#context.views.current.catalog.entry(id)?.info.indexes ?? [];
+    if (clear === undefined || clear === 'collection') return clear === undefined ? [] : indexes;
+    return indexes.filter((index) => index.id === clear);
+  }
+
+  /** Starts Bloom filters for new collections and unique indexes, which are known to be empty. */
+  #startKeyFilters(entry: CatalogEntry): void {
+    const { keyFilters } = this.#context;
+    const known = this.#context.views.current.catalog.entry(entry.info.id);
+    if (known === undefined) keyFilters.start(space.record, entry.info.id);
+    for (const index of entry.info.indexes) {
+      const isNew =
+        known?.info.indexes.every(({ claimsId }) => claimsId !== index.claimsId) ?? true;
+      if (index.unique && isNew) keyFilters.start(space.placed, index.claimsId);
+    }
+  }
+
+  #clearRecords(command: CommandWriter, id: number, ranges: TextRange[]): () => void {
+    const { keys, counters, pages } = this.#context;
+    pages.drop(id);
+    ranges.push(this.#clear(command, keys.owned(space.record, id)));
+    this.#clear(command, keys.owned(space.history, id));
+    if (this.#context.views.current.catalog.entry(id)?.info.model === 'timeseries')
+      this.#clear(command, keys.owned(space.series, id));
+    command.put(keys.meta(metaName.count, id), encodeCount(0));
+    const count = counters.get(id);
+    counters.set(id, 0);
+    return () => counters.set(id, count);
+  }
+
+  #clear(command: CommandWriter, prefix: Uint8Array): TextRange {
+    const { gte, lt } = rangeOf(prefix);
+    command.deleteRange(gte, lt);
+    return textRangeOf(prefix);
+  }
+}
+
+function textRangeOf(prefix: Uint8Array): TextRange {
+  const { gte, lt } = rangeOf(prefix);
+  return { gte: keyText(gte), lt: keyText(lt) };
+}

@@ -1,0 +1,302 @@
+import { ByteReader, ByteWriter, hasCode } from '@themisdb/base';
+import type { KvOperation } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
+import { sizeOf, type TokenRange } from '@themisdb/sharding';
+import type { CatalogView } from '../catalog/catalog.ts';
+import type { OwnedRanges } from '../contract/shard.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+import { setU64 } from '../format/codec/integers.ts';
+import type { CommandWriter } from '../format/command.ts';
+import { encodeCount } from '../format/counters.ts';
+import { checkEnvelope } from '../format/envelope.ts';
+import {
+  keyText,
+  metaName,
+  ownerOf,
+  rangeOf,
+  space,
+  spaceOf,
+  type KeySpace,
+  type TextRange,
+} from '../format/keys.ts';
+import { encodeOwned, encodeOwnership, ownsStill, readOwned } from '../format/owned-ranges.ts';
+import { listMovedHistory } from '../mvcc/moved-history.ts';
+import type { BuiltCommand } from '../mvcc/shard-state.ts';
+import type { Locks } from '../transaction/validation.ts';
+import type { ParticipantContext } from './context.ts';
+import { emptyWriteSet, sinceNothing, type ShardWriteSet } from './write-set.ts';
+
+/**
+ * One shard's side of a step in a range move. Both sides commit in one transaction, so each ring token
+ * always has exactly one owner, which holds its data.
+ */
+export interface Transfer {
+  readonly range: TokenRange;
+  /** The ranges that the shard owned when the transfer was built. They must be unchanged at commit. */
+  readonly before: OwnedRanges;
+  readonly after: OwnedRanges;
+  /** Puts on the target shard, or deletes on the source shard. */
+  readonly operations: readonly KvOperation[];
+  /** Change of the number of entities, by collection. */
+  readonly counts: readonly (readonly [collectionId: number, change: number])[];
+  /**
+   * Set on the source if the target owned no tokens. Transactions scan indexes only on shards that own
+   * tokens, and would miss later writes on the target, so all indexes count as written on the source.
+   */
+  readonly addsOwner?: boolean | undefined;
+}
+
+const type = { put: 1, delete: 2, deleteRange: 3 } as const;
+
+export function encodeTransfer(transfer: Transfer): Uint8Array {
+  const out = new ByteWriter(transfer.operations.reduce((sum, each) => sum + bytesOf(each), 1024));
+  out.u64(transfer.range.start);
+  out.u64(transfer.range.end - 1n);
+  out.sized(encodeOwned(transfer.before));
+  out.sized(encodeOwned(transfer.after));
+  out.u8(transfer.addsOwner === true ? 1 : 0);
+  out.varint(transfer.counts.length);
+  for (const [id, change] of transfer.counts) {
+    out.varint(id);
+    out.u8(change < 0 ? 1 : 0);
+    out.varint(Math.abs(change));
+  }
+  for (const operation of transfer.operations) {
+    out.u8(type[operation.type]);
+    out.sized(operation.type === 'deleteRange' ? operation.gte : operation.key);
+    if (operation.type === 'put') out.sized(operation.value);
+    if (operation.type === 'deleteRange') out.sized(operation.lt);
+  }
+  return out.subarray();
+}
+
+function bytesOf(operation: KvOperation): number {
+  if (operation.type === 'deleteRange') return 8 + operation.gte.length + operation.lt.length;
+  return 8 + operation.key.length + (operation.type === 'put' ? operation.value.length : 0);
+}
+
+function readHead(from: ByteReader): Pick<Transfer, 'range' | 'before' | 'after'> {
+  const token = (): bigint => (BigInt(from.u32()) << 32n) | BigInt(from.u32());
+  const range = { start: token(), end: token() + 1n };
+  const before = readOwned(new ByteReader(from.sized()));
+  const after = readOwned(new ByteReader(from.sized()));
+  return { range, before, after };
+}
+
+/** Decodes only the ownership change, not the data. */
+export function headOfTransfer(bytes: Uint8Array): ReturnType<typeof readHead> {
+  return readHead(new ByteReader(bytes));
+}
+
+export function decodeTransfer(bytes: Uint8Array): Transfer {
+  const from = new ByteReader(bytes);
+  const { range, before, after } = readHead(from);
+  const addsOwner = from.u8() === 1;
+  const counts = Array.from({ length: from.varint() }, () => {
+    const id = from.varint();
+    const sign = from.u8() === 1 ? -1 : 1;
+    return [id, sign * from.varint()] as const;
+  });
+  const operations: KvOperation[] = [];
+  while (!from.isAtEnd) {
+    const kind = from.u8();
+    const key = from.sized();
+    if (kind === type.put) operations.push({ type: 'put', key, value: from.sized() });
+    else if (kind === type.delete) operations.push({ type: 'delete', key });
+    else operations.push({ type: 'deleteRange', gte: key, lt: from.sized() });
+  }
+  return { range, before, after, operations, counts, addsOwner };
+}
+
+/** Returns the ring tokens that the shard gives up in this write set, if any. */
+export function rangeGivenBy({ transfer }: ShardWriteSet): TokenRange | undefined {
+  if (transfer === undefined) return undefined;
+  const { range, before, after } = headOfTransfer(transfer);
+  return sizeOf(after) < sizeOf(before) ? range : undefined;
+}
+
+/** Returns a write set that only stores a shard's current ownership. */
+export function claimOf(owned: OwnedRanges): ShardWriteSet {
+  const range = { start: 0n, end: 1n };
+  const transfer = { range, before: owned, after: owned, operations: [], counts: [] };
+  return writeSetOfTransfer(encodeTransfer(transfer), { since: sinceNothing, reads: undefined });
+}
+
+export function writeSetOfTransfer(
+  transfer: Uint8Array,
+  rest: Pick<ShardWriteSet, 'since' | 'reads'>,
+): ShardWriteSet {
+  return { ...emptyWriteSet, ...rest, transfer };
+}
+
+/**
+ * Returns all key ranges that hold data of a token range, except index entries, which are derived from
+ * the records.
+ */
+export function keyRangesOf(
+  keys: KeySpace,
+  catalog: CatalogView,
+  range: TokenRange,
+): readonly Required<Pick<TextKeyRange, 'gte' | 'lt'>>[] {
+  const out = [
+    tokensBehind(keys.whole(space.placed), range),
+    tokensBehind(keys.idempotencyRecord(new Uint8Array(0)), range),
+  ];
+  for (const { info } of catalog.content.entries)
+    for (const of of [space.record, space.history, space.series])
+      out.push(tokensBehind(keys.owned(of, info.id), range));
+  return out;
+}
+
+interface TextKeyRange {
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array;
+}
+
+function tokensBehind(prefix: Uint8Array, { start, end }: TokenRange): TextKeyRange {
+  const at = (token: bigint): Uint8Array => {
+    const key = new Uint8Array(prefix.length + 8);
+    key.set(prefix);
+    setU64(key, prefix.length, token);
+    return key;
+  };
+  return { gte: at(start), lt: end === 2n ** 64n ? rangeOf(prefix).lt : at(end) };
+}
+
+export function textRangesOf(
+  keys: KeySpace,
+  catalog: CatalogView,
+  range: TokenRange,
+): readonly TextRange[] {
+  return keyRangesOf(keys, catalog, range).map(({ gte, lt }) => {
+    return { gte: keyText(gte), lt: keyText(lt) };
+  });
+}
+
+/**
+ * Returns the read set of a transfer. It includes all collection definitions, because the data of a
+ * collection or index created after the read would be left behind.
+ */
+export function readsOfTransfer(
+  keys: KeySpace,
+  catalog: CatalogView,
+  range: TokenRange,
+): readonly TextRange[] {
+  const { gte, lt } = rangeOf(keys.meta(metaName.collection));
+  return [{ gte: keyText(gte), lt: keyText(lt) }, ...textRangesOf(keys, catalog, range)];
+}
+
+/** Returns the key ranges that count as written by a transfer. */
+export function writtenBy(
+  keys: KeySpace,
+  catalog: CatalogView,
+  { range, addsOwner }: Pick<Transfer, 'range' | 'addsOwner'>,
+): readonly TextRange[] {
+  const ranges = textRangesOf(keys, catalog, range);
+  if (addsOwner !== true) return ranges;
+  const { gte, lt } = rangeOf(keys.whole(space.index));
+  return [...ranges, { gte: keyText(gte), lt: keyText(lt) }];
+}
+
+/** Returns the keys that are locked while a range changes owner. */
+export function locksOfTransfer(
+  { keys, pipeline }: Pick<ParticipantContext, 'keys' | 'pipeline'>,
+  transfer: Transfer,
+): Locks {
+  // The ownership key excludes other transfers, and schema changes, whose new data would be left behind.
+  const ranges = writtenBy(keys, pipeline.catalog, transfer);
+  return { keys: [keyText(keys.meta(metaName.ownedRanges))], ranges };
+}
+
+/**
+ * Writes a transfer into a command. All data of its tokens counts as written on both shards, so
+ * transactions that accessed it earlier conflict: neither shard can validate them against the other's
+ * writes.
+ */
+export function buildTransfer(
+  context: ParticipantContext,
+  command: CommandWriter,
+  transfer: Transfer,
+  version: Timestamp,
+): Omit<BuiltCommand, 'command'> {
+  const { range, after, operations, counts, addsOwner } = transfer;
+  const { keys, pipeline, pages, keyFilters, counters, statistics } = context;
+  for (const operation of operations) {
+    if (operation.type === 'deleteRange') {
+      command.deleteRange(operation.gte, operation.lt);
+      continue;
+    }
+    const { key } = operation;
+    const where = spaceOf(key);
+    if (where === space.record) pages.invalidate(ownerOf(key), key);
+    if (operation.type === 'delete') command.delete(key);
+    else {
+      command.put(key, operation.value);
+      if (where === space.record || where === space.placed) keyFilters.add(key);
+    }
+  }
+  listMovedHistory(command, keys, { operations, version });
+  const previous = new Map<number, number>();
+  for (const [id, change] of counts) {
+    previous.set(id, counters.get(id));
+    counters.set(id, counters.get(id) + change);
+    command.put(keys.meta(metaName.count, id), encodeCount(counters.get(id)));
+  }
+  command.put(
+    keys.meta(metaName.ownedRanges),
+    encodeOwnership({ owned: after, moved: range, addsOwner }),
+  );
+  return {
+    written: [],
+    ranges: writtenBy(keys, pipeline.catalog, transfer),
+    counts: new Map(counts),
+    catalog: pipeline.catalog.withOwned(after),
+    undo: () => previous.forEach((count, id) => counters.set(id, count)),
+    applied: () => {
+      for (const operation of operations)
+        if (operation.type !== 'deleteRange' && spaceOf(operation.key) === space.index)
+          statistics.note(
+            ownerOf(operation.key),
+            operation.key,
+            false,
+            operation.type === 'put' ? 1 : -1,
+          );
+    },
+  };
+}
+
+/**
+ * @throws WRITE_CONFLICT if the shard's ranges changed since the transfer was built. `now` is undefined
+ * if they never have.
+ */
+export function mustOwnStill({ before }: Transfer, now: OwnedRanges | undefined): void {
+  if (now === undefined || ownsStill(before, now)) return;
+  throw themisError('WRITE_CONFLICT', {
+    message: 'the shard owns other tokens than when the transfer began',
+  });
+}
+
+/**
+ * Checks on the target shard that the expected number of records arrived, each with a valid checksum.
+ * @throws WRITE_CONFLICT, so that the mover reads the step again.
+ */
+export function mustHaveArrivedWhole({ operations, counts }: Transfer): void {
+  let missing = counts.reduce((sum, [, change]) => sum + Math.max(0, change), 0);
+  for (const operation of operations)
+    if (operation.type === 'put' && spaceOf(operation.key) === space.record)
+      if (isWhole(operation.value)) missing--;
+  if (missing === 0) return;
+  throw themisError('WRITE_CONFLICT', {
+    message: `${missing} records of the range did not arrive with their checksum`,
+  });
+}
+
+function isWhole(envelope: Uint8Array): boolean {
+  try {
+    checkEnvelope(envelope);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'DATA_CORRUPT')) return false;
+    throw error;
+  }
+}

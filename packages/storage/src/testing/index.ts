@@ -1,0 +1,5 @@
+export * from './serial-history.ts';
+export * from './shard-group.ts';
+export * from './test-store.ts';
+export * from './near-index.ts';
+export * from './failing-engine.ts';

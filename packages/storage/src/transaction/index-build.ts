@@ -1,0 +1,191 @@
+import {
+  assert,
+  compareBytes,
+  equalBytes,
+  hasCode,
+  isThemisError,
+  type Value,
+} from '@themisdb/base';
+import type { KvEntry } from '@themisdb/kv';
+import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
+import { declaredFields, encryptionOf } from '../catalog/encryption.ts';
+import type { IndexProgress } from '../catalog/schema-changes.ts';
+import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import { decodeValue } from '../format/codec/decode.ts';
+import { valueAt } from '../format/codec/path-reader.ts';
+import { checkEnvelope, envelopeBytes } from '../format/envelope.ts';
+import { keyText, rangeOf, space } from '../format/keys.ts';
+import { ownerOfEntry, type EntryEncoder, type RawEntry } from '../index/entries.ts';
+import type { TransactionContext } from './context.ts';
+import { after } from './read-set.ts';
+import { TransactionState } from './state.ts';
+import { PendingEntry } from './write-buffer.ts';
+
+export interface IndexFiller {
+  readonly context: TransactionContext;
+  /** Returns the approximate number of records in a collection. */
+  readonly count: (collectionId: number) => number;
+  /** See `Store.refresh`. */
+  readonly refresh?: () => Promise<void>;
+}
+
+const batchRowsMax = 1000;
+const zero = new Uint8Array(1);
+
+/**
+ * Online index build: indexes the existing records without blocking writers. `SchemaChanges` performs
+ * steps 1 and 3, and this function step 2.
+ *
+ * 1. Add the index to the catalog in state `building`. From then on, every writer maintains it. Writers
+ * that began earlier conflict on the collection's catalog key and retry.
+ * 2. Backfill: scan the records in key order and commit their entries in batches. Each batch is a
+ * serializable transaction, which is retried with fewer rows after a conflict.
+ * 3. Set the state to `ready`. This is the commit point.
+ *
+ * If the build fails, the index is removed. After a crash or leader change between steps 1 and 3, the
+ * index remains in state `building`, unused by queries, until the next leader removes it.
+ *
+ * Invariants:
+ * 1. Queries read only indexes that are `ready` in their snapshot.
+ * 2. A batch commits only if the record range that it read is unchanged, so it never writes a stale entry.
+ * 3. The backfill advances strictly in key order. Every record before its position has all its entries,
+ * and writers keep them current.
+ */
+export async function buildIndex(
+  { context, count, refresh }: IndexFiller,
+  index: IndexInfo,
+  onProgress: IndexProgress | undefined,
+): Promise<void> {
+  const { gte, lt } = rangeOf(context.keys.owned(space.record, index.collectionId));
+  let from = gte;
+  let rows = batchRowsMax;
+  let done = 0;
+  for (;;) {
+    await refresh?.();
+    const batch = await tryBatch(context, index, { gte: from, lt }, rows);
+    if (batch === 'conflict') {
+      rows = Math.max(1, rows >> 2);
+      continue;
+    }
+    done += batch.rows;
+    onProgress?.(done, Math.max(done, count(index.collectionId)));
+    if (batch.last === undefined) return;
+    assert(compareBytes(batch.last, from) >= 0, 'invariant 3: the backfill advances in key order');
+    from = new Uint8Array([...batch.last, ...zero]);
+    rows = Math.min(batchRowsMax, rows * 2);
+  }
+}
+
+async function tryBatch(
+  context: TransactionContext,
+  index: IndexInfo,
+  range: { readonly gte: Uint8Array; readonly lt: Uint8Array },
+  rows: number,
+): Promise<{ readonly rows: number; readonly last: Uint8Array | undefined } | 'conflict'> {
+  const state = new TransactionState(context, {});
+  let status: 'committed' | 'rolled-back' = 'rolled-back';
+  try {
+    const current = mustExist(state, index);
+    const records = await readBatch(state, range, rows);
+    await bufferEntries(state, current, records);
+    if (!state.writeBuffer.isEmpty) await context.commit(state);
+    status = 'committed';
+    const isEnd = records.length < rows;
+    return { rows: records.length, last: isEnd ? undefined : records[records.length - 1]!.key };
+  } catch (error) {
+    if (hasCode(error, 'WRITE_CONFLICT')) return 'conflict';
+    throw error;
+  } finally {
+    state.end(status);
+  }
+}
+
+/** Returns the current definition of the index, because truncation changes its `claimsId`. */
+function mustExist(state: TransactionState, index: IndexInfo): IndexInfo {
+  const collection = state.view.catalog.byId(index.collectionId);
+  const current = collection?.indexes.find(({ id }) => id === index.id);
+  if (current !== undefined) return current;
+  throw themisError('INDEX_NOT_FOUND', {
+    message: `index "${index.name}" was dropped while it was being built`,
+  });
+}
+
+async function readBatch(
+  state: TransactionState,
+  range: { readonly gte: Uint8Array; readonly lt: Uint8Array },
+  rows: number,
+): Promise<KvEntry[]> {
+  const records: KvEntry[] = [];
+  const options = { snapshot: state.snapshot(), limit: rows, batchEntries: rows };
+  for await (const batch of state.context.engine.scan(range, options)) records.push(...batch);
+  for (const { value } of records) checkEnvelope(value);
+  const last = records[records.length - 1];
+  const isEnd = records.length < rows;
+  state.reads!.addRange({
+    gte: keyText(range.gte),
+    lt: isEnd ? keyText(range.lt) : after(keyText(last!.key)),
+  });
+  return records;
+}
+
+async function bufferEntries(
+  state: TransactionState,
+  index: IndexInfo,
+  records: readonly KvEntry[],
+): Promise<void> {
+  const encoder = state.context.encoderOf(index);
+  const entries: (RawEntry & { readonly claimant?: Value })[] = [];
+  for (const { key, value } of records) {
+    const document = decodeValue(value, envelopeBytes);
+    mustFit(encoder, document);
+    for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
+      entries.push(entry);
+      if (index.unique) entries.push({ ...encoder.claimOf(entry.key), claimant: document });
+    }
+  }
+  const stored = await state.context.engine.multiGet(
+    entries.map(({ key }) => key),
+    { snapshot: state.snapshot() },
+  );
+  entries.forEach(({ key, value, claimant }, i) => {
+    const text = keyText(key);
+    const there = stored[i] ?? state.writeBuffer.entries.get(text)?.value;
+    if (claimant !== undefined && there !== undefined && !equalBytes(there, value))
+      throw notUnique(state.view.catalog.byId(index.collectionId)!, index, claimant);
+    if (stored[i] !== undefined) return;
+    state.writeBuffer.entries.set(new PendingEntry(key, { index, existed: false, value }));
+    state.writeBuffer.bytes += key.length + value.length + 8;
+  });
+}
+
+function mustFit({ check }: EntryEncoder, document: Value): void {
+  try {
+    check?.(document);
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    throw themisError(error.code as ErrorCode, {
+      message: `the entity with the key ${shown(document, ['_key'])} cannot be indexed: ${error.message}`,
+      cause: error,
+    });
+  }
+}
+
+function notUnique(collection: CollectionInfo, index: IndexInfo, document: Value): Error {
+  const { name, paths } = index;
+  const fields = declaredFields(collection, index);
+  const values = paths.map(({ steps, expandAfter }) => {
+    const text = shown(document, steps.slice(0, expandAfter));
+    return text !== 'null' && encryptionOf(collection, steps[0]!) ? 'encrypted' : text;
+  });
+  const hint = values.includes('null')
+    ? '; a sparse index leaves out entities without a value'
+    : '';
+  return themisError('UNIQUE_VIOLATION', {
+    message: `unique index "${name}" cannot be built: the entity with the key ${shown(document, ['_key'])} shares its ${fields.join(', ')} (${values.join(', ')}) with another${hint}`,
+    details: { index: name, fields },
+  });
+}
+
+function shown(document: Value, steps: readonly string[]): string {
+  return stringifyJson(valueAt(document, steps)).slice(0, 300);
+}

@@ -1,0 +1,156 @@
+import type { KvRange } from '@themisdb/kv';
+import { themisError, type Uuid } from '@themisdb/protocol';
+import type { CollectionInfo } from '../contract/catalog.ts';
+import type { PointRange, Points, PointsOrTotals, PointTotals } from '../contract/series.ts';
+import { keyText, rangeOf } from '../format/keys.ts';
+import type { TransactionState } from './state.ts';
+import { decodeBlock, summaryOf } from '../series/block.ts';
+import {
+  between,
+  merge,
+  mergeAll,
+  noPoints,
+  positionAfter,
+  positionOf,
+  present,
+  slice,
+} from '../series/points.ts';
+import { oldestKept } from '../series/retention.ts';
+import { chunkKey, chunksEnd, dayOf, freshKey, seriesPrefix } from '../series/keys.ts';
+
+const chunksAtOnce = 32;
+
+/** Implements `Transaction.readPoints`. The scanned days are added to the read set. */
+export function readPoints(
+  state: TransactionState,
+  collection: CollectionInfo,
+  uuid: Uuid,
+  range: PointRange,
+): AsyncIterableIterator<Points> {
+  return readPieces(state, collection, uuid, range) as AsyncIterableIterator<Points>;
+}
+
+/** See `Transaction.readTotals`. */
+export function readTotals(
+  state: TransactionState,
+  collection: CollectionInfo,
+  uuid: Uuid,
+  range: Omit<PointRange, 'reverse'>,
+  suffices: (totals: PointTotals) => boolean,
+): AsyncIterableIterator<PointsOrTotals> {
+  return readPieces(state, collection, uuid, range, suffices);
+}
+
+/**
+ * Yields a series in batches of about a thousand points, merging each chunk with the fresh points in its
+ * time range. A chunk without fresh points may be replaced by its summary.
+ */
+async function* readPieces(
+  state: TransactionState,
+  collection: CollectionInfo,
+  uuid: Uuid,
+  { from: wanted = -Infinity, to = Infinity, reverse = false }: PointRange,
+  suffices?: (totals: PointTotals) => boolean,
+): AsyncIterableIterator<PointsOrTotals> {
+  state.mustBeOpen();
+  if (state.asOf !== undefined)
+    throw themisError('NOT_IMPLEMENTED', {
+      message: `collection "${collection.name}" holds time series, whose points cannot be read at a past timestamp`,
+    });
+  const from = Math.max(wanted, oldestKept(collection, state.nowMs));
+  if (from > to) return;
+  const recordKey = state.recordKey(collection, uuid);
+  const own = state.points?.read(keyText(recordKey));
+  const fresh = own?.isCleared === true ? noPoints : await readFresh(state, recordKey, from, to);
+  let rest = between(merge(fresh, own?.points ?? noPoints), from, to);
+  if (own?.isCleared !== true) {
+    for await (const block of chunksOf(state, recordKey, { from, to, reverse })) {
+      const totals = suffices && totalsOf(block, rest, { from, to }, suffices);
+      if (totals !== undefined) {
+        const at = positionOf(rest, totals[0]!.firstTime);
+        const before = present(slice(rest, 0, at));
+        rest = slice(rest, at, rest.times.length);
+        if (before.times.length > 0) yield before;
+        yield totals;
+        state.mustBeOpen();
+        continue;
+      }
+      const chunk = decodeBlock(block);
+      const { times } = chunk;
+      const [first, last] = [times[0]!, times[times.length - 1]!];
+      if (reverse ? last < from : first > to) break;
+      const at = reverse ? positionOf(rest, first) : positionAfter(rest, last);
+      const [before, after] = [slice(rest, 0, at), slice(rest, at, rest.times.length)];
+      const piece = present(between(merge(chunk, reverse ? after : before), from, to));
+      rest = reverse ? before : after;
+      if (piece.times.length > 0) yield piece;
+      state.mustBeOpen();
+    }
+  }
+  const last = present(rest);
+  if (last.times.length > 0) yield last;
+}
+
+/**
+ * Returns a chunk's summary if it can replace the points: all are in range, and no fresh point lies
+ * among them.
+ */
+function totalsOf(
+  chunk: Uint8Array,
+  fresh: Points,
+  { from, to }: { readonly from: number; readonly to: number },
+  suffices: (totals: PointTotals) => boolean,
+): readonly PointTotals[] | undefined {
+  const totals = summaryOf(chunk);
+  if (totals === undefined) return undefined;
+  const first = totals[0]!.firstTime;
+  const last = totals[totals.length - 1]!.lastTime;
+  const isWhole = first >= from && last <= to;
+  if (!isWhole || positionOf(fresh, first) < positionAfter(fresh, last)) return undefined;
+  return totals.every(suffices) ? totals : undefined;
+}
+
+async function readFresh(
+  state: TransactionState,
+  recordKey: Uint8Array,
+  from: number,
+  to: number,
+): Promise<Points> {
+  const gte = freshKey(recordKey, dayOf(from));
+  const lt =
+    to === Infinity ? rangeOf(seriesPrefix(recordKey)).lt : freshKey(recordKey, dayOf(to) + 1);
+  state.reads?.addRange({ gte: keyText(gte), lt: keyText(lt) });
+  const { engine, shard } = state.context;
+  const found: Points[] = [];
+  let points = 0;
+  for await (const batch of engine.scan({ gte, lt }, { snapshot: state.snapshot() })) {
+    for (const { value } of batch) {
+      const block = decodeBlock(value);
+      points += block.times.length;
+      found.push(block);
+    }
+  }
+  shard?.sealer.noteRead(recordKey, { points, blocks: found.length });
+  return mergeAll(found);
+}
+
+/** The chunks that may have points in the range, as they are stored. */
+async function* chunksOf(
+  state: TransactionState,
+  recordKey: Uint8Array,
+  { from, to, reverse }: Required<PointRange>,
+): AsyncIterableIterator<Uint8Array> {
+  const { engine } = state.context;
+  const snapshot = state.snapshot();
+  let range: KvRange = { gte: chunkKey(recordKey, from!), lt: chunksEnd(recordKey) };
+  if (reverse === true && to !== Infinity) {
+    // The chunk that holds `to` ends at it or later.
+    const above = { gte: chunkKey(recordKey, to!), lt: range.lt };
+    for await (const [entry] of engine.scan(above, { snapshot, limit: 1 })) {
+      yield entry!.value;
+    }
+    range = { gte: range.gte, lt: above.gte };
+  }
+  const options = { snapshot, reverse: reverse === true, batchEntries: chunksAtOnce };
+  for await (const batch of engine.scan(range, options)) for (const { value } of batch) yield value;
+}

@@ -1,0 +1,158 @@
+import type { Env } from '@themisdb/base';
+import type { PriorityLock } from '../contract/transaction.ts';
+import type { Footprint } from './footprint.ts';
+
+/** Settles with the given promise, or rejects if the caller stops waiting. */
+export type WaitFor = (priorityLock: Promise<void>) => Promise<void>;
+
+/** A priority lock that is held or waited for. */
+export interface PriorityHolder extends PriorityLock {
+  readonly age: number;
+  /** The monotonic time of the transaction's first conflict. */
+  readonly sinceMs: number;
+  readonly footprint: Footprint;
+  readonly ended: Promise<void>;
+  isOver: boolean;
+  /** The monotonic time at which the lock was granted or last used. */
+  usedMs: number;
+}
+
+/**
+ * A lock expires after being idle for this long. Its client may be gone, or may be waiting for a commit
+ * that the lock blocks.
+ */
+const idleMsMax = 1000;
+
+/**
+ * Prevents starvation of optimistic transactions. After a conflict, a transaction gets a priority lock
+ * for its next attempt, and commits that would conflict with it wait until it ends. Updates of a hot
+ * document therefore queue up instead of failing, and an update of a whole collection completes despite
+ * concurrent writers.
+ *
+ * - The lock only delays commits. Serializability rests on validation alone.
+ * - A lock covers the whole footprint at once, and its holder waits for no other lock, so there is no
+ * deadlock.
+ * - Overlapping locks are granted oldest first, and retries keep their age, so there is no starvation.
+ * - A lock expires after one idle second.
+ */
+export class RetryPriority {
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
+  /** Holders and waiters, oldest first. */
+  #holders: PriorityHolder[] = [];
+  #lastAge = 0;
+
+  constructor(env: Pick<Env, 'clock' | 'timers'>) {
+    this.#env = env;
+  }
+
+  /** Whether any lock exists that commits must check. */
+  get isTaken(): boolean {
+    return this.#holders.length > 0;
+  }
+
+  /** How long the oldest range-reading transaction has been retrying; undefined if there is none. */
+  get repeatedScanMs(): number | undefined {
+    const oldest = this.#holders.find(({ footprint }) => footprint.hasRanges);
+    return oldest && this.#env.clock.monotonicMs() - oldest.sinceMs;
+  }
+
+  /**
+   * Acquires a lock once no older lock overlaps it. The previous lock, `before`, is released, and its
+   * age and footprint carry over.
+   */
+  async take(
+    own: Footprint,
+    before: PriorityHolder | undefined,
+    wait: WaitFor,
+  ): Promise<PriorityHolder> {
+    const age = before?.age ?? ++this.#lastAge;
+    const footprint = before === undefined ? own : before.footprint.with(own);
+    before?.end();
+    const holder = this.#add(footprint, age, before?.sinceMs ?? this.#env.clock.monotonicMs());
+    try {
+      for (;;) {
+        const first = this.#holders.find(
+          (other) => other.age < age && other.footprint.overlaps(footprint),
+        );
+        if (first === undefined) break;
+        await this.#awaitEnd(first, wait);
+      }
+    } catch (error) {
+      holder.end();
+      throw error;
+    }
+    this.use(holder);
+    return holder;
+  }
+
+  /** Resets the lock's idle timer. */
+  use(holder: PriorityHolder): void {
+    holder.usedMs = this.#env.clock.monotonicMs();
+  }
+
+  /** Resolves when no lock covers the writes of a commit. */
+  async letPass(isTouched: (footprint: Footprint) => boolean, wait: WaitFor): Promise<void> {
+    for (;;) {
+      const holder = this.#holders.find(({ footprint }) => isTouched(footprint));
+      if (holder === undefined) return;
+      await this.#awaitEnd(holder, wait);
+    }
+  }
+
+  async #awaitEnd(holder: PriorityHolder, wait: WaitFor): Promise<void> {
+    const { clock, timers } = this.#env;
+    const leftMs = Math.min(idleMsMax, holder.usedMs + idleMsMax - clock.monotonicMs());
+    if (leftMs <= 0) return holder.end();
+    let wake!: () => void;
+    const woken = new Promise<void>((resolve) => (wake = resolve));
+    const timer = timers.after(leftMs, wake);
+    void holder.ended.then(wake);
+    try {
+      await wait(woken);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #add(footprint: Footprint, age: number, sinceMs: number): PriorityHolder {
+    let settle!: () => void;
+    const holder: PriorityHolder = {
+      age,
+      sinceMs,
+      footprint,
+      ended: new Promise((resolve) => (settle = resolve)),
+      isOver: false,
+      // A waiter never expires.
+      usedMs: Infinity,
+      end: () => {
+        if (holder.isOver) return;
+        holder.isOver = true;
+        this.#holders = this.#holders.filter((other) => other !== holder);
+        settle();
+      },
+    };
+    const at = this.#holders.findIndex((other) => other.age > age);
+    this.#holders.splice(at === -1 ? this.#holders.length : at, 0, holder);
+    return holder;
+  }
+}
+
+/**
+ * Returns a wait that the signal can abort. The signal is requested only if there is something to wait
+ * for.
+ */
+export function waitUntil(signalOf: (() => AbortSignal | undefined) | undefined): WaitFor {
+  return async (priorityLock) => {
+    const signal = signalOf?.();
+    if (signal === undefined) return priorityLock;
+    signal.throwIfAborted();
+    await new Promise<void>((resolve, reject) => {
+      const giveUp = (): void => reject(signal.reason as Error);
+      signal.addEventListener('abort', giveUp, { once: true });
+      void priorityLock.then(() => {
+        signal.removeEventListener('abort', giveUp);
+        resolve();
+      });
+    });
+  };
+}

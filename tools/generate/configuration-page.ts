@@ -1,0 +1,44 @@
+import {
+  configKeys,
+  configNames,
+  flagOf,
+  variableOf,
+  type ConfigKey,
+} from '../../packages/server/src/config/keys.ts';
+import { table } from './http-page.ts';
+
+/** docs/reference/configuration.md, from the table of settings. */
+export function configurationPage(): string {
+  const rows = configNames.map((name) => {
+    const key = configKeys[name];
+    return [
+      `\`${name}\``,
+      `\`--${flagOf(name)}\``,
+      `\`${variableOf(name)}\``,
+      preset(key),
+      key.summary,
+    ];
+  });
+  return `# Configuration
+
+Generated from the table of settings (\`packages/server/src/config/keys.ts\`) by
+\`UPDATE_DOCS=1 npx vitest run tools/generate\`.
+
+In order of precedence, settings come from flags, environment variables, the configuration file and the defaults. Name the file
+with \`--config\` or \`THEMIS_CONFIG\`. It is read as YAML if its name ends in \`.yaml\` or \`.yml\`, and otherwise as JSON; keys
+may be nested or dotted. Sizes accept units such as \`16MiB\`, and durations such as \`30s\`. An unknown setting or an invalid value
+prevents startup. The error names its source, including the line and column in a file.
+
+Without \`certs\`, the server listens on loopback addresses only. It accepts a request only if the Host header is
+a loopback name or is listed in \`hosts\`.
+
+${table(['Key', 'Flag', 'Variable', 'Default', 'Meaning'], rows)}`;
+}
+
+function preset(key: ConfigKey): string {
+  const value = key.default;
+  if (typeof value !== 'number') return Array.isArray(value) ? '' : String(value);
+  const isBig = key.type === 'bytes' && value % 2 ** 20 === 0;
+  if (isBig) return value % 2 ** 30 === 0 ? `${value / 2 ** 30} GiB` : `${value / 2 ** 20} MiB`;
+  return key.type === 'duration' ? `${value / 1000} s` : String(value);
+}

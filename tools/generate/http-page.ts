@@ -1,0 +1,181 @@
+import { version } from '@themisdb/protocol';
+import { exampleOf } from './http-examples.ts';
+import { errorsOf, openApiOf } from '../../packages/server/src/http/routes/admin/openapi.ts';
+import { permissions } from '@themisdb/database';
+import type { Route } from '../../packages/server/src/http/routing/route.ts';
+import { requiresSignature } from '../../packages/server/src/http/routing/signed.ts';
+
+interface Schema {
+  readonly $ref?: string;
+  readonly type?: string;
+  readonly const?: unknown;
+  readonly enum?: readonly unknown[];
+  readonly anyOf?: readonly Schema[];
+  readonly items?: Schema;
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly required?: readonly string[];
+  readonly description?: string;
+}
+
+interface Parameter {
+  readonly name: string;
+  readonly in: string;
+  readonly description?: string;
+  readonly schema: Schema;
+}
+
+type Content = Readonly<Record<string, { readonly schema: Schema }>>;
+
+interface Operation {
+  readonly parameters: readonly Parameter[];
+  readonly requestBody?: { readonly content: Content; readonly required: boolean };
+  readonly responses: Readonly<Record<string, { description: string; content?: Content }>>;
+}
+
+interface Document {
+  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
+  readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
+}
+
+/** docs/reference/http.md, from the route table. */
+export function httpPage(routes: readonly Route[]): string {
+  const document = openApiOf(routes, version) as unknown as Document;
+  const out = [intro, contents(routes)];
+  for (const tag of new Set(routes.map((route) => route.tag))) {
+    out.push(`## ${titleOf(tag)}\n`);
+    for (const route of routes.filter((candidate) => candidate.tag === tag)) {
+      const operation = document.paths[route.path]![route.method.toLowerCase()]!;
+      out.push(routeText(route, operation));
+    }
+  }
+  out.push(
+    '## Shapes\n',
+    '`?` marks an optional field; `…` means that additional fields are possible.\n',
+  );
+  for (const [name, schema] of Object.entries(document.components.schemas)) {
+    out.push(`**${name}**${schema.description ? `: ${schema.description}` : ''}\n`);
+    out.push('```ts\n' + shapeOf(schema, '', false) + '\n```\n');
+  }
+  out.push('## Permissions\n', table(['Permission', 'Allows'], Object.entries(permissions)));
+  return out.join('\n');
+}
+
+const intro = `# HTTP reference
+
+Generated from the route table by \`UPDATE_DOCS=1 npx vitest run tools/generate\`, like
+\`GET /openapi.json\`. Bodies are strict JSON (RFC 8259): duplicate keys, lone surrogates and
+integers that would be rounded are rejected. Errors are problem documents (RFC 9457) with a stable
+\`error.code\`; [errors.md](errors.md) lists the codes.
+
+All routes accept the headers \`X-Themis-Namespace\` (default \`default\`), \`X-Request-Id\` (echoed in the response and
+logged) and \`X-Request-Timeout\` (in milliseconds).
+
+In a cluster, every response to an authenticated client has the leader's address in \`X-Themis-Leader\`, and a commit token that
+covers the request's reads and writes in \`X-Themis-Commit-Token\`. See [three nodes](../how-to/three-nodes.md).
+`;
+
+/** Generates the table of contents. */
+function contents(routes: readonly Route[]): string {
+  const out = ['## Contents\n'];
+  for (const tag of new Set(routes.map((route) => route.tag))) {
+    const rows = routes
+      .filter((route) => route.tag === tag)
+      .map(({ method, path, summary }) => [
+        `[${method} ${path}](#${anchorOf(`${method} ${path}`)})`,
+        summary,
+      ]);
+    out.push(table([titleOf(tag), ''], rows));
+  }
+  return out.join('\n');
+}
+
+function titleOf(tag: string): string {
+  return `${tag[0]!.toUpperCase()}${tag.slice(1)}`;
+}
+
+/** Returns the anchor that GitHub derives from a heading. */
+function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replaceAll(/[^\w\- ]/g, '')
+    .replaceAll(' ', '-');
+}
+
+function routeText(route: Route, operation: Operation): string {
+  const out = [`### ${route.method} ${route.path}\n`, route.summary + '\n'];
+  if (route.description !== undefined) out.push(route.description + '\n');
+  const common = new Set(['X-Themis-Namespace', 'X-Request-Id', 'X-Request-Timeout']);
+  const parameters = operation.parameters.filter(({ name }) => !common.has(name));
+  if (parameters.length > 0) {
+    out.push(
+      table(
+        ['Parameter', 'In', 'Type', 'Meaning'],
+        parameters.map(({ name, in: place, schema, description }) => [
+          `\`${name}\``,
+          place,
+          `\`${shapeOf(schema, '')}\``,
+          description ?? '',
+        ]),
+      ),
+    );
+  }
+  const { requestBody } = operation;
+  if (requestBody !== undefined) {
+    const types = Object.keys(requestBody.content);
+    const [content] = Object.values(requestBody.content);
+    const optional = requestBody.required ? '' : ' (optional)';
+    out.push(`Body${optional}: \`${shapeOf(content!.schema, '')}\` as ${types.join(' or ')}.\n`);
+  }
+  const example = exampleOf(route);
+  if (example !== undefined) out.push(`\`\`\`sh\n${example}\n\`\`\`\n`);
+  for (const status of Object.keys(route.responses)) {
+    const { description, content } = operation.responses[status]!;
+    const shape = content?.['application/json']?.schema;
+    const types = Object.keys(content ?? {}).filter((type) => type !== 'application/json');
+    const also = types.length > 0 ? ` (${types.join(', ')})` : '';
+    out.push(
+      `- **${status}** ${description}${also}${shape === undefined ? '' : ` \`${shapeOf(shape, '')}\``}`,
+    );
+  }
+  const codes = errorsOf(route).filter((code) => route.errors.includes(code));
+  if (codes.length > 0) out.push(`\nErrors: ${codes.join(', ')}.`);
+  const signed = requiresSignature(route)
+    ? ' On a secured server it is a [signed request](signed-requests.md).'
+    : '';
+  out.push(`\nPermission: \`${route.permission}\`.${signed}\n`);
+  return out.join('\n');
+}
+
+/** Formats a schema in TypeScript notation. */
+function shapeOf(schema: Schema, indent: string, onOneLine = true): string {
+  if (schema.$ref !== undefined) return schema.$ref.split('/').at(-1)!;
+  if (schema.const !== undefined) return JSON.stringify(schema.const);
+  if (schema.enum !== undefined)
+    return schema.enum.map((value) => JSON.stringify(value)).join(' | ');
+  if (schema.anyOf !== undefined) {
+    return schema.anyOf.map((option) => shapeOf(option, indent)).join(' | ');
+  }
+  if (schema.items !== undefined) {
+    const item = shapeOf(schema.items, indent);
+    return item.includes(' | ') ? `(${item})[]` : `${item}[]`;
+  }
+  if (schema.properties !== undefined) return objectShape(schema, indent, onOneLine);
+  if (schema.type === 'integer') return 'integer';
+  return schema.type ?? 'any';
+}
+
+function objectShape(schema: Schema, indent: string, onOneLine: boolean): string {
+  const required = new Set(schema.required);
+  const fields = Object.entries(schema.properties!).map(([name, field]) => {
+    const text = `${name}${required.has(name) ? '' : '?'}: ${shapeOf(field, `${indent}  `)}`;
+    return onOneLine || field.description === undefined ? text : `${text}; // ${field.description}`;
+  });
+  if (onOneLine) return `{ ${fields.join(', ')} }`;
+  return `{\n${fields.map((field) => `${indent}  ${field}`).join('\n')}\n${indent}}`;
+}
+
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+  return [line(head), line(head.map(() => '---')), ...rows.map(line), ''].join('\n');
+}

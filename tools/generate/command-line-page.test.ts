@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { commandLinePage } from './command-line-page.ts';
-import { makeProgram } from '../../packages/cli/src/main.ts';
+import { makeProgram } from '../../packages/cli/src/bin/main.ts';
 import { processTerminal } from '../../packages/cli/src/terminal.ts';
 
 test('docs/reference/command-line.md is up to date', async () => {

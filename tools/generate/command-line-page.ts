@@ -1,4 +1,4 @@
-import type { makeProgram } from '../../packages/cli/src/main.ts';
+import type { makeProgram } from '../../packages/cli/src/bin/main.ts';
 
 // Derived from the program, because the command line has its own version of commander.
 type Command = Awaited<ReturnType<typeof makeProgram>>;

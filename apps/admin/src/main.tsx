@@ -2,11 +2,11 @@ import { ThemeProvider } from '@mui/material/styles';
 import { QueryClientProvider } from '@tanstack/react-query';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
-import './look/index.css';
-import { theme } from './look/theme.ts';
+import './theme/index.css';
+import { theme } from './theme/theme.ts';
 import { queryClient } from './server/client.ts';
 import { startSession } from './server/session.ts';
-import { Shell } from './shell/shell.tsx';
+import { Shell } from './app/shell.tsx';
 
 await startSession();
 

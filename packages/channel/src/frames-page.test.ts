@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { toHex, tryFromHex, utf8Encode, type NetworkConnection } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { FrameWriter } from './carriers/frame-writer.ts';
+import { FrameWriter } from './transport/frame-writer.ts';
 import { makeLimits } from './limits.ts';
 import { goodbyeReasons } from './wire/faults.ts';
 import { frameFlags, frameTypes } from './wire/frame.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { ThemisClient, type ClientTls, type Consistency } from '@themisdb/client';
-import { clientFolder, type ClientFolder } from './secure/client-folder.ts';
-import { operatorOf } from './secure/operator-key.ts';
+import { clientFolder, type ClientFolder } from './client-folder.ts';
+import { operatorOf } from './operator-key.ts';
 import { SavedLogins } from './saved-logins.ts';
 import type { Terminal } from './terminal.ts';
 

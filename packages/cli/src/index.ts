@@ -1,3 +1,3 @@
-export { main } from './main.ts';
+export { main } from './bin/main.ts';
 export { renderTable, type TableOptions } from './render/table.ts';
 export type { Terminal } from './terminal.ts';

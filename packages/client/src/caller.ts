@@ -1,7 +1,7 @@
 import { hasCode } from '@themisdb/base';
 import { themisError, type ShardMapResponse } from '@themisdb/protocol';
 import type { Authorization } from './credentials.ts';
-import { Deadline, unlessAborted } from './deadline.ts';
+import { Deadline, unlessAborted } from './transport/deadline.ts';
 import type { Endpoints } from './endpoints.ts';
 import { bodyText } from './body-text.ts';
 import { errorFromResponse, unexpectedResponse } from './errors.ts';

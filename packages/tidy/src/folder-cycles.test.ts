@@ -1,6 +1,6 @@
-import { basename, dirname, join, relative, sep } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { expect, test } from 'vitest';
-import { files, importsOf, isTest, packageNames } from './workspace.ts';
+import { appNames, files, folderOf, importsOf, isTest, packageNames } from './workspace.ts';
 
 /** For each folder, the folders that it imports, each with one of the imports as an example. */
 type FolderGraph = ReadonlyMap<string, ReadonlyMap<string, string>>;
@@ -9,7 +9,7 @@ type FolderGraph = ReadonlyMap<string, ReadonlyMap<string, string>>;
 function folderGraph(src: string): FolderGraph {
   const topFolder = (path: string): string => dirname(relative(src, path)).split(sep)[0]!;
   const sources = files(src, (name) => /\.tsx?$/.test(name)).filter(
-    (path) => !isTest(path) && basename(path) !== 'index.ts',
+    (path) => !isTest(path) && path !== join(src, 'index.ts'),
   );
   const graph = new Map<string, Map<string, string>>();
   for (const { from, specifier } of sources.flatMap(importsOf)) {
@@ -46,12 +46,9 @@ test('a cycle over three folders is found', () => {
   expect(findCycle(graph)).toEqual(['bc', 'cd', 'db']);
 });
 
-/** Packages whose folders and top-level files still import each other. Do not add to this list. */
-const knownCyclic: ReadonlySet<string> = new Set(['auth', 'channel', 'cli', 'client']);
-
-test.each(packageNames().filter((name) => !knownCyclic.has(name)))(
+test.each([...packageNames(), ...appNames()])(
   'the folders of %s have no import cycles, even through types',
   (name) => {
-    expect(findCycle(folderGraph(`packages/${name}/src`))).toEqual([]);
+    expect(findCycle(folderGraph(`${folderOf(name)}/src`))).toEqual([]);
   },
 );

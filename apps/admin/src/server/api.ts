@@ -1,5 +1,5 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
-import { factsOf } from '../parts/error-words.ts';
+import { factsOf } from '../i18n/errors.ts';
 import { clientOf, queryClient } from './client.ts';
 import { quietHeader } from './requests.ts';
 import { homeNamespace } from './session.ts';

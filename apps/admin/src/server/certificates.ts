@@ -1,5 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import { dayMs } from '../words/format.ts';
+import { dayMs } from '../i18n/format.ts';
 import { useResponse } from './api.ts';
 
 export interface Certificate {

@@ -1,6 +1,6 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useQueries, useQuery, type UseQueryResult } from '@tanstack/react-query';
-import type { IconName } from '../look/icons.ts';
+import type { IconName } from '../theme/icons.ts';
 import { clientOf, queryClient } from './client.ts';
 import { useNamespaces } from './namespaces.ts';
 

@@ -1,6 +1,6 @@
-import { isRecord } from '../parts/grid/columns.ts';
-import { preview } from '../parts/grid/preview.ts';
-import { typeOf, type ValueType } from '../parts/grid/value-type.ts';
+import { isRecord } from '../lib/columns.ts';
+import { preview } from '../lib/preview.ts';
+import { typeOf, type ValueType } from '../lib/value-type.ts';
 
 /** An attribute, inferred from a sample of documents. */
 export interface Field {

@@ -1,5 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import type { TokenRange } from '../parts/ring/arcs.ts';
+import type { TokenRange } from '../lib/arcs.ts';
 import { useResponse } from './api.ts';
 
 export interface RangeMove extends TokenRange {

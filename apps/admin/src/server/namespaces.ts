@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { makeStoredStore } from '../parts/store.ts';
+import { makeStoredStore } from '../lib/store.ts';
 import { unlessDenied } from './api.ts';
 import { clientOf } from './client.ts';
 import { quietHeader } from './requests.ts';

@@ -1,5 +1,5 @@
 import { makeTransport, type Transport, type TransportRequest } from '@themisdb/client';
-import { makeStore } from '../parts/store.ts';
+import { makeStore } from '../lib/store.ts';
 
 /** A request the console made, for the status bar. */
 export interface SentRequest {

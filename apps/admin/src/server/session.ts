@@ -1,7 +1,7 @@
 import { focusManager } from '@tanstack/react-query';
-import { whenIdle } from '../parts/idle.ts';
-import { closePrivateStores, openInPlain, openWithKey } from '../parts/private-store.ts';
-import { makeStore } from '../parts/store.ts';
+import { whenIdle } from '../lib/idle.ts';
+import { closePrivateStores, openInPlain, openWithKey } from '../lib/private-store.ts';
+import { makeStore } from '../lib/store.ts';
 import { clientOf, queryClient } from './client.ts';
 import { needsSignIn, quietHeader } from './requests.ts';
 

@@ -1,5 +1,5 @@
 import { isThemisError, type RequestSigner } from '@themisdb/client';
-import { makeStore } from '../parts/store.ts';
+import { makeStore } from '../lib/store.ts';
 import { change, refetchAll } from './api.ts';
 import { clientOf } from './client.ts';
 

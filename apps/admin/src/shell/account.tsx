@@ -1,12 +1,12 @@
 import { useState, type ReactElement } from 'react';
-import { FormDialog } from '../parts/form-dialog.tsx';
-import { TextInput } from '../parts/inputs.tsx';
-import { MenuButton } from '../parts/menu-button.tsx';
-import { useStore } from '../parts/store.ts';
-import { showToast, showErrorToast } from '../parts/toast.tsx';
+import { FormDialog } from '../components/form-dialog.tsx';
+import { TextInput } from '../components/inputs.tsx';
+import { MenuButton } from '../components/menu-button.tsx';
+import { useStore } from '../lib/store.ts';
+import { showToast, showErrorToast } from '../components/toast.tsx';
 import { clientOf } from '../server/client.ts';
 import { caller, signIn, signOut } from '../server/session.ts';
-import { useWords } from '../words/language.ts';
+import { useWords } from '../i18n/language.ts';
 
 const words = {
   en: {

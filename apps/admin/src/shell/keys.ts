@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'react';
-import { pages } from '../pages.ts';
-import { makeStore } from '../parts/store.ts';
-import { go, pathTo } from './address.ts';
+import type { PageEntry } from '../routing/page-entry.ts';
+import { makeStore } from '../lib/store.ts';
+import { go, pathTo } from '../routing/address.ts';
 import { hasLetterKeys, isFolded } from './preferences.ts';
 
 /** Which of the shell's dialogs is open. */
@@ -53,9 +53,9 @@ let isAfterG = false;
  * Installs the global key handlers. The console gets Ctrl shortcuts before the editor, and other keys
  * only if they are unhandled.
  */
-export function listenForKeys(): () => void {
-  const first = (event: KeyboardEvent): void => onKey(event, true);
-  const last = (event: KeyboardEvent): void => onKey(event, false);
+export function listenForKeys(pages: readonly PageEntry[]): () => void {
+  const first = (event: KeyboardEvent): void => onKey(event, true, pages);
+  const last = (event: KeyboardEvent): void => onKey(event, false, pages);
   document.addEventListener('keydown', first, { capture: true });
   document.addEventListener('keydown', last);
   return () => {
@@ -64,17 +64,17 @@ export function listenForKeys(): () => void {
   };
 }
 
-function onKey(event: KeyboardEvent, isFirst: boolean): void {
+function onKey(event: KeyboardEvent, isFirst: boolean, pages: readonly PageEntry[]): void {
   if (event.defaultPrevented || event.isComposing) return;
   if (isFirst !== nameOf(event).startsWith('Ctrl+')) return;
-  const act = actionOf(event);
+  const act = actionOf(event, pages);
   if (act === undefined) return;
   event.preventDefault();
   if (isFirst) event.stopPropagation();
   act();
 }
 
-function actionOf(event: KeyboardEvent): (() => void) | undefined {
+function actionOf(event: KeyboardEvent, pages: readonly PageEntry[]): (() => void) | undefined {
   const target = event.target as Element;
   const name = nameOf(event);
   if (name === 'Ctrl+k') return () => openDialog.set('palette');
@@ -85,10 +85,10 @@ function actionOf(event: KeyboardEvent): (() => void) | undefined {
     return target.closest(operable) === null ? inLayers(name) : undefined;
   }
   if (name.length > 1) return inLayers(name);
-  return hasLetterKeys.get() ? letterAction(name) : undefined;
+  return hasLetterKeys.get() ? letterAction(name, pages) : undefined;
 }
 
-function letterAction(letter: string): (() => void) | undefined {
+function letterAction(letter: string, pages: readonly PageEntry[]): (() => void) | undefined {
   if (isAfterG) {
     isAfterG = false;
     const page = pages.find(({ key }) => key === letter);

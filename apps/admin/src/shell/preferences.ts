@@ -1,4 +1,4 @@
-import { makeStoredStore } from '../parts/store.ts';
+import { makeStoredStore } from '../lib/store.ts';
 
 export const isFolded = makeStoredStore('folded', false);
 

@@ -1,13 +1,13 @@
 import type { ReactElement } from 'react';
-import { Status } from '../parts/status.tsx';
-import { copy } from '../parts/copy.ts';
-import { useStore } from '../parts/store.ts';
+import { Status } from '../components/status.tsx';
+import { copy } from '../components/copy.ts';
+import { useStore } from '../lib/store.ts';
 import { asCurl, isOnline, lastRequest } from '../server/requests.ts';
 import { leaderlessOf, soleLeaderOf } from '../server/leaders.ts';
 import { useTopology, type TopologyBody } from '../server/topology.ts';
-import { useFormat } from '../words/format.ts';
-import { useWords } from '../words/language.ts';
-import { Icon } from '../look/icon.tsx';
+import { useFormat } from '../i18n/format.ts';
+import { useWords } from '../i18n/language.ts';
+import { Icon } from '../theme/icon.tsx';
 
 /** A shortcut hint for the status bar, such as `['J K', 'row']`. */
 export type KeyHint = readonly [keys: string, does: string];

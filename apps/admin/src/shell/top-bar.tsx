@@ -1,7 +1,7 @@
 import { useColorScheme } from '@mui/material/styles';
 import type { ReactElement, ReactNode } from 'react';
-import { Icon } from '../look/icon.tsx';
-import { useWords } from '../words/language.ts';
+import { Icon } from '../theme/icon.tsx';
+import { useWords } from '../i18n/language.ts';
 import { Account } from './account.tsx';
 import { keyLabel, openDialog } from './keys.ts';
 

@@ -10,7 +10,7 @@ import {
   type RoleName,
 } from '@themisdb/database';
 import type { RevocationRecord, RoleRecord, TokenRecord, UserRecord } from './auth-records.ts';
-import { routerAllows } from '../router-limits.ts';
+import { routerAllows } from './router-limits.ts';
 import { passwordIdOf } from './token.ts';
 
 interface KnownUser {

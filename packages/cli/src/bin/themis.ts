@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { main } from '../main.ts';
+import { main } from './main.ts';
 import { processTerminal } from '../terminal.ts';
 
 // A closed pipe, as in `themisdb export films | head`, is not an error.

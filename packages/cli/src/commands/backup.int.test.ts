@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLog } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
 import { makeConfig, open, startServer, type Database, type RunningServer } from '@themisdb/server';
-import { main } from '../main.ts';
+import { main } from '../bin/main.ts';
 
 // Backs up a shop during purchases, changes it, backs it up again, and restores it.
 

@@ -7,7 +7,7 @@ import { silentLog } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { main } from '../main.ts';
+import { main } from '../bin/main.ts';
 
 // Restores a backup that an earlier build wrote. If this fails, fix the restore: the fixture must not change.
 

@@ -2,7 +2,7 @@ import { makeTransport, type Transport } from '@themisdb/client';
 import { themisError } from '@themisdb/protocol';
 import { rowsTable } from './topology-table.ts';
 import type { Terminal } from '../terminal.ts';
-import { clientFolder } from '../secure/client-folder.ts';
+import { clientFolder } from '../client-folder.ts';
 import { adminFolder, writeConfigFiles, type DevClusterOptions } from './config-files.ts';
 import { prefixOf, readableLine } from './log-lines.ts';
 import { NodeProcess } from './node-process.ts';

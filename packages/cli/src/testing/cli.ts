@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { makeConfig, startServer } from '@themisdb/server';
-import { main } from '../main.ts';
+import { main } from '../bin/main.ts';
 
 export interface Run {
   readonly code: number;

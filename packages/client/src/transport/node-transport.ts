@@ -6,7 +6,7 @@ import {
   themisError,
   type FramedResponse,
 } from '@themisdb/protocol';
-import { unlessAborted } from '../deadline.ts';
+import { unlessAborted } from './deadline.ts';
 import { FrameConnection } from './frame-connection.ts';
 import { tlsInFolder } from './tls-folder.ts';
 import type {

@@ -1,19 +1,19 @@
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
-import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
-import { useStore } from '../../parts/store.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
+import { Headline, Loaded, Pane } from '../../components/pane.tsx';
+import { useStore } from '../../lib/store.ts';
 import { useResponse } from '../../server/api.ts';
 import { caller } from '../../server/session.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { ApiKeys, NewKey } from './api-keys.tsx';
 import { PermissionCheck } from './permission-check.tsx';
 import { NewUser, Users } from './users.tsx';
 import type { WithUsers } from './records.ts';
 import { Roles } from './roles.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import './access.css';
 
 export function AccessPage(): ReactElement {

@@ -1,16 +1,16 @@
 import { useState, type ReactElement } from 'react';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { Select, TextInput } from '../../parts/inputs.tsx';
-import { Loaded, Pane } from '../../parts/pane.tsx';
-import { Status } from '../../parts/status.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { Select, TextInput } from '../../components/inputs.tsx';
+import { Loaded, Pane } from '../../components/pane.tsx';
+import { Status } from '../../components/status.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { change, useResponse } from '../../server/api.ts';
-import { dayMs, useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { dayMs, useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { GrantInputs, grantOf, Grants, type TypedGrant } from './grants.tsx';
 import type { ApiKey, WithUsers } from './records.ts';
 import { SecretDialog } from './secret-dialog.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const path = '/api/admin/api-keys';
 const nameOf = ({ label, id }: ApiKey): string => label ?? id;

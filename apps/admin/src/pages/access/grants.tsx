@@ -1,10 +1,10 @@
 import type { ReactElement } from 'react';
-import { InputRows, listOf, Select, TextInput } from '../../parts/inputs.tsx';
+import { InputRows, listOf, Select, TextInput } from '../../components/inputs.tsx';
 import { useNamespaces } from '../../server/namespaces.ts';
 import type { Grant } from '../../server/session.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { useRoles } from './records.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 /** A grant as edited in the form, with comma-separated lists. */
 export type TypedGrant = Readonly<Record<keyof Grant, string>>;

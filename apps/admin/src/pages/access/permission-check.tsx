@@ -1,14 +1,14 @@
 import { useState, type ReactElement } from 'react';
-import { Select } from '../../parts/inputs.tsx';
-import { Loaded } from '../../parts/pane.tsx';
-import { Status } from '../../parts/status.tsx';
+import { Select } from '../../components/inputs.tsx';
+import { Loaded } from '../../components/pane.tsx';
+import { Status } from '../../components/status.tsx';
 import { useResponse } from '../../server/api.ts';
 import { useCollections } from '../../server/collections.ts';
 import { currentNamespace, useNamespaces } from '../../server/namespaces.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { Grants } from './grants.tsx';
 import { usePermissionNames, userPath, type WithUsers } from './records.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 /** Asks the server whether a user has a permission in a namespace or collection. */
 export function PermissionCheck({ users }: WithUsers): ReactElement {

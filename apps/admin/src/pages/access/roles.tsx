@@ -1,15 +1,15 @@
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { Checkbox, TextInput, toggled } from '../../parts/inputs.tsx';
-import { Loaded, Pane } from '../../parts/pane.tsx';
-import { FailureBar } from '../../parts/states.tsx';
-import { Table, type Column } from '../../parts/table.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { Checkbox, TextInput, toggled } from '../../components/inputs.tsx';
+import { Loaded, Pane } from '../../components/pane.tsx';
+import { FailureBar } from '../../components/states.tsx';
+import { Table, type Column } from '../../components/table.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { change } from '../../server/api.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { usePermissionNames, useRoles, type Role } from './records.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const blankRole: Role = { name: '', permissions: [], is_built_in: false };
 

@@ -1,8 +1,8 @@
 import Dialog from '@mui/material/Dialog';
 import type { ReactElement } from 'react';
-import { Copyable } from '../../parts/copyable.tsx';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { Copyable } from '../../components/copyable.tsx';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 interface SecretDialogProps {
   readonly title: string;

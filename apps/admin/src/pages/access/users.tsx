@@ -1,16 +1,16 @@
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { DangerDialog } from '../../parts/danger-dialog.tsx';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { TextInput } from '../../parts/inputs.tsx';
-import { Pane } from '../../parts/pane.tsx';
-import { Table } from '../../parts/table.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { DangerDialog } from '../../components/danger-dialog.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { TextInput } from '../../components/inputs.tsx';
+import { Pane } from '../../components/pane.tsx';
+import { Table } from '../../components/table.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { change, refetchAll } from '../../server/api.ts';
 import { clientOf } from '../../server/client.ts';
 import { caller, signIn } from '../../server/session.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import {
   blankGrant,
   GrantInputs,
@@ -21,7 +21,7 @@ import {
 } from './grants.tsx';
 import { userPath, type User, type WithUsers } from './records.ts';
 import { SecretDialog } from './secret-dialog.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 export function Users({ users }: WithUsers): ReactElement {
   const text = useWords(words);

@@ -1,16 +1,16 @@
 import type { RunningQueryBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { AqlText } from '../../parts/aql-text.tsx';
-import { factsOf } from '../../parts/error-words.ts';
-import { Empty, Failure, Loading } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { AqlText } from '../../components/aql-text.tsx';
+import { factsOf } from '../../i18n/errors.ts';
+import { Empty, Failure, Loading } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { stopQuery, useRunningQueries } from '../../server/running-queries.ts';
-import { pathTo } from '../../shell/address.ts';
+import { pathTo } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { Link } from '../../shell/link.tsx';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 
 const words = {
   en: {

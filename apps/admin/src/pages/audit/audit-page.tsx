@@ -1,19 +1,19 @@
 import { useState, type FormEvent, type ReactElement } from 'react';
-import { Copyable } from '../../parts/copyable.tsx';
-import { Facts } from '../../parts/facts.tsx';
-import { preview } from '../../parts/grid/preview.ts';
-import { Select, TextInput } from '../../parts/inputs.tsx';
-import { OtherNodes } from '../../parts/other-nodes.tsx';
-import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
-import { Status } from '../../parts/status.tsx';
-import { Table } from '../../parts/table.tsx';
+import { Copyable } from '../../components/copyable.tsx';
+import { Facts } from '../../components/facts.tsx';
+import { preview } from '../../lib/preview.ts';
+import { Select, TextInput } from '../../components/inputs.tsx';
+import { OtherNodes } from '../../components/other-nodes.tsx';
+import { Headline, Loaded, Pane } from '../../components/pane.tsx';
+import { Status } from '../../components/status.tsx';
+import { Table } from '../../components/table.tsx';
 import { useAudit, type AuditEntry, type AuditSearch } from '../../server/audit.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys, useRowKeys } from '../../shell/keys.ts';
-import { Link } from '../../shell/link.tsx';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 
 const words = {
   en: {

@@ -1,21 +1,21 @@
 import { useEffect, useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { Copyable } from '../../parts/copyable.tsx';
-import { downloadFrom } from '../../parts/download.ts';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
-import { TextInput } from '../../parts/inputs.tsx';
-import { OtherNodes } from '../../parts/other-nodes.tsx';
-import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
-import { Status } from '../../parts/status.tsx';
-import { useStore } from '../../parts/store.ts';
-import { Table } from '../../parts/table.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { Copyable } from '../../components/copyable.tsx';
+import { downloadFrom } from '../../lib/download.ts';
+import { GuardedButton } from '../../components/guarded-button.tsx';
+import { TextInput } from '../../components/inputs.tsx';
+import { OtherNodes } from '../../components/other-nodes.tsx';
+import { Headline, Loaded, Pane } from '../../components/pane.tsx';
+import { Status } from '../../components/status.tsx';
+import { useStore } from '../../lib/store.ts';
+import { Table } from '../../components/table.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { useAudit, type AuditSearch } from '../../server/audit.ts';
 import { shellWord } from '../../server/requests.ts';
 import { caller } from '../../server/session.ts';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 
 const words = {
   en: {

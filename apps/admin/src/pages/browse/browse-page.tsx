@@ -1,19 +1,19 @@
 import { useEffect, useState, type DragEvent, type ReactElement } from 'react';
-import { Empty, Failure, Loading } from '../../parts/states.tsx';
-import { CollectionPlace } from '../../parts/collection-menu.tsx';
-import { useStore } from '../../parts/store.ts';
+import { Empty, Failure, Loading } from '../../components/states.tsx';
+import { CollectionPlace } from '../../components/collection-menu.tsx';
+import { useStore } from '../../lib/store.ts';
 import { useCollections } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { CollectionList } from './collection-list.tsx';
 import { DocumentList } from './document-list.tsx';
 import { DocumentPanel } from './document-panel.tsx';
 import { ImportDialog } from './import-dialog.tsx';
 import { NewDocument } from './new-document.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import './browse.css';
 
 /** `/browse/<namespace>/<collection>`, with the chosen document and the filters in the query. */

@@ -1,12 +1,12 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
+import { Icon } from '../../theme/icon.tsx';
 import { collectionIcon } from '../../server/collections.ts';
-import { pathTo } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { pathTo } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 export function CollectionList({
   collections,

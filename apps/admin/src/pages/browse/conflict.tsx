@@ -1,11 +1,11 @@
 import type { Entity } from '@themisdb/client';
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { preview } from '../../parts/grid/preview.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { preview } from '../../lib/preview.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { differences, writtenAt } from './edit.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface ConflictProps {
   readonly mine: Readonly<Record<string, unknown>>;

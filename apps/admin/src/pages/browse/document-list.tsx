@@ -1,25 +1,25 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { isRecord } from '../../parts/grid/columns.ts';
-import { ResultGrid } from '../../parts/grid/result-grid.tsx';
-import { Empty, Failure, Loading } from '../../parts/states.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { isRecord } from '../../lib/columns.ts';
+import { ResultGrid } from '../../components/grid/result-grid.tsx';
+import { Empty, Failure, Loading } from '../../components/states.tsx';
 import { clientOf } from '../../server/client.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { Link } from '../../shell/link.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
-import { FilterBar } from '../../parts/filters/filter-bar.tsx';
+import { Link } from '../../routing/link.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { FilterBar } from '../../components/filters/filter-bar.tsx';
 import {
   readFilters,
   selectionQuery,
   selectionText,
   writeFilters,
   type Filter,
-} from '../../parts/filters/filters.ts';
-import { words } from './words.ts';
+} from '../../components/filters/filters.ts';
+import { words } from './texts.ts';
 
 const pageRows = 500;
 /** Attributes that the grid hides. The document panel shows them. */

@@ -1,6 +1,6 @@
 import { parseJson as parseExactly, stringifyJson } from '@themisdb/client';
-import { isRecord } from '../../parts/grid/columns.ts';
-import { valueOf } from '../../parts/typed-value.ts';
+import { isRecord } from '../../lib/columns.ts';
+import { valueOf } from '../../lib/typed-value.ts';
 
 /** The attributes that the server sets. `_from` and `_to` of edges are editable. */
 const system = new Set(['_key', '_id', '_rev', '_urn']);

@@ -1,15 +1,15 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { preview } from '../../parts/grid/preview.ts';
-import { typeOf } from '../../parts/grid/value-type.ts';
-import { pathTo } from '../../shell/address.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { preview } from '../../lib/preview.ts';
+import { typeOf } from '../../lib/value-type.ts';
+import { pathTo } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { Link } from '../../shell/link.tsx';
-import { useWords } from '../../words/language.ts';
+import { Link } from '../../routing/link.tsx';
+import { useWords } from '../../i18n/language.ts';
 import { contentOf, parsedAs, textOf } from './edit.ts';
 import { SaveBar } from './save-bar.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 type Content = Readonly<Record<string, unknown>>;
 

@@ -1,15 +1,15 @@
 import Dialog from '@mui/material/Dialog';
 import type { CollectionBody, ImportResponse } from '@themisdb/protocol';
 import { useEffect, useState, type ReactElement } from 'react';
-import { preview } from '../../parts/grid/preview.ts';
-import { Segments } from '../../parts/segments.tsx';
-import { FailureBar } from '../../parts/states.tsx';
+import { preview } from '../../lib/preview.ts';
+import { Segments } from '../../components/segments.tsx';
+import { FailureBar } from '../../components/states.tsx';
 import { clientOf, queryClient } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { readRows, type FileContent } from './read-file.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface ImportDialogProps {
   readonly collection: CollectionBody;

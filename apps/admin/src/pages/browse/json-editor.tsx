@@ -1,10 +1,10 @@
 import { useState, type ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
 import { useKeys } from '../../shell/keys.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { parseDocument } from './edit.ts';
 import { SaveBar } from './save-bar.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 type Content = Readonly<Record<string, unknown>>;
 

@@ -1,15 +1,15 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { FailureBar } from '../../parts/states.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { FailureBar } from '../../components/states.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf, queryClient } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { parseDocument } from './edit.ts';
 import { JsonField } from './json-editor.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface NewDocumentProps {
   readonly collection: CollectionBody;

@@ -4,10 +4,10 @@ import type { ReactElement } from 'react';
 import { clientOf } from '../../server/client.ts';
 import { quietHeader } from '../../server/requests.ts';
 import { useTopology } from '../../server/topology.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { writtenAt } from './edit.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface ShardOfKey {
   readonly shard_id: string;

@@ -1,6 +1,6 @@
 import { parse } from 'csv-parse/browser/esm/sync';
 import { parseJson, stringifyJson } from '@themisdb/client';
-import { isRecord } from '../../parts/grid/columns.ts';
+import { isRecord } from '../../lib/columns.ts';
 
 /** A user's file, converted for the import endpoint. */
 export interface FileContent {

@@ -1,8 +1,8 @@
 import type { ReactElement, ReactNode } from 'react';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
 import { keyLabel } from '../../shell/keys.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 interface SaveBarProps {
   readonly isFaulty: boolean;

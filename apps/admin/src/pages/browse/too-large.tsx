@@ -1,11 +1,11 @@
 import type { Entity } from '@themisdb/client';
 import type { ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
-import { download } from '../../parts/download.ts';
-import { preview } from '../../parts/grid/preview.ts';
-import { useWords } from '../../words/language.ts';
+import { download } from '../../lib/download.ts';
+import { preview } from '../../lib/preview.ts';
+import { useWords } from '../../i18n/language.ts';
 import { contentOf } from './edit.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface TooLargeProps {
   readonly document: Entity;

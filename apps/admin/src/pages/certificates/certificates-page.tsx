@@ -1,12 +1,12 @@
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { Copyable } from '../../parts/copyable.tsx';
-import { download } from '../../parts/download.ts';
-import { Facts } from '../../parts/facts.tsx';
-import { Loaded, Pane } from '../../parts/pane.tsx';
-import { Empty } from '../../parts/states.tsx';
-import { Status } from '../../parts/status.tsx';
-import { Table } from '../../parts/table.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { Copyable } from '../../components/copyable.tsx';
+import { download } from '../../lib/download.ts';
+import { Facts } from '../../components/facts.tsx';
+import { Loaded, Pane } from '../../components/pane.tsx';
+import { Empty } from '../../components/states.tsx';
+import { Status } from '../../components/status.tsx';
+import { Table } from '../../components/table.tsx';
 import {
   byExpiry,
   daysLeft,
@@ -18,15 +18,15 @@ import {
 } from '../../server/certificates.ts';
 import { shellWord } from '../../server/requests.ts';
 import { useTopology } from '../../server/topology.ts';
-import { pathTo, useAddress } from '../../shell/address.ts';
+import { pathTo, useAddress } from '../../routing/address.ts';
 import { useRowKeys } from '../../shell/keys.ts';
-import { Link } from '../../shell/link.tsx';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { ExpiryLine } from './expiry-line.tsx';
 import { Revocations, RevokeButton } from './revocations.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const looks = {
   root: { icon: 'certificate', depth: 0 },

@@ -1,5 +1,5 @@
 import type { ReactElement } from 'react';
-import { Headline } from '../../parts/pane.tsx';
+import { Headline } from '../../components/pane.tsx';
 import {
   byExpiry,
   daysLeft,
@@ -7,9 +7,9 @@ import {
   soonDays,
   type WithCertificates,
 } from '../../server/certificates.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 import './expiry-line.css';
 
 /** Shows certificate expiry as a sentence and on a timeline. The table below has the same dates. */

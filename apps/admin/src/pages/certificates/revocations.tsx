@@ -1,15 +1,15 @@
 import { useState, type ReactElement } from 'react';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { TextInput } from '../../parts/inputs.tsx';
-import { Loaded, Pane } from '../../parts/pane.tsx';
-import { Table } from '../../parts/table.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { TextInput } from '../../components/inputs.tsx';
+import { Loaded, Pane } from '../../components/pane.tsx';
+import { Table } from '../../components/table.tsx';
 import { useResponse } from '../../server/api.ts';
 import { holderOf, type Certificate } from '../../server/certificates.ts';
 import { sendAdminRequest } from '../../server/signed-requests.ts';
 import { shellWord } from '../../server/requests.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 interface Revocation {
   readonly serial_number: string;

@@ -1,9 +1,9 @@
 import { useState, type FormEvent, type ReactElement, type RefObject } from 'react';
-import { EquivalentRequest } from '../../parts/equivalent-request.tsx';
-import { FailureBar } from '../../parts/states.tsx';
-import { useWords } from '../../words/language.ts';
+import { EquivalentRequest } from '../../components/equivalent-request.tsx';
+import { FailureBar } from '../../components/states.tsx';
+import { useWords } from '../../i18n/language.ts';
 import { pathText, type PathStep } from './queries.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 export interface PathEnds {
   readonly from: string;

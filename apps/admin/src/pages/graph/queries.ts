@@ -1,7 +1,7 @@
 import type { CollectionBody } from '@themisdb/protocol';
-import { aqlName } from '../../parts/aql-name.ts';
-import { placeAttributes } from '../../parts/graph/places.ts';
-import { labelNames } from '../../parts/graph/graph-of.ts';
+import { aqlName } from '../../lib/aql-name.ts';
+import { placeAttributes } from '../../components/graph/places.ts';
+import { labelNames } from '../../components/graph/graph-of.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Field } from '../../server/fields-of.ts';
 

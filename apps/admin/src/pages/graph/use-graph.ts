@@ -1,10 +1,10 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState } from 'react';
-import { isRecord } from '../../parts/grid/columns.ts';
-import type { Point } from '../../parts/graph/graph-canvas.tsx';
-import { graphOf, type ResultGraph } from '../../parts/graph/graph-of.ts';
-import { placeOf } from '../../parts/graph/places.ts';
+import { isRecord } from '../../lib/columns.ts';
+import type { Point } from '../../components/graph/graph-canvas.tsx';
+import { graphOf, type ResultGraph } from '../../components/graph/graph-of.ts';
+import { placeOf } from '../../components/graph/places.ts';
 import { useFields } from '../../server/fields.ts';
 import { edgesOf, places, strongestEdges, vertices, weightOf, type PathStep } from './queries.ts';
 

@@ -1,14 +1,14 @@
 import type { MetricsPoint, RequestKind } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { OtherNodes } from '../../parts/other-nodes.tsx';
-import { Loaded } from '../../parts/pane.tsx';
-import { Segments } from '../../parts/segments.tsx';
-import { Empty } from '../../parts/states.tsx';
+import { OtherNodes } from '../../components/other-nodes.tsx';
+import { Loaded } from '../../components/pane.tsx';
+import { Segments } from '../../components/segments.tsx';
+import { Empty } from '../../components/states.tsx';
 import { useMetrics } from '../../server/metrics.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { Page } from '../../shell/page.tsx';
-import { useWords } from '../../words/language.ts';
-import { TimeChart, type Series } from '../../parts/time-chart.tsx';
+import { useWords } from '../../i18n/language.ts';
+import { TimeChart, type Series } from '../../components/time-chart.tsx';
 
 const words = {
   en: {

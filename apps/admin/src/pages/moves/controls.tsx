@@ -1,14 +1,14 @@
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
-import { TextInput } from '../../parts/inputs.tsx';
-import { showErrorToast } from '../../parts/toast.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
+import { TextInput } from '../../components/inputs.tsx';
+import { showErrorToast } from '../../components/toast.tsx';
 import type { Job } from '../../server/moves.ts';
 import { sendAdminRequest } from '../../server/signed-requests.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 const mebibyte = 2 ** 20;
 

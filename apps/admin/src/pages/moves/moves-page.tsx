@@ -1,17 +1,17 @@
 import type { ReactElement } from 'react';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
-import { Headline, Loaded, Pane } from '../../parts/pane.tsx';
-import { ShardChip } from '../../parts/ring/ring.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
+import { Headline, Loaded, Pane } from '../../components/pane.tsx';
+import { ShardChip } from '../../components/ring/ring.tsx';
 import { useBalance, type Balance } from '../../server/moves.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { ConfirmedRequest, PauseButton, ThrottleButton } from './controls.tsx';
 import { PlanDialog } from './plan-dialog.tsx';
 import { Progress } from './progress.tsx';
 import { Jobs } from './tables.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 export function MovesPage(): ReactElement {
   const text = useWords(words);

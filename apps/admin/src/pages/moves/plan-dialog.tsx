@@ -1,16 +1,16 @@
 import { useState, type ReactElement } from 'react';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { Select, TextInput } from '../../parts/inputs.tsx';
-import { Segments } from '../../parts/segments.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { Select, TextInput } from '../../components/inputs.tsx';
+import { Segments } from '../../components/segments.tsx';
 import { change } from '../../server/api.ts';
 import type { Balance, RangeMove } from '../../server/moves.ts';
 import { sendAdminRequest, type AdminRequest } from '../../server/signed-requests.ts';
 import { useTopology } from '../../server/topology.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
-import { useWords } from '../../words/language.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
+import { useWords } from '../../i18n/language.ts';
 import { bytesPerSecond, rateInput } from './controls.tsx';
 import { Ranges } from './tables.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const kinds = ['rebalance', 'split', 'merge', 'move'] as const;
 

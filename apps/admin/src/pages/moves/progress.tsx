@@ -1,13 +1,13 @@
 import type { ReactElement } from 'react';
-import { Pane } from '../../parts/pane.tsx';
-import { ShardChip } from '../../parts/ring/ring.tsx';
-import { TimeChart } from '../../parts/time-chart.tsx';
+import { Pane } from '../../components/pane.tsx';
+import { ShardChip } from '../../components/ring/ring.tsx';
+import { TimeChart } from '../../components/time-chart.tsx';
 import { useMetrics } from '../../server/metrics.ts';
 import type { Job, RangeMove } from '../../server/moves.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { Ranges } from './tables.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import './progress.css';
 
 interface ProgressProps {

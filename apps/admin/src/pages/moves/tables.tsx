@@ -1,14 +1,14 @@
 import type { ReactElement } from 'react';
-import { Loaded, Pane } from '../../parts/pane.tsx';
-import { rangeText, shareOf } from '../../parts/ring/arcs.ts';
-import { ShardChip } from '../../parts/ring/ring.tsx';
-import { Status, type State } from '../../parts/status.tsx';
-import { Table } from '../../parts/table.tsx';
+import { Loaded, Pane } from '../../components/pane.tsx';
+import { rangeText, shareOf } from '../../lib/arcs.ts';
+import { ShardChip } from '../../components/ring/ring.tsx';
+import { Status, type State } from '../../components/status.tsx';
+import { Table } from '../../components/table.tsx';
 import { useJobs, type Job, type RangeMove } from '../../server/moves.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { ConfirmedRequest } from './controls.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const looks: Readonly<Record<Job['state'], State>> = {
   running: 'working',

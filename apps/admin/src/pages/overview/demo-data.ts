@@ -1,6 +1,6 @@
 import { hasCode } from '@themisdb/client';
 import type { CollectionSpecBody, IndexSpecBody } from '@themisdb/protocol';
-import { makeStore } from '../../parts/store.ts';
+import { makeStore } from '../../lib/store.ts';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 

@@ -1,14 +1,14 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactElement } from 'react';
-import { DangerDialog } from '../../parts/danger-dialog.tsx';
-import { showToast } from '../../parts/toast.tsx';
-import { pathTo } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
-import { useLanguage, useWords } from '../../words/language.ts';
+import { DangerDialog } from '../../components/danger-dialog.tsx';
+import { showToast } from '../../components/toast.tsx';
+import { pathTo } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
+import { useLanguage, useWords } from '../../i18n/language.ts';
 import { examplesFor } from '../query/example-queries.ts';
 import { demoNamespace, readDemoList, removeDemoData } from './demo-data.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 /**
  * Suggests example queries for the existing collections, and offers to remove the demo data if it is

@@ -1,4 +1,4 @@
-import type { PageEntry } from '../../page-entry.ts';
+import type { PageEntry } from '../../routing/page-entry.ts';
 
 export const overview: PageEntry = {
   path: '',

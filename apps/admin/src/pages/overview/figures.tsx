@@ -2,10 +2,10 @@ import type { MetricsPoint, RequestKind } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { useMetrics } from '../../server/metrics.ts';
 import type { TopologyBody } from '../../server/topology.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { Spark } from './spark.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const total = ({ rates }: MetricsPoint): number => rates.reads + rates.writes + rates.queries;
 

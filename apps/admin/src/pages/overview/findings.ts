@@ -1,6 +1,6 @@
 import { leaderlessOf } from '../../server/leaders.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
-import type { Words } from '../../words/language.ts';
+import type { Words } from '../../i18n/language.ts';
 
 /** A health issue and its consequences. */
 export interface Finding {

@@ -1,8 +1,8 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { lazy, Suspense, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { useHasPermission } from '../../parts/guarded-button.tsx';
-import { useStore } from '../../parts/store.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { useHasPermission } from '../../components/guarded-button.tsx';
+import { useStore } from '../../lib/store.ts';
 import {
   byExpiry,
   daysLeft,
@@ -14,13 +14,13 @@ import { isOnline } from '../../server/requests.ts';
 import { soleLeaderOf } from '../../server/leaders.ts';
 import { useTopology } from '../../server/topology.ts';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { Figures } from './figures.tsx';
 import { Demo } from './demo-pane.tsx';
 import { expiryFinding, findingsOf, type Finding } from './findings.ts';
 import { Attention, Collections, Nodes, Running } from './panes.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const LoadChart = lazy(async () => ({ default: (await import('./load-chart.tsx')).LoadChart }));
 

@@ -1,8 +1,8 @@
 import type { ReactElement } from 'react';
-import { TimeChart } from '../../parts/time-chart.tsx';
+import { TimeChart } from '../../components/time-chart.tsx';
 import { useMetrics } from '../../server/metrics.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 /** Requests of the last hour. */
 export function LoadChart(): ReactElement {

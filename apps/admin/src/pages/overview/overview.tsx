@@ -1,13 +1,13 @@
 import type { ReactElement } from 'react';
-import { Loading } from '../../parts/states.tsx';
-import { useStore } from '../../parts/store.ts';
+import { Loading } from '../../components/states.tsx';
+import { useStore } from '../../lib/store.ts';
 import { useAllCollections } from '../../server/collections.ts';
 import { Page } from '../../shell/page.tsx';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { demoLoad } from './demo-data.ts';
 import { Start } from './start.tsx';
 import { HealthSummary } from './health-summary.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import './overview.css';
 
 /** Shows the getting-started page for an empty database, and the health summary otherwise. */

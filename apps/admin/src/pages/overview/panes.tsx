@@ -1,19 +1,19 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement, ReactNode } from 'react';
-import { AqlText } from '../../parts/aql-text.tsx';
-import { Icon } from '../../look/icon.tsx';
-import { errorDetail } from '../../parts/error-words.ts';
-import { Ring } from '../../parts/ring/ring.tsx';
-import { Status } from '../../parts/status.tsx';
+import { AqlText } from '../../components/aql-text.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { errorDetail } from '../../i18n/errors.ts';
+import { Ring } from '../../components/ring/ring.tsx';
+import { Status } from '../../components/status.tsx';
 import { collectionIcon } from '../../server/collections.ts';
 import { useRunningQueries } from '../../server/running-queries.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
-import { go, pathTo } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useLanguage, useWords } from '../../words/language.ts';
+import { go, pathTo } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useLanguage, useWords } from '../../i18n/language.ts';
 import type { Finding } from './findings.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const shownMax = 8;
 

@@ -1,21 +1,21 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import type { IconName } from '../../look/icons.ts';
-import { copy } from '../../parts/copy.ts';
-import { Segments } from '../../parts/segments.tsx';
-import { FailureBar } from '../../parts/states.tsx';
-import { Status } from '../../parts/status.tsx';
-import { useStore } from '../../parts/store.ts';
-import { showToast } from '../../parts/toast.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import type { IconName } from '../../theme/icons.ts';
+import { copy } from '../../components/copy.ts';
+import { Segments } from '../../components/segments.tsx';
+import { FailureBar } from '../../components/states.tsx';
+import { Status } from '../../components/status.tsx';
+import { useStore } from '../../lib/store.ts';
+import { showToast } from '../../components/toast.tsx';
 import { collectionIcon } from '../../server/collections.ts';
 import { rememberNamespace } from '../../server/namespaces.ts';
-import { go, pathTo } from '../../shell/address.ts';
+import { go, pathTo } from '../../routing/address.ts';
 import { openDialog } from '../../shell/keys.ts';
-import { Link } from '../../shell/link.tsx';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import {
   demoLoad,
   demoNamespace,
@@ -24,7 +24,7 @@ import {
   type DemoCollection,
 } from './demo-data.ts';
 import { snippets, type SnippetLanguage } from './snippets.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 export function Start(): ReactElement {
   const text = useWords(words);

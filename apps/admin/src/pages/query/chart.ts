@@ -1,4 +1,4 @@
-import { columnsOf, type ResultColumn } from '../../parts/grid/columns.ts';
+import { columnsOf, type ResultColumn } from '../../lib/columns.ts';
 
 /** The charting options for a query result. */
 export interface Drawable {

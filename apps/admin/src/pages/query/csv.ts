@@ -1,5 +1,5 @@
 import { stringifyJson } from '@themisdb/client';
-import { isRecord } from '../../parts/grid/columns.ts';
+import { isRecord } from '../../lib/columns.ts';
 
 /** Column names. Undefined denotes the row itself, for rows that are not objects. */
 export type CsvColumns = readonly (string | undefined)[];

@@ -1,4 +1,4 @@
-import type { Words } from '../../words/language.ts';
+import type { Words } from '../../i18n/language.ts';
 
 export interface ExampleQuery {
   readonly title: Words<string>;

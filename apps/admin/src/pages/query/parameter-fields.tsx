@@ -1,8 +1,8 @@
 import type { ReactElement } from 'react';
-import { valueOf } from '../../parts/typed-value.ts';
-import { useWords } from '../../words/language.ts';
+import { valueOf } from '../../lib/typed-value.ts';
+import { useWords } from '../../i18n/language.ts';
 import type { Parameter } from './parameters.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface ParameterFieldsProps {
   readonly parameters: readonly Parameter[];

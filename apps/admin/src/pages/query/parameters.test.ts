@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { valueOf } from '../../parts/typed-value.ts';
+import { valueOf } from '../../lib/typed-value.ts';
 import { parametersOf, valuesOf } from './parameters.ts';
 
 test('finds bind parameters, but not in comments or strings', () => {

@@ -1,5 +1,5 @@
 import { highlight } from '@themisdb/aql';
-import { valueOf } from '../../parts/typed-value.ts';
+import { valueOf } from '../../lib/typed-value.ts';
 
 /** A bind parameter, found in the text of a query. */
 export interface Parameter {

@@ -1,16 +1,16 @@
 import { lazy, Suspense, useEffect, useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { isRecord } from '../../parts/grid/columns.ts';
-import { factsOf } from '../../parts/error-words.ts';
-import { NamespaceMenu } from '../../parts/namespace-menu.tsx';
-import { useStore } from '../../parts/store.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { isRecord } from '../../lib/columns.ts';
+import { factsOf } from '../../i18n/errors.ts';
+import { NamespaceMenu } from '../../components/namespace-menu.tsx';
+import { useStore } from '../../lib/store.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
-import { useAddress } from '../../shell/address.ts';
+import { useAddress } from '../../routing/address.ts';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
 import { builderShown } from '../../shell/preferences.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { Builder } from './builder/builder.tsx';
 import { editorHandle } from './editor/handle.ts';
 import { history, remember } from './stored-queries.ts';
@@ -23,7 +23,7 @@ import { SaveButton } from './save-button.tsx';
 import { Side } from './side.tsx';
 import { newId, newTab, tabs, withChange, withTab, type QueryTab } from './tabs.ts';
 import { useKnowledge } from './use-knowledge.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import './query.css';
 
 const AqlEditor = lazy(async () => ({

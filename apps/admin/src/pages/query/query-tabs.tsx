@@ -1,11 +1,11 @@
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { useStore } from '../../parts/store.ts';
-import { useWords } from '../../words/language.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { useStore } from '../../lib/store.ts';
+import { useWords } from '../../i18n/language.ts';
 import { saved } from './stored-queries.ts';
 import { forget } from './running.ts';
 import { newTab, tabs, titleOf, withoutTab, withTab } from './tabs.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 export function QueryTabs(): ReactElement {
   const text = useWords(words);

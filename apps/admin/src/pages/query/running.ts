@@ -1,5 +1,5 @@
 import type { QueryStatsBody, QueryWarningBody } from '@themisdb/protocol';
-import { makeStore, type Store } from '../../parts/store.ts';
+import { makeStore, type Store } from '../../lib/store.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Explanation, Profile } from './plan.ts';
 

@@ -1,10 +1,10 @@
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { AskDialog } from '../../parts/ask-dialog.tsx';
-import { useWords } from '../../words/language.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { AskDialog } from '../../components/ask-dialog.tsx';
+import { useWords } from '../../i18n/language.ts';
 import { keep, saved } from './stored-queries.ts';
 import { newId, tabs, titleOf, withChange, type QueryTab } from './tabs.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 export function SaveButton({ tab }: { readonly tab: QueryTab }): ReactElement {
   const text = useWords(words);

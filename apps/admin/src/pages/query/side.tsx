@@ -1,16 +1,16 @@
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { Segments } from '../../parts/segments.tsx';
-import { Empty, Failure, Loading } from '../../parts/states.tsx';
-import { useStore } from '../../parts/store.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { Segments } from '../../components/segments.tsx';
+import { Empty, Failure, Loading } from '../../components/states.tsx';
+import { useStore } from '../../lib/store.ts';
 import { collectionIcon, useCollections } from '../../server/collections.ts';
 import { useFields } from '../../server/fields.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { editorHandle } from './editor/handle.ts';
 import { history, saved } from './stored-queries.ts';
 import { newTab, tabs, titleOf, withTab } from './tabs.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import type { CollectionBody } from '@themisdb/protocol';
 import { rememberNamespace } from '../../server/namespaces.ts';
 

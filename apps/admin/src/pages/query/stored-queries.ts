@@ -1,4 +1,4 @@
-import { makePrivateStore } from '../../parts/private-store.ts';
+import { makePrivateStore } from '../../lib/private-store.ts';
 
 /** An entry in the query history. */
 export interface PastQuery {

@@ -1,4 +1,4 @@
-import { makePrivateStore } from '../../parts/private-store.ts';
+import { makePrivateStore } from '../../lib/private-store.ts';
 
 /** A query that is being written. */
 export interface QueryTab {

@@ -1,17 +1,17 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
+import { Icon } from '../../theme/icon.tsx';
 import { collectionIcon } from '../../server/collections.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { Columns } from './columns-pane.tsx';
 import { DangerZone } from './danger-zone.tsx';
 import { Encryption } from './encryption.tsx';
 import { FieldsPane } from './fields-pane.tsx';
 import { IndexesPane } from './indexes-pane.tsx';
 import { Validation } from './validation.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const tabs = ['overview', 'validation', 'encryption'] as const;
 

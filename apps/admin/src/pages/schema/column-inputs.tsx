@@ -1,8 +1,8 @@
 import type { ColumnBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { Checkbox, InputRows, Select, TextInput } from '../../parts/inputs.tsx';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { Checkbox, InputRows, Select, TextInput } from '../../components/inputs.tsx';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 const types = 'string int float bool timestamp date uuid json array object'.split(' ');
 

@@ -1,13 +1,13 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { ColumnInputs } from './column-inputs.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 /** Shows the collection's declared columns. */
 export function Columns({ collection }: { readonly collection: CollectionBody }): ReactElement {

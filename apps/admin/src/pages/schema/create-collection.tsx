@@ -1,17 +1,17 @@
 import type { CollectionSpecBody, ColumnBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { TextInput } from '../../parts/inputs.tsx';
-import { Segments } from '../../parts/segments.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { TextInput } from '../../components/inputs.tsx';
+import { Segments } from '../../components/segments.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
-import { go, pathTo } from '../../shell/address.ts';
-import { useWords } from '../../words/language.ts';
+import { go, pathTo } from '../../routing/address.ts';
+import { useWords } from '../../i18n/language.ts';
 import { blankColumn, ColumnInputs } from './column-inputs.tsx';
 import { EncryptionInputs, encryptionOf, type EncryptedField } from './encryption.tsx';
 import { blankVector, VectorInputs, type VectorShape } from './vector-inputs.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface CollectionForm {
   readonly name: string;

@@ -1,14 +1,14 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { DangerDialog } from '../../parts/danger-dialog.tsx';
-import { showToast } from '../../parts/toast.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { DangerDialog } from '../../components/danger-dialog.tsx';
+import { showToast } from '../../components/toast.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
-import { go, pathTo } from '../../shell/address.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { go, pathTo } from '../../routing/address.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 export function DangerZone({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const text = useWords(words);

@@ -1,10 +1,10 @@
 import type { CollectionBody, EncryptionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { Checkbox, InputRows, TextInput, toggled } from '../../parts/inputs.tsx';
-import { Pane } from '../../parts/pane.tsx';
-import { Empty } from '../../parts/states.tsx';
-import { Table } from '../../parts/table.tsx';
-import { useWords } from '../../words/language.ts';
+import { Checkbox, InputRows, TextInput, toggled } from '../../components/inputs.tsx';
+import { Pane } from '../../components/pane.tsx';
+import { Empty } from '../../components/states.tsx';
+import { Table } from '../../components/table.tsx';
+import { useWords } from '../../i18n/language.ts';
 
 const words = {
   en: {

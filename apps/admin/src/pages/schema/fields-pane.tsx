@@ -1,13 +1,13 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { Failure, Loading } from '../../parts/states.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { Failure, Loading } from '../../components/states.tsx';
 import type { Field } from '../../server/fields-of.ts';
 import { useFields } from '../../server/fields.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { ruleOf } from './rule.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface FieldsPaneProps {
   readonly collection: CollectionBody;

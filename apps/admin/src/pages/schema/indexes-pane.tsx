@@ -1,17 +1,17 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { factsOf } from '../../parts/error-words.ts';
-import { Status } from '../../parts/status.tsx';
-import { showToast } from '../../parts/toast.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { factsOf } from '../../i18n/errors.ts';
+import { Status } from '../../components/status.tsx';
+import { showToast } from '../../components/toast.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { NewIndex } from './new-index.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface WithCollection {
   readonly collection: CollectionBody;

@@ -1,14 +1,14 @@
 import type { CollectionBody, IndexSpecBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { FormDialog } from '../../parts/form-dialog.tsx';
-import { Checkbox, listOf, TextInput } from '../../parts/inputs.tsx';
-import { Segments } from '../../parts/segments.tsx';
+import { FormDialog } from '../../components/form-dialog.tsx';
+import { Checkbox, listOf, TextInput } from '../../components/inputs.tsx';
+import { Segments } from '../../components/segments.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { useFields } from '../../server/fields.ts';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { blankVector, VectorInputs } from './vector-inputs.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const kinds = ['persistent', 'text', 'geo', 'vector'] as const;
 

@@ -1,4 +1,4 @@
-import type { ValueType } from '../../parts/grid/value-type.ts';
+import type { ValueType } from '../../lib/value-type.ts';
 import type { Field } from '../../server/fields-of.ts';
 
 const names: Readonly<Record<ValueType, string>> = {

@@ -1,21 +1,21 @@
 import { useEffect, useState, type ReactElement } from 'react';
 import type { CollectionBody } from '@themisdb/protocol';
-import { Icon } from '../../look/icon.tsx';
-import { CollectionPlace } from '../../parts/collection-menu.tsx';
-import { Empty, Failure, Loading } from '../../parts/states.tsx';
-import { useStore } from '../../parts/store.ts';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { CollectionPlace } from '../../components/collection-menu.tsx';
+import { Empty, Failure, Loading } from '../../components/states.tsx';
+import { useStore } from '../../lib/store.ts';
+import { GuardedButton } from '../../components/guarded-button.tsx';
 import { collectionIcon, useCollections } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { Link } from '../../shell/link.tsx';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { CollectionView } from './collection-view.tsx';
 import { CreateCollection } from './create-collection.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import './schema.css';
 
 /** `/schema/<namespace>/<collection>`. */

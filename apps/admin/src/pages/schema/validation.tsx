@@ -1,14 +1,14 @@
 import type { CollectionBody, SchemaBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { parseJson, stringifyJson } from '@themisdb/client';
-import { FailureBar } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
+import { FailureBar } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 interface ValidationProps {
   readonly collection: CollectionBody;

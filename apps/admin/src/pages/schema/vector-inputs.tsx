@@ -1,7 +1,7 @@
 import type { ReactElement } from 'react';
-import { Select, TextInput } from '../../parts/inputs.tsx';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { Select, TextInput } from '../../components/inputs.tsx';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 export interface VectorShape {
   readonly dimension: number;

@@ -1,6 +1,6 @@
 import { stringifyJson } from '@themisdb/client';
 import type { TagValue } from '@themisdb/protocol';
-import { aqlName } from '../../parts/aql-name.ts';
+import { aqlName } from '../../lib/aql-name.ts';
 
 export const functions = ['avg', 'min', 'max', 'sum', 'count', 'median', 'p95', 'rate'] as const;
 export type AggregateFunction = (typeof functions)[number];

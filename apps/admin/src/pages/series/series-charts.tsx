@@ -1,10 +1,10 @@
 import type { ReactElement } from 'react';
-import { Empty, Loading } from '../../parts/states.tsx';
-import { TimeChart } from '../../parts/time-chart.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { Empty, Loading } from '../../components/states.tsx';
+import { TimeChart } from '../../components/time-chart.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import type { ChartBody, Row } from './charts.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 /** More charts than this are slow to draw and hard to compare. */
 const chartsMax = 12;

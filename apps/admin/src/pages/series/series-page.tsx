@@ -1,16 +1,16 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useEffect, type ReactElement } from 'react';
-import { CollectionPlace } from '../../parts/collection-menu.tsx';
-import { Empty, Failure, Loading } from '../../parts/states.tsx';
-import { useStore } from '../../parts/store.ts';
+import { CollectionPlace } from '../../components/collection-menu.tsx';
+import { Empty, Failure, Loading } from '../../components/states.tsx';
+import { useStore } from '../../lib/store.ts';
 import { useCollections } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
-import { pathTo, useAddress } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
+import { pathTo, useAddress } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { SeriesView } from './series-view.tsx';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const isSeries = ({ model }: CollectionBody): boolean => model === 'timeseries';
 

@@ -1,13 +1,13 @@
 import type { TagValue } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
-import { EquivalentRequest } from '../../parts/equivalent-request.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { EquivalentRequest } from '../../components/equivalent-request.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { labelOf } from './charts.ts';
 import { toggle } from './chosen.ts';
 import type { SeriesHead } from './queries.ts';
 import type { Chosen } from './query-text.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 const valuesMax = 30;
 const latestMax = 50;

@@ -1,10 +1,10 @@
 import { useColorScheme } from '@mui/material/styles';
 import type { ReactElement } from 'react';
-import { Segments } from '../../parts/segments.tsx';
-import { useStore } from '../../parts/store.ts';
+import { Segments } from '../../components/segments.tsx';
+import { useStore } from '../../lib/store.ts';
 import { Page } from '../../shell/page.tsx';
 import { hasLetterKeys } from '../../shell/preferences.ts';
-import { chosenLanguage, setLanguage, useLanguage, useWords } from '../../words/language.ts';
+import { chosenLanguage, setLanguage, useLanguage, useWords } from '../../i18n/language.ts';
 
 const words = {
   en: {

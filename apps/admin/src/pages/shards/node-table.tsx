@@ -1,16 +1,16 @@
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
-import { Pane } from '../../parts/pane.tsx';
-import { Status } from '../../parts/status.tsx';
-import { Table } from '../../parts/table.tsx';
-import { showToast, showErrorToast } from '../../parts/toast.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
+import { Pane } from '../../components/pane.tsx';
+import { Status } from '../../components/status.tsx';
+import { Table } from '../../components/table.tsx';
+import { showToast, showErrorToast } from '../../components/toast.tsx';
 import { soleLeaderOf } from '../../server/leaders.ts';
 import { sendAdminRequest } from '../../server/signed-requests.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 export function NodeTable({ topology }: { readonly topology: TopologyBody }): ReactElement {
   const text = useWords(words);

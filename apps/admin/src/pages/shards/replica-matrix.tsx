@@ -1,17 +1,17 @@
 import type { ReactElement } from 'react';
-import { Icon } from '../../look/icon.tsx';
-import { Pane } from '../../parts/pane.tsx';
-import { shareOf } from '../../parts/ring/arcs.ts';
-import { ShardChip } from '../../parts/ring/ring.tsx';
-import { Status } from '../../parts/status.tsx';
-import { Table } from '../../parts/table.tsx';
+import { Icon } from '../../theme/icon.tsx';
+import { Pane } from '../../components/pane.tsx';
+import { shareOf } from '../../lib/arcs.ts';
+import { ShardChip } from '../../components/ring/ring.tsx';
+import { Status } from '../../components/status.tsx';
+import { Table } from '../../components/table.tsx';
 import type { TopologyBody } from '../../server/topology.ts';
-import { pathTo } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { pathTo } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { replicasByShard, isServing, type Replica } from './replicas.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface ReplicaMatrixProps {
   readonly topology: TopologyBody;

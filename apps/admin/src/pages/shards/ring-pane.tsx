@@ -1,15 +1,15 @@
 import { useState, type ReactElement } from 'react';
-import { Facts } from '../../parts/facts.tsx';
-import { Pane } from '../../parts/pane.tsx';
-import { rangeText } from '../../parts/ring/arcs.ts';
-import { Ring } from '../../parts/ring/ring.tsx';
-import { Segments } from '../../parts/segments.tsx';
+import { Facts } from '../../components/facts.tsx';
+import { Pane } from '../../components/pane.tsx';
+import { rangeText } from '../../lib/arcs.ts';
+import { Ring } from '../../components/ring/ring.tsx';
+import { Segments } from '../../components/segments.tsx';
 import { useBalance } from '../../server/moves.ts';
 import type { ShardBody } from '../../server/topology.ts';
-import { go, pathTo } from '../../shell/address.ts';
-import { Link } from '../../shell/link.tsx';
-import { useWords } from '../../words/language.ts';
-import { words } from './words.ts';
+import { go, pathTo } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
+import { useWords } from '../../i18n/language.ts';
+import { words } from './texts.ts';
 
 interface RingPaneProps {
   readonly shards: readonly ShardBody[];

@@ -1,18 +1,18 @@
 import type { ReactElement } from 'react';
-import { GuardedButton } from '../../parts/guarded-button.tsx';
-import { Headline, Loaded } from '../../parts/pane.tsx';
+import { GuardedButton } from '../../components/guarded-button.tsx';
+import { Headline, Loaded } from '../../components/pane.tsx';
 import { leaderlessOf } from '../../server/leaders.ts';
 import { useTopology, type TopologyBody } from '../../server/topology.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys, useRowKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
-import { useWords } from '../../words/language.ts';
+import { useWords } from '../../i18n/language.ts';
 import { faultToleranceOf } from './replicas.ts';
 import { NodeTable } from './node-table.tsx';
 import { ReplicaMatrix } from './replica-matrix.tsx';
 import { RingPane } from './ring-pane.tsx';
 import { useLogRates } from './use-log-rates.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import './shards.css';
 
 /** `/shards/<chosen shard>`. */

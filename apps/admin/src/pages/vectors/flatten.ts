@@ -1,4 +1,4 @@
-import type { Point } from '../../parts/graph/graph-canvas.tsx';
+import type { Point } from '../../components/graph/graph-canvas.tsx';
 
 /** The number of power iterations, which is accurate enough for a plot. */
 const stepsMax = 30;

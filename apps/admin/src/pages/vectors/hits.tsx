@@ -1,5 +1,5 @@
 import type { ReactElement } from 'react';
-import { useFormat } from '../../words/format.ts';
+import { useFormat } from '../../i18n/format.ts';
 import type { Hit, VectorIndex } from './queries.ts';
 
 interface HitsProps {

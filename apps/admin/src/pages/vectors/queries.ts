@@ -1,7 +1,7 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
-import { aqlName } from '../../parts/aql-name.ts';
-import { conditionOf, type Filter } from '../../parts/filters/filters.ts';
-import { labelNames } from '../../parts/graph/graph-of.ts';
+import { aqlName } from '../../lib/aql-name.ts';
+import { conditionOf, type Filter } from '../../components/filters/filters.ts';
+import { labelNames } from '../../components/graph/graph-of.ts';
 import { clientOf } from '../../server/client.ts';
 import { stringifyJson } from '@themisdb/client';
 

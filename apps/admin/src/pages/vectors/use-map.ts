@@ -1,8 +1,8 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { useMemo } from 'react';
-import type { Point } from '../../parts/graph/graph-canvas.tsx';
-import { graphOf, labelOf, type ResultGraph } from '../../parts/graph/graph-of.ts';
+import type { Point } from '../../components/graph/graph-canvas.tsx';
+import { graphOf, labelOf, type ResultGraph } from '../../components/graph/graph-of.ts';
 import { flatten } from './flatten.ts';
 import { sample, type Hit, type VectorIndex } from './queries.ts';
 

@@ -1,23 +1,23 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useMemo, useRef, useState, type FormEvent, type ReactElement } from 'react';
-import { EquivalentRequest } from '../../parts/equivalent-request.tsx';
-import { FilterBar } from '../../parts/filters/filter-bar.tsx';
-import { readFilters, writeFilters } from '../../parts/filters/filters.ts';
-import { GraphCanvas } from '../../parts/graph/graph-canvas.tsx';
-import { labelOf } from '../../parts/graph/graph-of.ts';
-import { ResultGrid } from '../../parts/grid/result-grid.tsx';
-import { Segments } from '../../parts/segments.tsx';
-import { Failure, FailureBar, Loading } from '../../parts/states.tsx';
-import { valueOf } from '../../parts/typed-value.ts';
-import { go, pathTo, useAddress } from '../../shell/address.ts';
+import { EquivalentRequest } from '../../components/equivalent-request.tsx';
+import { FilterBar } from '../../components/filters/filter-bar.tsx';
+import { readFilters, writeFilters } from '../../components/filters/filters.ts';
+import { GraphCanvas } from '../../components/graph/graph-canvas.tsx';
+import { labelOf } from '../../components/graph/graph-of.ts';
+import { ResultGrid } from '../../components/grid/result-grid.tsx';
+import { Segments } from '../../components/segments.tsx';
+import { Failure, FailureBar, Loading } from '../../components/states.tsx';
+import { valueOf } from '../../lib/typed-value.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
-import { useFormat } from '../../words/format.ts';
-import { useWords } from '../../words/language.ts';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
 import { Hits } from './hits.tsx';
 import { search, searchText, type Hit, type VectorIndex } from './queries.ts';
 import { useMap } from './use-map.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 
 interface VectorSearchProps {
   readonly collection: CollectionBody;

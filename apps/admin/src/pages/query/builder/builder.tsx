@@ -1,9 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState, type ReactElement } from 'react';
-import { InputRows, Select, TextInput } from '../../../parts/inputs.tsx';
+import { InputRows, Select, TextInput } from '../../../components/inputs.tsx';
 import { useCollections } from '../../../server/collections.ts';
 import { fieldsQuery } from '../../../server/fields.ts';
-import { useWords } from '../../../words/language.ts';
+import { useWords } from '../../../i18n/language.ts';
 import { newTab, tabs, withTab } from '../tabs.ts';
 import {
   aggregates,
@@ -17,7 +17,7 @@ import {
   type Total,
 } from './form.ts';
 import { readQuery, type Reading } from './read-query.ts';
-import { words } from './words.ts';
+import { words } from './texts.ts';
 import { isGrouped, resultColumns, writeQuery } from './write-query.ts';
 import './builder.css';
 

@@ -1,6 +1,6 @@
 import { stringifyJson } from '@themisdb/client';
-import { aqlName } from '../../../parts/aql-name.ts';
-import { valueOf } from '../../../parts/typed-value.ts';
+import { aqlName } from '../../../lib/aql-name.ts';
+import { valueOf } from '../../../lib/typed-value.ts';
 import { stepsOf, type Condition, type Output, type QueryForm, type Total } from './form.ts';
 
 /** Generates AQL from the form. Returns an empty string until a collection is chosen. */

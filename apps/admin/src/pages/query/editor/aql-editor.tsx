@@ -1,6 +1,6 @@
 import { useColorScheme } from '@mui/material/styles';
 import { useEffect, useRef, type ReactElement } from 'react';
-import { mono } from '../../../look/theme.ts';
+import { mono } from '../../../theme/theme.ts';
 import { editorHandle, type EditorHandle } from './handle.ts';
 import { languageId, mark, type PlacedError } from './language.ts';
 import { monaco } from './monaco.ts';

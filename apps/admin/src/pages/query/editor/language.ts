@@ -1,5 +1,5 @@
 import { parseTolerant } from '@themisdb/aql';
-import { palettes } from '../../../look/theme.ts';
+import { palettes } from '../../../theme/theme.ts';
 import { completionsAt, type Completion } from './completion.ts';
 import { knowledge } from './knowledge.ts';
 import { monaco } from './monaco.ts';

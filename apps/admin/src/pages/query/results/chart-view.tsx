@@ -9,13 +9,13 @@ import {
   XAxis,
   YAxis,
 } from 'recharts';
-import { MenuButton } from '../../../parts/menu-button.tsx';
-import { Segments } from '../../../parts/segments.tsx';
-import { Empty } from '../../../parts/states.tsx';
-import { useFormat } from '../../../words/format.ts';
-import { useWords } from '../../../words/language.ts';
+import { MenuButton } from '../../../components/menu-button.tsx';
+import { Segments } from '../../../components/segments.tsx';
+import { Empty } from '../../../components/states.tsx';
+import { useFormat } from '../../../i18n/format.ts';
+import { useWords } from '../../../i18n/language.ts';
 import { drawableOf, type Drawable } from '../chart.ts';
-import { words } from '../words.ts';
+import { words } from '../texts.ts';
 
 /** The maximum number of points that a chart draws. */
 const pointsMax = 2_000;

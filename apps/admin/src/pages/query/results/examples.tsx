@@ -1,11 +1,11 @@
 import type { ReactElement } from 'react';
-import { useStore } from '../../../parts/store.ts';
+import { useStore } from '../../../lib/store.ts';
 import { useCollections } from '../../../server/collections.ts';
 import { currentNamespace } from '../../../server/namespaces.ts';
-import { useLanguage, useWords } from '../../../words/language.ts';
+import { useLanguage, useWords } from '../../../i18n/language.ts';
 import { examplesFor } from '../example-queries.ts';
 import { newTab, tabs, withTab } from '../tabs.ts';
-import { words } from '../words.ts';
+import { words } from '../texts.ts';
 
 /** Shows example queries for this namespace until the first query has run. */
 export function Examples(): ReactElement {

@@ -1,13 +1,13 @@
 import { useState, type ReactElement } from 'react';
-import { download } from '../../../parts/download.ts';
-import { MenuButton } from '../../../parts/menu-button.tsx';
-import { showToast } from '../../../parts/toast.tsx';
-import { factsOf } from '../../../parts/error-words.ts';
-import { useFormat } from '../../../words/format.ts';
-import { useWords } from '../../../words/language.ts';
+import { download } from '../../../lib/download.ts';
+import { MenuButton } from '../../../components/menu-button.tsx';
+import { showToast } from '../../../components/toast.tsx';
+import { factsOf } from '../../../i18n/errors.ts';
+import { useFormat } from '../../../i18n/format.ts';
+import { useWords } from '../../../i18n/language.ts';
 import { exportRows, type ExportFormat } from '../export.ts';
 import type { QueryToRun, Result } from '../running.ts';
-import { words } from '../words.ts';
+import { words } from '../texts.ts';
 
 interface ExportMenuProps {
   readonly result: Result;

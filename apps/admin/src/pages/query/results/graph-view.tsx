@@ -1,13 +1,13 @@
 import { useMemo, useState, type ReactElement } from 'react';
-import { GraphCanvas } from '../../../parts/graph/graph-canvas.tsx';
-import { graphOf } from '../../../parts/graph/graph-of.ts';
-import { VertexPane } from '../../../parts/graph/vertex-pane.tsx';
-import { Empty } from '../../../parts/states.tsx';
-import { useStore } from '../../../parts/store.ts';
+import { GraphCanvas } from '../../../components/graph/graph-canvas.tsx';
+import { graphOf } from '../../../components/graph/graph-of.ts';
+import { VertexPane } from '../../../components/graph/vertex-pane.tsx';
+import { Empty } from '../../../components/states.tsx';
+import { useStore } from '../../../lib/store.ts';
 import { currentNamespace } from '../../../server/namespaces.ts';
-import { useFormat } from '../../../words/format.ts';
-import { useWords } from '../../../words/language.ts';
-import { words } from '../words.ts';
+import { useFormat } from '../../../i18n/format.ts';
+import { useWords } from '../../../i18n/language.ts';
+import { words } from '../texts.ts';
 
 /** Graphs with more vertices are slow to lay out and unreadable. */
 const drawnMax = 2_000;

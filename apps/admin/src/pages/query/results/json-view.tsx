@@ -1,7 +1,7 @@
 import { useMemo, type ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
-import { useWords } from '../../../words/language.ts';
-import { words } from '../words.ts';
+import { useWords } from '../../../i18n/language.ts';
+import { words } from '../texts.ts';
 
 /** Longer output is truncated, because the browser would be slow to lay it out. */
 const charactersMax = 500_000;

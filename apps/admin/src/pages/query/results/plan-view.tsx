@@ -1,11 +1,11 @@
 import type { ReactElement } from 'react';
-import { Icon } from '../../../look/icon.tsx';
-import { Empty, Loading } from '../../../parts/states.tsx';
-import { useFormat } from '../../../words/format.ts';
-import { useWords } from '../../../words/language.ts';
+import { Icon } from '../../../theme/icon.tsx';
+import { Empty, Loading } from '../../../components/states.tsx';
+import { useFormat } from '../../../i18n/format.ts';
+import { useWords } from '../../../i18n/language.ts';
 import { stepsOf, type PlanStep } from '../plan.ts';
 import type { Result } from '../running.ts';
-import { words } from '../words.ts';
+import { words } from '../texts.ts';
 
 /** Shows a query plan with each step's estimated rows, actual rows and time. */
 export function PlanView({ result }: { readonly result: Result }): ReactElement {

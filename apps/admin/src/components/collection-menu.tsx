@@ -1,0 +1,51 @@
+import type { CollectionBody } from '@themisdb/protocol';
+import type { ReactElement } from 'react';
+import { Icon } from '../theme/icon.tsx';
+import { collectionIcon, useCollections } from '../server/collections.ts';
+import { go, pathTo } from '../routing/address.ts';
+import { useWords } from '../i18n/language.ts';
+import { MenuButton } from './menu-button.tsx';
+import { NamespaceMenu } from './namespace-menu.tsx';
+
+interface CollectionPlaceProps {
+  /** The first segment of the page's path. */
+  readonly page: string;
+  readonly namespace: string;
+  readonly collection: string | undefined;
+  /** Which collections the page can show. Default: all. */
+  readonly fits?: (collection: CollectionBody) => boolean;
+}
+
+/** Shows the page's current collection, with a menu for switching to another. */
+export function CollectionPlace({
+  page,
+  namespace,
+  collection,
+  fits = () => true,
+}: CollectionPlaceProps): ReactElement {
+  const label = useWords({ en: 'Collection', de: 'Collection' });
+  const data = (useCollections(namespace).data ?? []).filter(fits);
+  const current = data.find(({ name }) => name === collection);
+  return (
+    <>
+      <NamespaceMenu namespace={namespace} onChange={(name) => go(pathTo([page, name]))} />
+      {data.length > 0 && (
+        <>
+          <span className="hide-s">/</span>
+          <MenuButton
+            label={`${label}: ${collection ?? '–'}`}
+            items={data.map((entry) => ({
+              label: entry.name,
+              icon: collectionIcon(entry),
+              isChosen: entry.name === collection,
+              run: () => go(pathTo([page, namespace, entry.name])),
+            }))}
+          >
+            {current !== undefined && <Icon name={collectionIcon(current)} isSmall />}
+            <bdi className="cut">{collection ?? label}</bdi>
+          </MenuButton>
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,40 @@
+import type { ReactElement } from 'react';
+import { pathTo } from '../routing/address.ts';
+import { Link } from '../routing/link.tsx';
+import { useWords } from '../i18n/language.ts';
+import { AqlText } from './aql-text.tsx';
+
+const words = {
+  en: { asked: 'As AQL', open: 'Open in Query' },
+  de: { asked: 'Gefragt als', open: 'In Abfrage öffnen' },
+};
+
+interface EquivalentRequestProps {
+  readonly text: string;
+  readonly namespace: string;
+  /** The text entered for each bind parameter. */
+  readonly typed: object;
+}
+
+/** Shows the query behind a page's content, with a link that opens it in the query editor. */
+export function EquivalentRequest({
+  text,
+  namespace,
+  typed,
+}: EquivalentRequestProps): ReactElement {
+  const { asked, open } = useWords(words);
+  return (
+    <>
+      <h3>{asked}</h3>
+      <div className="snip asked">
+        <AqlText text={text} />
+      </div>
+      <Link
+        className="btn sm"
+        href={pathTo(['query'], { text, namespace, typed: JSON.stringify(typed) })}
+      >
+        {open}
+      </Link>
+    </>
+  );
+}

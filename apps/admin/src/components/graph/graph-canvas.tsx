@@ -1,0 +1,238 @@
+import { useColorScheme } from '@mui/material/styles';
+import { MultiDirectedGraph } from 'graphology';
+import * as layout from 'graphology-layout-forceatlas2';
+import Sigma from 'sigma';
+import { pathCurved, pathLine } from 'sigma/rendering';
+import { useEffect, useMemo, useRef, type ReactElement } from 'react';
+import { palettes } from '../../theme/theme.ts';
+import { useWords } from '../../i18n/language.ts';
+import { Icon } from '../../theme/icon.tsx';
+import { byEdges, type ResultGraph } from './graph-of.ts';
+import { mainExtent, type Extent } from './places.ts';
+import './graph.css';
+
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+interface GraphCanvasProps {
+  readonly graph: ResultGraph;
+  readonly label: string;
+  readonly chosen: string | undefined;
+  readonly onChoose: (id: string | undefined) => void;
+  /** Fixed vertex positions. Without them, a force-directed layout is used. */
+  readonly places?: ReadonlyMap<string, Point> | undefined;
+  /** Unlabelled points drawn behind the graph. */
+  readonly dots?: readonly Point[] | undefined;
+  /** Ids of the vertices along a path, which is drawn in a colour of its own. */
+  readonly path?: readonly string[] | undefined;
+}
+
+const words = {
+  en: { nearer: 'Zoom in', farther: 'Zoom out', all: 'Show all' },
+  de: { nearer: 'Vergrößern', farther: 'Verkleinern', all: 'Alles zeigen' },
+};
+
+// This CommonJS module's types declare one more level of `default` than exists at run time.
+const { default: forceAtlas2 } = layout as unknown as typeof layout.default;
+
+/**
+ * The layout budget in iterations times vertices. Larger graphs get fewer iterations, so the page stays
+ * responsive.
+ */
+const stepsForAll = 100_000;
+
+const whole = { x: 0.5, y: 0.5, angle: 0, ratio: 1 };
+
+export function GraphCanvas({
+  graph,
+  label,
+  chosen,
+  onChoose,
+  places,
+  dots,
+  path,
+}: GraphCanvasProps): ReactElement {
+  const text = useWords(words);
+  const place = useRef<HTMLDivElement>(null);
+  const sigma = useRef<Sigma>(undefined);
+  /** The initial camera state, which "Show all" restores. */
+  const home = useRef(whole);
+  const choose = useRef(onChoose);
+  choose.current = onChoose;
+  const { mode, systemMode } = useColorScheme();
+  const colors = palettes[(mode === 'system' ? systemMode : mode) === 'dark' ? 'dark' : 'light'];
+  const arranged = useMemo(() => arrange(graph, places, dots), [graph, places, dots]);
+
+  useEffect(() => {
+    const near =
+      chosen === undefined || !arranged.hasNode(chosen)
+        ? undefined
+        : new Set([chosen, ...arranged.neighbors(chosen)]);
+    const along = new Set(path);
+    const steps = new Set(path?.slice(1).map((to, i) => `${path[i]!} ${to}`));
+    arranged.updateEachNodeAttributes((id, attributes) => ({
+      ...attributes,
+      labelled: along.has(id) || isNamed(near, id) ? 'visible' : 'auto',
+      color:
+        attributes['isDot'] === true
+          ? colors.border.strong
+          : along.has(id)
+            ? colors.series[2]
+            : id === chosen
+              ? colors.ramp[6]
+              : near === undefined || near.has(id)
+                ? colors.ramp[4]
+                : colors.ramp[2],
+    }));
+    arranged.updateEachEdgeAttributes((_, attributes, from, to) => {
+      const isStep = steps.has(`${from} ${to}`) || steps.has(`${to} ${from}`);
+      const isNear = from === chosen || to === chosen;
+      return {
+        ...attributes,
+        size: isStep ? 3 : attributes['weight'],
+        over: isStep ? 2 : isNear ? 1 : 0,
+        color: isStep
+          ? colors.series[2]
+          : isNear
+            ? colors.primary.main
+            : places === undefined
+              ? colors.border.strong
+              : colors.ramp[3],
+      };
+    });
+  }, [arranged, chosen, colors, path, places]);
+
+  // Runs after the colour effect, which the first render needs. The renderer survives selection changes.
+  useEffect(() => {
+    home.current = whole;
+    const renderer = new Sigma(arranged, place.current!, {
+      settings: {
+        stagePadding: 40,
+        // Sizes are in pixels, because positions may be degrees or fractions of a degree.
+        itemSizesReference: 'screen',
+        labelRenderedSizeThreshold: 2,
+        gestureTarget: 'graph',
+        zoomToSizeRatioFunction: (ratio) => Math.sqrt(ratio / home.current.ratio),
+      },
+      primitives: { edges: { paths: [pathLine(), pathCurved()] } },
+      styles: {
+        nodes: {
+          color: { attribute: 'color' },
+          size: { attribute: 'size' },
+          label: { attribute: 'label' },
+          labelVisibility: { attribute: 'labelled', defaultValue: 'auto' },
+          labelColor: colors.text.primary,
+          labelPosition: 'below',
+          labelSize: 11,
+        },
+        edges: {
+          color: { attribute: 'color' },
+          size: { attribute: 'size' },
+          zIndex: { attribute: 'over', defaultValue: 0 },
+          path: 'straight',
+          // Draw opposite edges side by side.
+          parallelPath: 'curved',
+          parallelSpread: 0.12,
+        },
+      },
+    });
+    const extent = places && mainExtent([...places.values()]);
+    if (extent !== undefined) home.current = frameOf(renderer as unknown as Sigma, extent);
+    // Sigma spaces labels for the whole graph. The first view may be a part of it, where they would overlap.
+    const scale = Math.max(0.1, home.current.ratio);
+    renderer.setSetting('labelGridCellSize', 100 * scale);
+    renderer.setSetting('labelDensity', 0.6 * scale ** 2);
+    renderer.getCamera().setState(home.current);
+    renderer.on('clickNode', ({ node }) => {
+      if (arranged.getNodeAttribute(node, 'isDot') !== true) choose.current(node);
+    });
+    renderer.on('clickStage', () => choose.current(undefined));
+    sigma.current = renderer as unknown as Sigma;
+    return () => renderer.kill();
+  }, [arranged, colors, places]);
+
+  return (
+    <div className="graph-canvas">
+      <div ref={place} role="img" aria-label={label} />
+      <div className="graph-zoom" role="group">
+        <button aria-label={text.farther} onClick={() => void zoom('zoomOut')}>
+          −
+        </button>
+        <button aria-label={text.nearer} onClick={() => void zoom('zoomIn')}>
+          <Icon name="plus" isSmall />
+        </button>
+        <button
+          aria-label={text.all}
+          onClick={() => void sigma.current!.getCamera().animate(home.current, { duration: 200 })}
+        >
+          <Icon name="fit" isSmall />
+        </button>
+      </div>
+    </div>
+  );
+
+  function zoom(how: 'zoomIn' | 'zoomOut'): Promise<unknown> {
+    return sigma.current!.getCamera()[how]({ duration: 200 });
+  }
+}
+
+/**
+ * Whether to label a vertex. The selected vertex and its neighbours are labelled unless there are too
+ * many.
+ */
+function isNamed(near: ReadonlySet<string> | undefined, id: string): boolean {
+  return near !== undefined && near.size <= 40 && near.has(id);
+}
+
+/** The state of the camera in which a part of the graph fills the canvas. */
+function frameOf(renderer: Sigma, { x, y }: Extent): typeof whole {
+  const from = renderer.graphToViewport({ x: x[0], y: y[0] });
+  const to = renderer.graphToViewport({ x: x[1], y: y[1] });
+  const { width, height } = renderer.getDimensions();
+  const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
+  const share = Math.max(Math.abs(to.x - from.x) / width, Math.abs(to.y - from.y) / height);
+  return {
+    ...renderer.viewportToFramedGraph(middle),
+    angle: 0,
+    ratio: Math.max(0.001, 1.12 * share),
+  };
+}
+
+/**
+ * Positions vertices at their fixed locations if given. Otherwise starts from a circle ordered by degree
+ * and runs ForceAtlas2. The layout is deterministic.
+ */
+function arrange(
+  graph: ResultGraph,
+  places: ReadonlyMap<string, Point> | undefined,
+  dots: readonly Point[] = [],
+): MultiDirectedGraph {
+  const out = new MultiDirectedGraph();
+  dots.forEach(({ x, y }, i) => {
+    out.addNode(`dot ${i}`, { x, y, size: 1.1, isDot: true });
+  });
+  const vertices = byEdges(graph).filter(({ id }) => places === undefined || places.has(id));
+  const most = Math.max(1, vertices[0]?.count ?? 0);
+  vertices.forEach(({ id, label, count }, i) => {
+    const angle = (2 * Math.PI * i) / vertices.length;
+    const size =
+      (places === undefined ? 3 : 2.2) + (places === undefined ? 11 : 6) * Math.sqrt(count / most);
+    const at = places?.get(id) ?? { x: Math.cos(angle), y: Math.sin(angle) };
+    out.addNode(id, { label, size, ...at });
+  });
+  const heaviest = graph.edges.reduce((max, { weight }) => Math.max(max, weight), 0);
+  for (const { from, to, weight } of graph.edges) {
+    if (!out.hasNode(from) || !out.hasNode(to)) continue;
+    const share = Math.sqrt(weight / heaviest);
+    out.addDirectedEdge(from, to, { weight: places === undefined ? 1 + 2 * share : 2 * share });
+  }
+  if (places !== undefined) return out;
+  forceAtlas2.assign(out, {
+    iterations: Math.round(Math.min(400, Math.max(30, stepsForAll / vertices.length))),
+    getEdgeWeight: null,
+    settings: { ...forceAtlas2.inferSettings(out), adjustSizes: false, edgeWeightInfluence: 0 },
+  });
+  return out;
+}

@@ -1,0 +1,132 @@
+import { useMemo, type ReactElement, type ReactNode } from 'react';
+import { pathTo } from '../../routing/address.ts';
+import { Link } from '../../routing/link.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { byEdges, neighboursOf, type ResultGraph } from './graph-of.ts';
+
+const words = {
+  en: {
+    graphSize: (vertices: string, edges: string) => `${vertices} vertices, ${edges} edges`,
+    openDocument: 'Open',
+    allVertices: 'All vertices',
+    leadsTo: 'Outgoing edges',
+    leadsNowhere: 'No outgoing edges in this graph',
+  },
+  de: {
+    graphSize: (vertices: string, edges: string) => `${vertices} Knoten, ${edges} Kanten`,
+    openDocument: 'Öffnen',
+    allVertices: 'Alle Knoten',
+    leadsTo: 'Führt zu',
+    leadsNowhere: 'Führt in diesem Graphen nirgendwohin',
+  },
+};
+
+const listedMax = 12;
+
+interface VertexPaneProps {
+  readonly graph: ResultGraph;
+  readonly namespace: string;
+  readonly chosen: string | undefined;
+  readonly onChoose: (id: string | undefined) => void;
+  /** Additional actions for the selected vertex. */
+  readonly children?: ReactNode;
+}
+
+/**
+ * The keyboard and screen reader view of a graph. Shows the selected vertex, or the vertices of highest
+ * degree.
+ */
+export function VertexPane(props: VertexPaneProps): ReactElement {
+  return props.chosen === undefined ? (
+    <Busiest {...props} />
+  ) : (
+    <Vertex {...props} chosen={props.chosen} />
+  );
+}
+
+function Busiest({ graph, onChoose }: VertexPaneProps): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const all = useMemo(() => byEdges(graph), [graph]);
+  return (
+    <section className="sect">
+      <h2>
+        {text.graphSize(format.number(graph.vertices.size), format.number(graph.edges.length))}
+      </h2>
+      <Bars
+        entries={all.map(({ id, label, count }) => ({ id, label, value: count }))}
+        onChoose={onChoose}
+      />
+    </section>
+  );
+}
+
+function Vertex({
+  graph,
+  namespace,
+  chosen: id,
+  onChoose,
+  children,
+}: VertexPaneProps & { readonly chosen: string }): ReactElement {
+  const text = useWords(words);
+  const slash = id.indexOf('/');
+  const [collection, key] = [id.slice(0, slash), id.slice(slash + 1)];
+  const neighbours = neighboursOf(graph, id);
+  const labelOf = (other: string): string => graph.vertices.get(other)!.label;
+  return (
+    <section className="sect">
+      <h2>
+        <bdi>{labelOf(id)}</bdi>
+      </h2>
+      <p className="mono wrapped dim">{id}</p>
+      <div className="row wrap graph-acts">
+        <Link className="btn sm" href={pathTo(['browse', namespace, collection], { key })}>
+          {text.openDocument}
+        </Link>
+        {children}
+        <button className="btn quiet sm" onClick={() => onChoose(undefined)}>
+          {text.allVertices}
+        </button>
+      </div>
+      <h3>{neighbours.length === 0 ? text.leadsNowhere : text.leadsTo}</h3>
+      <Bars
+        entries={neighbours.map(({ id: to, weight }) => ({
+          id: to,
+          label: labelOf(to),
+          value: weight,
+        }))}
+        onChoose={onChoose}
+      />
+    </section>
+  );
+}
+
+interface BarsProps {
+  readonly entries: readonly {
+    readonly id: string;
+    readonly label: string;
+    readonly value: number;
+  }[];
+  readonly onChoose: (id: string) => void;
+}
+
+function Bars({ entries, onChoose }: BarsProps): ReactElement {
+  const format = useFormat();
+  const max = entries[0]?.value ?? 1;
+  return (
+    <ul>
+      {entries.slice(0, listedMax).map(({ id, label, value }, i) => (
+        <li key={`${id} ${i}`}>
+          <button className="graph-bar" onClick={() => onChoose(id)}>
+            <bdi className="cut">{label}</bdi>
+            <span className="meter">
+              <i style={{ width: `${(100 * value) / max}%` }} />
+            </span>
+            <span className="r">{format.number(value, 2)}</span>
+          </button>
+        </li>
+      ))}
+    </ul>
+  );
+}

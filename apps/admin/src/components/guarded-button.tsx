@@ -1,0 +1,29 @@
+import type { ButtonHTMLAttributes, ReactElement } from 'react';
+import { useResponse } from '../server/api.ts';
+import { currentNamespace } from '../server/namespaces.ts';
+import { useWords } from '../i18n/language.ts';
+import { missingPermission } from '../i18n/errors.ts';
+import { useStore } from '../lib/store.ts';
+import { showToast } from './toast.tsx';
+
+/** Whether the user has a permission in the current namespace. Undefined until the server responds. */
+export function useHasPermission(permission: string): boolean | undefined {
+  const { data } = useResponse<{ readonly permissions: readonly string[] }>('/auth/permissions', {
+    namespace: useStore(currentNamespace),
+    isQuiet: true,
+  });
+  return data?.permissions.includes(permission);
+}
+
+interface GuardedButtonProps extends ButtonHTMLAttributes<HTMLButtonElement> {
+  readonly needs: string;
+}
+
+/** A button that stays visible but disabled without the required permission, and names that permission. */
+export function GuardedButton({ needs, ...button }: GuardedButtonProps): ReactElement {
+  const why = useWords(missingPermission(needs));
+  if (useHasPermission(needs) !== false) return <button {...button} />;
+  return (
+    <button {...button} type="button" aria-disabled title={why} onClick={() => showToast(why)} />
+  );
+}

@@ -1,0 +1,37 @@
+import { access } from './access/entry.ts';
+import { activity } from './activity/entry.ts';
+import { audit } from './audit/entry.ts';
+import { backups } from './backups/entry.ts';
+import { browse } from './browse/entry.ts';
+import { certificates } from './certificates/entry.ts';
+import { graph } from './graph/entry.ts';
+import { metrics } from './metrics/entry.ts';
+import { moves } from './moves/entry.ts';
+import { overview } from './overview/entry.ts';
+import { query } from './query/entry.ts';
+import { schema } from './schema/entry.ts';
+import { series } from './series/entry.ts';
+import { settings } from './settings/entry.ts';
+import { shards } from './shards/entry.ts';
+import { vectors } from './vectors/entry.ts';
+import type { PageEntry } from '../routing/page-entry.ts';
+
+/** All pages, in the order of the navigation. A page is a folder in `pages/` and a line here. */
+export const pages: readonly PageEntry[] = [
+  overview,
+  query,
+  browse,
+  schema,
+  graph,
+  vectors,
+  series,
+  shards,
+  moves,
+  metrics,
+  activity,
+  backups,
+  access,
+  certificates,
+  audit,
+  settings,
+];

@@ -1,0 +1,72 @@
+import { Command, CommanderError } from 'commander';
+import { InvariantError, isThemisError } from '@themisdb/base';
+import { version } from '@themisdb/protocol';
+import { commands } from '../commands/index.ts';
+import { reportError } from '../report-error.ts';
+import { exitCodes, type Terminal } from '../terminal.ts';
+
+/**
+ * Runs one command. Errors are written to the terminal's standard error instead of being thrown.
+ *
+ * @param args The command line, without the program name.
+ * @param terminal The streams and environment variables that the command uses.
+ * @returns The exit code.
+ * @example
+ * process.exitCode = await main(['export', 'films'], terminal);
+ */
+export async function main(args: readonly string[], terminal: Terminal): Promise<number> {
+  let exitCode: number = exitCodes.ok;
+  const fail = (code: number): void => {
+    exitCode = code;
+  };
+  const program = await makeProgram(terminal, fail, args.slice(0, 2));
+  const isVerbose = args.includes('--verbose');
+  try {
+    await program.parseAsync(
+      args.filter((arg) => arg !== '--verbose'),
+      { from: 'user' },
+    );
+  } catch (error) {
+    if (error instanceof CommanderError)
+      return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
+    reportError(terminal, error, { isVerbose });
+    if (error instanceof InvariantError) return exitCodes.bug;
+    if (!isThemisError(error)) return exitCodes.failed;
+    const isWrongUse = error.code === 'CONFIG_INVALID' || error.code === 'UNSAFE_BIND';
+    return isWrongUse ? exitCodes.usage : exitCodes.failed;
+  }
+  return exitCode;
+}
+
+/**
+ * Builds the command tree, loading flags only for the commands in `wanted` (default: all). The reference
+ * page is also generated from this tree.
+ */
+export async function makeProgram(
+  terminal: Terminal,
+  fail: (code: number) => void,
+  wanted: readonly string[] = Object.keys(commands),
+): Promise<Command> {
+  const program = new Command('themisdb')
+    .description('ThemisDB: documents, rows and graphs in one database.')
+    .version(version)
+    .showHelpAfterError('(run with --help for usage)')
+    .showSuggestionAfterError()
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => void terminal.stdout.write(text),
+      writeErr: (text) => void terminal.stderr.write(text),
+    })
+    .addHelpText(
+      'after',
+      '\nRun themisdb COMMAND --help to see its flags. Add --verbose to print stack traces for errors.',
+    );
+  for (const [name, { usage, description, load, signs }] of Object.entries(commands)) {
+    const command = program.command(usage).description(description);
+    command.exitOverride().copyInheritedSettings(program);
+    if (!wanted.includes(name)) continue;
+    (await load())(command, terminal, fail);
+    if (signs === true) (await import('../operator-key.ts')).withOperator(command, terminal);
+  }
+  return program;
+}

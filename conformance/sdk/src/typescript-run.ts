@@ -21,7 +21,7 @@ import type {
   TraverseRequest,
   VectorSearchRequest,
 } from '@themisdb/protocol';
-import { collectionUuidNamespace, parseUrn, uuidOfKey } from '@themisdb/protocol';
+import { collectionUuidNamespace, parseUrn, uuidOfPlainKey } from '@themisdb/protocol';
 import { loadTokenHash } from '@themisdb/sharding';
 
 // The code shared by the TypeScript runners for Node.js, Bun, Deno and browsers. README.md
@@ -187,7 +187,7 @@ class Run {
     };
     switch (step.do) {
       case 'uuid_of_key':
-        return uuidOfKey(collectionUuidNamespace(step.namespace, step.collection), step.key);
+        return uuidOfPlainKey(collectionUuidNamespace(step.namespace, step.collection), step.key);
       case 'token_of_uuid':
         return (await loadTokenHash())(step.uuid);
       case 'parse_urn':

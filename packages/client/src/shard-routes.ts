@@ -3,7 +3,7 @@ import {
   collectionUuidNamespace,
   looksLikeUrn,
   tryUuid,
-  uuidOfKey,
+  uuidOfPlainKey,
   type ShardMapResponse,
 } from '@themisdb/protocol';
 import { loadTokenHash, type TokenHash } from '@themisdb/sharding';
@@ -70,7 +70,7 @@ export class ShardRoutes {
     if (looksLikeUrn(reference)) return tryUuid(reference.slice(-36));
     const end = reference.search(/[/:]/);
     if (end <= 0) return undefined;
-    return uuidOfKey(
+    return uuidOfPlainKey(
       this.#uuidNamespace(namespace, reference.slice(0, end)),
       reference.slice(end + 1),
     );

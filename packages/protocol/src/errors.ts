@@ -188,7 +188,12 @@ export const errorCatalog = {
     arango: 1221,
     meaning: 'A _key must be a string of 1 to 254 bytes.',
   },
-  MODEL_MISMATCH: {
+  INVALID_SHARD_KEY: {
+kind: 'invalid',
+status: 400,
+meaning: 'The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix of the _key.',
+},
+MODEL_MISMATCH: {
     kind: 'invalid',
     status: 400,
     meaning: 'The model in the URN differs from the model of the collection.',
@@ -335,7 +340,7 @@ export const errorCatalog = {
   IMMUTABLE_ATTRIBUTE: {
     kind: 'invalid',
     status: 400,
-    meaning: 'A system attribute (_key, _id, _rev, _urn) cannot be changed.',
+    meaning: 'A system attribute (_key, _id, _rev, _urn) or a shard key cannot be changed.',
   },
   INVALID_EDGE: {
     kind: 'invalid',

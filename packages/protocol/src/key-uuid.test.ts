@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { utf8Decode, utf8Encode } from '@themisdb/base';
-import { uuidOfKey, writeUuidOfKey } from './key-uuid.ts';
+import { uuidOfPlainKey, writeUuidOfKey } from './key-uuid.ts';
 import { uuidFromBytes, writeUuidText } from './uuid.ts';
 
 test('a key that is a UUID is its own uuid; any other is computed', () => {
   const namespace = new Uint8Array(16);
-  expect(uuidOfKey(namespace, '550E8400-e29b-41d4-a716-446655440000')).toBe(
+  expect(uuidOfPlainKey(namespace, '550E8400-e29b-41d4-a716-446655440000')).toBe(
     '550e8400-e29b-41d4-a716-446655440000',
   );
-  expect(uuidOfKey(namespace, 'users:123')[14]).toBe('5');
+  expect(uuidOfPlainKey(namespace, 'users:123')[14]).toBe('5');
 });
 
 test('from bytes a key has the same uuid', () => {
@@ -21,7 +21,7 @@ test('from bytes a key has the same uuid', () => {
   for (const key of keys) {
     const source = utf8Encode(`<${key}>`);
     writeUuidOfKey(namespace, source, 1, source.length - 1, target, 3);
-    const expected = uuidOfKey(namespace, key);
+    const expected = uuidOfPlainKey(namespace, key);
     expect(uuidFromBytes(target, 3), key).toBe(expected);
     writeUuidText(target, 3, text, 2);
     expect(utf8Decode(text.subarray(2, 38))).toBe(expected);

@@ -14,10 +14,11 @@ export function collectionUuidNamespace(namespace: string, collection: string): 
 }
 
 /**
- * The uuid of a `_key`: the key itself, lower-cased, when it is a UUID; else its UUIDv5 in the
- * collection's namespace. No mapping table exists; every SDK computes the same.
+ * The uuid of a `_key` in a collection without a shard key: the key itself, lower-cased, when it is a
+ * UUID; else its UUIDv5 in the collection's namespace. No mapping table exists; every SDK computes the same.
+ * `uuidOfKey` of `@themisdb/sharding` serves all collections.
  */
-export function uuidOfKey(uuidNamespace: Uint8Array, key: string): Uuid {
+export function uuidOfPlainKey(uuidNamespace: Uint8Array, key: string): Uuid {
   if (last?.key === key && last.uuidNamespace === uuidNamespace) return last.uuid;
   const uuid = tryUuid(key) ?? uuidOfName(uuidNamespace, key);
   last = { uuidNamespace, key, uuid };
@@ -40,7 +41,7 @@ let last: { uuidNamespace: Uint8Array; key: string; uuid: Uuid } | undefined;
 const scratch = new Uint8Array(16 + 256 + 72);
 
 /**
- * Like `uuidOfKey` for the UTF-8 key in `source[start, end)`, at most 254 bytes long. Writes the 16
+ * Like `uuidOfPlainKey` for the UTF-8 key in `source[start, end)`, at most 254 bytes long. Writes the 16
  * bytes of the UUID to `target`.
  */
 export function writeUuidOfKey(

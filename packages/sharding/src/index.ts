@@ -1,2 +1,3 @@
 export * from './shard-map.ts';
 export * from './token.ts';
+export * from './shard-key.ts';

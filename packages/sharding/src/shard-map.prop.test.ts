@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import { equalArcs, ShardMap, tokensEnd, type OwnedRange } from './shard-map.ts';
+import { equalArcs, ShardMap, tokensEnd, type OwnedRange, tokensPerValue, valueBoundary } from './shard-map.ts';
 
 const last = tokensEnd - 1n;
 
@@ -52,8 +52,8 @@ test.each([1, 2, 3, 4, 5, 7, 8, 12, 1000])('%i equal arcs cover the ring once', 
   const { ranges, shards } = equalArcs(count);
   expect(shards).toEqual(Array.from({ length: count }, (_, n) => n + 1));
   const sizes = ranges.map(({ start, end }) => end - start);
-  const fair = tokensEnd / BigInt(count);
-  for (const size of sizes) expect(size === fair || size === fair + 1n).toBe(true);
+  const fair = valueBoundary(tokensEnd / BigInt(count));
+for (const size of sizes) expect([fair, fair + tokensPerValue]).toContain(size);
 });
 
 const half = 2n ** 63n;

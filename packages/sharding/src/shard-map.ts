@@ -5,6 +5,14 @@ import { tokenText } from './token.ts';
 /** The size of the token ring, and the exclusive end of the last range. */
 export const tokensEnd: bigint = 2n ** 64n;
 
+/** The number of ring tokens that belong to one value of a shard key. */
+export const tokensPerValue: bigint = 2n ** 32n;
+
+/** Rounds a ring token down to a boundary that divides no value of a shard key. */
+export function valueBoundary(token: bigint): bigint {
+  return token - (token % tokensPerValue);
+}
+
 /** The ring tokens from `start` (inclusive) to `end` (exclusive). */
 export interface TokenRange {
   readonly start: bigint;
@@ -75,10 +83,10 @@ export function shardName(shard: number): string {
   return `shard-${String(shard).padStart(3, '0')}`;
 }
 
-/** A map of `count` shards, 1 to `count`, each with one range; their sizes differ by one token at most. */
+/** A map of `count` shards, 1 to `count`, each with one range; their sizes differ by one shard key value at most. */
 export function equalArcs(count: number): ShardMap {
   assert(Number.isSafeInteger(count) && count >= 1, () => `${count} is not a number of shards`);
-  const startOf = (n: number): bigint => (BigInt(n) * tokensEnd) / BigInt(count);
+  const startOf = (n: number): bigint => valueBoundary((BigInt(n) * tokensEnd) / BigInt(count));
   const ranges = Array.from({ length: count }, (_, n) => ({
     start: startOf(n),
     end: startOf(n + 1),

@@ -9,13 +9,14 @@ export function tokenText(token: bigint): string {
 }
 
 let loaded: Promise<TokenHash> | undefined;
+let hashText: TokenHash | undefined;
 let hashBytes: ((text: Uint8Array) => bigint) | undefined;
 
 /** Compiles the hash once per process (WebAssembly, no code from strings). */
 export function loadTokenHash(): Promise<TokenHash> {
   loaded ??= xxhash().then(({ h64, h64Raw }) => {
     hashBytes = (text) => h64Raw(text);
-    return (uuid: string) => h64(uuid);
+    return (hashText = (text) => h64(text));
   });
   return loaded;
 }
@@ -24,4 +25,10 @@ export function loadTokenHash(): Promise<TokenHash> {
 export function tokenOfBytes(text: Uint8Array): bigint {
   if (hashBytes === undefined) throw new Error('loadTokenHash() comes first');
   return hashBytes(text);
+}
+
+/** Like `tokenOfBytes`, for a string. */
+export function tokenOfText(text: string): bigint {
+  if (hashText === undefined) throw new Error('loadTokenHash() comes first');
+  return hashText(text);
 }

@@ -55,3 +55,4 @@ export {
 } from './verify.ts';
 export { entryForm } from './log/entries.ts';
 export { ownedPrefixBytes } from './format/keys.ts';
+export { determinesPrefix, prefixOfAttribute } from './catalog/shard-key.ts';

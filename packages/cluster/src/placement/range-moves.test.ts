@@ -1,4 +1,4 @@
-import { equalArcs, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { equalArcs, sizeOf, tokensEnd, type ShardMap, tokensPerValue } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
 import { movesFor, movesToEven, movesToMerge, movesToSplit } from './range-moves.ts';
 
@@ -62,4 +62,12 @@ test.each([
   [{ type: 'move', from: 2, to: 1, range: { start: 0n, end: 9n } }, 'belongs to shard-001 already'],
 ] as const)('a senseless move is refused: %#', (wanted, why) => {
   expect(() => movesFor(wanted, twoOfThree)).toThrow(why);
+});
+
+test('rebalancing and splitting divide no value of a shard key', () => {
+  const map = equalArcs(3);
+  const moves = [...movesToEven(map, [1, 2, 3, 4, 5, 6, 7]), ...movesToSplit(map, 1, 4)];
+  expect(moves.length).toBeGreaterThan(4);
+  for (const { range } of moves)
+    expect([range.start % tokensPerValue, range.end % tokensPerValue]).toEqual([0n, 0n]);
 });

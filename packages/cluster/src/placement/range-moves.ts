@@ -1,4 +1,4 @@
-import { shardName, sizeOf, tokensEnd, type ShardMap, type TokenRange } from '@themisdb/sharding';
+import { shardName, sizeOf, tokensEnd, type ShardMap, type TokenRange, valueBoundary } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import { moveRefused } from '../state/errors.ts';
 
@@ -79,11 +79,11 @@ export function movesToEven(map: ShardMap, shards: readonly number[]): readonly 
         const spare = [sizeOf(ranges) + end - start - kept, lacks, end - start].reduce((a, b) =>
           a < b ? a : b,
         );
-        const range = { start: end - spare, end };
+        const range = lastPart({ start, end }, spare);
         if (start < range.start) ranges.push({ start, end: range.start });
         owned.get(to)!.push(range);
         moves.push({ from, to, range });
-        lacks -= spare;
+        lacks -= end - range.start;
       }
     }
   }
@@ -99,12 +99,18 @@ export function movesToSplit(map: ShardMap, from: number, to: number): readonly 
   let left = sizeOf(ranges) / 2n;
   const moves: RangeMove[] = [];
   for (const { start, end } of [...ranges].reverse()) {
-    if (left === 0n) break;
-    const size = end - start < left ? end - start : left;
-    moves.push({ from, to, range: { start: end - size, end } });
-    left -= size;
-  }
-  return moves;
+    if (left <= 0n) break;
+const range = lastPart({ start, end }, left);
+moves.push({ from, to, range });
+left -= end - range.start;
+}
+return moves;
+}
+
+/** Returns the last `size` tokens of a range, extended so that the cut divides no value of a shard key. */
+function lastPart({ start, end }: TokenRange, size: bigint): TokenRange {
+const cut = valueBoundary(end - size);
+return { start: cut > start ? cut : start, end };
 }
 
 /** Moves all of a shard's ring tokens to another shard. */

@@ -24,6 +24,7 @@ import {
   type KeySpace,
   type ReadView,
 } from '@themisdb/storage/internal';
+import { tokenOf } from '@themisdb/sharding';
 import type { DistributedSnapshot } from './engine.ts';
 
 export interface DistributedReaderDeps {
@@ -56,11 +57,11 @@ export class DistributedReader implements IndexReader {
     const { among } = request;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
-    const order = hitOrder(this.#deps, collection.id);
+    const order = hitOrder(this.#deps, collection);
     const bestFirst = (a: RankedHit, b: RankedHit): number => order(a, b);
     const own = this.#scored(index, request, changed).sort(bestFirst);
     const wanted = request.wanted && request.wanted + changed.length;
-    const found = this.#requests(snapshot, { ...request, wanted }).map(([state, part]) =>
+    const found = this.#requests(snapshot, collection, { ...request, wanted }).map(([state, part]) =>
       hitsOf(state.search(index.id, part), collection, isChanged),
     );
     yield* mergeSorted([listsOf(own), ...found], bestFirst);
@@ -109,13 +110,12 @@ export class DistributedReader implements IndexReader {
   /** What to ask each shard that can have hits. */
   #requests(
     snapshot: DistributedSnapshot,
-    request: SearchRequest,
-  ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
+    collection: CollectionInfo, request: SearchRequest, ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
     if (request.among === undefined)
       return snapshot.shards.map((shard) => [snapshot.at(shard), request]);
     const byShard = new Map<number, Set<Uuid>>();
     for (const uuid of request.among) {
-      const shard = snapshot.map.shardOf(this.#deps.tokenOf(uuid));
+      const shard = snapshot.map.shardOf(tokenOf(collection, uuid));
       const part = byShard.get(shard);
       if (part === undefined) byShard.set(shard, new Set([uuid]));
       else part.add(uuid);

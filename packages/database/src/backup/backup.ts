@@ -121,11 +121,11 @@ function headOf(
 
 function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollection {
   const { namespace, name, model, type, schema, columns, foreignKeys } = collection;
-  const { retention, encryption } = collection;
+  const { retention, encryption, shardKey, disjoint } = collection;
   const vector = vectorSpecOf(collection);
   return {
     namespace,
-    spec: { name, model, type, schema, columns, foreignKeys, vector, retention, encryption },
+    spec: { name, model, type, schema, columns, foreignKeys, vector, retention, encryption, shardKey, disjoint },
     indexes: collection.indexes.map((index) => ({
       name: index.name,
       type: index.type,

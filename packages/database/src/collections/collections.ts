@@ -92,7 +92,7 @@ export class Collections {
   async alter(name: string, change: CollectionChange): Promise<CollectionInfo> {
     const { database, namespace } = this.#beginChange();
     const collection = this.get(name);
-    const { model, type, encryption } = collection;
+    const { model, type, encryption, shardKey } = collection;
     const { schema = collection.schema, retention = collection.retention } = change;
     const next: AlterableSpec = {
       schema: schema ?? undefined,
@@ -101,7 +101,7 @@ export class Collections {
       retention: retention ?? undefined,
     };
     const vector = vectorSpecOf(collection);
-    database.checkSpec(namespace, { name, model, type, vector, encryption, ...next });
+    database.checkSpec(namespace, { name, model, type, vector, encryption, shardKey, ...next });
     return database.store.alterCollection(collection, next);
   }
 
@@ -162,7 +162,7 @@ export class Collections {
 }
 
 /**
- * @throws COLLECTION_EXISTS if the existing collection has another model or type, or lacks the requested
+ * @throws COLLECTION_EXISTS if the existing collection has another model, type or shard key, or lacks the requested
  * encryption.
  */
 function mustBeCompatible(found: CollectionInfo, spec: CollectionSpec): void {
@@ -172,7 +172,14 @@ function mustBeCompatible(found: CollectionInfo, spec: CollectionSpec): void {
       details: { collection: found.name },
     });
   }
-  const { model = found.model, type = found.type } = spec;
+  const { shardKey = found.shardKey, disjoint = found.disjoint } = spec;
+if (shardKey !== found.shardKey || (disjoint === true && found.disjoint !== true)) {
+throw themisError('COLLECTION_EXISTS', {
+message: `there is a collection ${found.name} with another shardKey or disjoint setting; copy it into a new one`,
+details: { collection: found.name },
+});
+}
+const { model = found.model, type = found.type } = spec;
   if (found.model === model && found.type === type) return;
   throw themisError('COLLECTION_EXISTS', {
     message: `there is a collection ${found.name} of model ${found.model} and type ${found.type}, not ${model} and ${type}`,

@@ -22,7 +22,7 @@ export function describeCollection(
     ({ references }) =>
       visible.isPartial !== true || visible.find(namespace, references.collection) !== undefined,
   );
-  const { retention, encryption } = collection;
+  const { retention, encryption, shardKey, disjoint } = collection;
   const { keyring: _keyring, ...declared } = encryption ?? {};
   const vector = vectorSpecOf(collection);
   return {
@@ -37,7 +37,9 @@ export function describeCollection(
     ...(vector === undefined ? {} : { vector }),
     ...(retention === undefined ? {} : { retention }),
     ...(encryption === undefined ? {} : { encryption: declared }),
-    indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
+    ...(shardKey === undefined ? {} : { shardKey }),
+...(disjoint === undefined ? {} : { disjoint }),
+indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
     count: store.approximateCount(collection),
     schemaVersion: collection.schemaVersion,
   } as CollectionBody;

@@ -7,13 +7,7 @@ import {
   type Env,
   type ValueObject,
 } from '@themisdb/base';
-import {
-  itemErrorToBody,
-  themisError,
-  uuidOfKey,
-  type NdjsonLine,
-  type NdjsonSink,
-} from '@themisdb/protocol';
+import { itemErrorToBody, themisError, type NdjsonLine, type NdjsonSink } from '@themisdb/protocol';
 import {
   runTransaction,
   type CollectionInfo,
@@ -23,6 +17,7 @@ import {
   type Store,
   type Transaction,
 } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 import { mustBeAllowed } from '../access/permission.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
@@ -335,7 +330,7 @@ export class Importer implements NdjsonSink {
 
   async #overwrite(transaction: Transaction, document: ValueObject): Promise<Outcome> {
     const { collection, onDuplicate } = this.#options;
-    const uuid = uuidOfKey(collection.uuidNamespace, document['_key'] as string);
+    const uuid = uuidOfKey(collection, document['_key'] as string);
     try {
       await (onDuplicate === 'replace'
         ? transaction.replace(collection, uuid, document)

@@ -1,14 +1,7 @@
 import { utf8Encode, type Value, type ValueObject } from '@themisdb/base';
-import {
-  keyBytesMax,
-  looksLikeUrn,
-  parseUrn,
-  splitEntityId,
-  themisError,
-  uuidOfKey,
-  type Uuid,
-} from '@themisdb/protocol';
+import { keyBytesMax, looksLikeUrn, parseUrn, splitEntityId, themisError, type Uuid } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 import { mustCollection } from './must-collection.ts';
 
 /**
@@ -74,7 +67,7 @@ function targetOfUrn(catalog: Catalog, namespace: string, text: string): Target 
 /** @throws INVALID_KEY */
 export function targetOfKey(collection: CollectionInfo, key: string): Target {
   checkKey(key);
-  return { collection, uuid: uuidOfKey(collection.uuidNamespace, key), key };
+  return { collection, uuid: uuidOfKey(collection, key), key };
 }
 
 /** @throws INVALID_KEY unless the key is a non-empty string within the size limit. */
@@ -104,7 +97,7 @@ export function checkKeyOf(target: Target, document: ValueObject): void {
   if (given === undefined) return;
   checkKey(given);
   const { collection, uuid } = target;
-  if (uuidOfKey(collection.uuidNamespace, given) === uuid) return;
+  if (uuidOfKey(collection, given) === uuid) return;
   throw themisError('IMMUTABLE_ATTRIBUTE', {
     message: `the _key in the document belongs to another entity than the one addressed in collection ${collection.name}`,
     details: { attribute: '_key' },

@@ -1,5 +1,5 @@
 import { attribute, equalValues, makeObject, type Value } from '@themisdb/base';
-import { themisError, uuidOfKey, type Uuid } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
 import {
   isPersistent,
   type Catalog,
@@ -10,6 +10,7 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 
 interface ForeignKey {
   readonly from: CollectionInfo;
@@ -66,26 +67,35 @@ async function checkTarget(
   if (value === null) return;
   if (before !== undefined && equalValues(attribute(before.document(), key.spec.column), value))
     return;
-  if (await targetExists(transaction, key, value)) return;
+  if (await targetExists(transaction, key, matchOf(key, 'from', after))) return;
+const scope = key.spec.includesShardKey === true ? ` with the same ${key.to.shardKey}` : '';
   throw violation(
     key,
-    `no ${referencedColumn(key.spec)} in ${key.to.name} has the value of ${key.from.name}.${key.spec.column}`,
+    `no ${referencedColumn(key.spec)} in ${key.to.name}${scope} has the value of ${key.from.name}.${key.spec.column}`,
   );
 }
 
-async function targetExists(
-  transaction: Transaction,
-  key: ForeignKey,
-  value: Value,
-): Promise<boolean> {
-  const column = referencedColumn(key.spec);
-  if (column === '_key') {
-    if (typeof value !== 'string') return false;
-    const uuid = uuidOfKey(key.to.uuidNamespace, value);
-    return (await transaction.get(key.to, uuid)) !== undefined;
-  }
-  const found = await findByColumn(transaction, key.to, column, value, 1);
-  return found.length > 0;
+async function targetExists(transaction: Transaction, key: ForeignKey, match: Match): Promise<boolean> {
+  const value = match.get('_key');
+  if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
+  if (typeof value !== 'string') return false;
+  const target = await transaction.get(key.to, uuidOfKey(key.to, value));
+  return target !== undefined && (match.size === 1 || matches(target, match));
+}
+
+/** The values that entities must have, by column. */
+type Match = ReadonlyMap<string, Value>;
+
+/** Returns the values that the entities at the other end of a foreign key share with `record`. */
+function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: StoredRecord): Match {
+  const pairs = [{ from: spec.column, to: referencedColumn(spec) }];
+  if (spec.includesShardKey === true) pairs.unshift({ from: from.shardKey!, to: to.shardKey! });
+  const other = end === 'from' ? 'to' : 'from';
+  return new Map(pairs.map((pair) => [pair[other], attribute(record.document(), pair[end])]));
+}
+
+function matches(record: StoredRecord, match: Match): boolean {
+  return [...match].every(([column, value]) => equalValues(record.read({ steps: [column] }), value));
 }
 
 /** Handles the removal of a referenced entity, or a change of its referenced column. */
@@ -101,7 +111,7 @@ async function releaseTarget(
   if (after !== undefined && equalValues(attribute(after.document(), column), value)) return;
   const action = after === undefined ? (key.spec.onDelete ?? 'restrict') : 'restrict';
   const limit = action === 'restrict' ? 1 : undefined;
-  const referring = await findByColumn(transaction, key.from, key.spec.column, value, limit);
+  const referring = await findMatching(transaction, key.from, matchOf(key, 'to', before), limit);
   if (referring.length === 0) return;
   if (action === 'restrict') {
     throw violation(key, `entities of ${key.from.name} still refer to it by ${key.spec.column}`);
@@ -128,43 +138,35 @@ function nullColumn(column: string): Record<string, Value> {
   return patch;
 }
 
-async function findByColumn(
+async function findMatching(
   transaction: Transaction,
   collection: CollectionInfo,
-  column: string,
-  value: Value,
+  match: Match,
   limit: number | undefined,
 ): Promise<Uuid[]> {
   const found: Uuid[] = [];
-  const index = indexOn(collection, column);
+  const index = indexOn(collection, match);
   if (index !== undefined) {
-    for await (const batch of transaction.scanIndex(
-      collection,
-      index,
-      { equal: [value] },
-      { limit },
-    )) {
+    const equal = index.fields.slice(0, match.size).map((field) => match.get(field)!);
+    for await (const batch of transaction.scanIndex(collection, index, { equal }, { limit }))
       found.push(...batch.map((entry) => entry.uuid));
-    }
     return found;
   }
   for await (const batch of transaction.scan(collection)) {
-    for (const record of batch) {
-      if (equalValues(record.read({ steps: [column] }), value)) found.push(record.uuid);
-    }
+    for (const record of batch) if (matches(record, match)) found.push(record.uuid);
     if (limit !== undefined && found.length >= limit) break;
   }
   return found;
 }
 
-/** A ready index that begins with `column`; a sparse one only when it has no other fields. */
-function indexOn(collection: CollectionInfo, column: string): IndexInfo | undefined {
+/** A ready index that begins with the columns of `match`; a sparse one only when it has no other fields. */
+function indexOn(collection: CollectionInfo, match: Match): IndexInfo | undefined {
   return collection.indexes.find(
     (index) =>
       index.state === 'ready' &&
       isPersistent(index) &&
-      index.fields[0] === column &&
-      (!index.sparse || index.fields.length === 1),
+      [...match.keys()].every((column) => index.fields.slice(0, match.size).includes(column)) &&
+      (!index.sparse || index.fields.length === match.size),
   );
 }
 

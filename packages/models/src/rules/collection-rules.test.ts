@@ -1,8 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
-import { uuidOfKey } from '@themisdb/protocol';
-import { loadTokenHash } from '@themisdb/sharding';
+import { loadTokenHash, uuidOfKey } from '@themisdb/sharding';
 import {
   openStore,
   type CollectionInfo,
@@ -50,7 +49,7 @@ async function write<R>(store: Store, body: (t: Transaction) => Promise<R>): Pro
 
 async function read(store: Store, collection: CollectionInfo, key: string): Promise<unknown> {
   const transaction = store.begin({ readOnly: true });
-  const record = await transaction.get(collection, uuidOfKey(collection.uuidNamespace, key));
+  const record = await transaction.get(collection, uuidOfKey(collection, key));
   transaction.rollback();
   if (record === undefined) return undefined;
   const { _id, _rev, _urn, ...rest } = record.document();
@@ -109,7 +108,7 @@ test('each schema level validates the inserts and updates that it should', async
     const loose = await make(store, { name: 'loose' });
     await write(store, (t) => t.insert(loose, doc({ _key: 'old', a: 'text' })));
     const update = (c: CollectionInfo, a: Value): Promise<unknown> =>
-      write(store, (t) => t.update(c, uuidOfKey(c.uuidNamespace, 'old'), doc({ a })));
+      write(store, (t) => t.update(c, uuidOfKey(c, 'old'), doc({ a })));
     const insert = (c: CollectionInfo, a: Value): Promise<unknown> =>
       write(store, (t) => t.insert(c, doc({ a })));
 
@@ -162,7 +161,7 @@ describe('foreign keys', () => {
   }
 
   const removeTeam = (store: Store, team: CollectionInfo): Promise<unknown> =>
-    write(store, (t) => t.remove(team, uuidOfKey(team.uuidNamespace, 'red')));
+    write(store, (t) => t.remove(team, uuidOfKey(team, 'red')));
 
   test('restrict rejects dangling references and the removal of referenced rows', async () => {
     await withStore(async (store) => {
@@ -174,7 +173,7 @@ describe('foreign keys', () => {
       );
       await rejects(removeTeam(store, team), 'FOREIGN_KEY_VIOLATION', /still refer/);
       expect(await read(store, team, 'red')).toBeDefined();
-      await write(store, (t) => t.remove(member, uuidOfKey(member.uuidNamespace, 'm')));
+      await write(store, (t) => t.remove(member, uuidOfKey(member, 'm')));
       await removeTeam(store, team);
       expect(await read(store, team, 'red')).toBeUndefined();
     });
@@ -198,7 +197,7 @@ describe('foreign keys', () => {
     await withStore(async (store) => {
       const [team] = await setUp(store, 'restrict', 'code');
       const change = write(store, (t) =>
-        t.update(team, uuidOfKey(team.uuidNamespace, 'red'), doc({ code: 'X' })),
+        t.update(team, uuidOfKey(team, 'red'), doc({ code: 'X' })),
       );
       await rejects(change, 'FOREIGN_KEY_VIOLATION', /still refer/);
     });
@@ -207,10 +206,10 @@ describe('foreign keys', () => {
   test('a row added while its target is removed: one of the two fails', async () => {
     await withStore(async (store) => {
       const [team, member] = await setUp(store, 'restrict');
-      await write(store, (t) => t.remove(member, uuidOfKey(member.uuidNamespace, 'm')));
+      await write(store, (t) => t.remove(member, uuidOfKey(member, 'm')));
       const [a, b] = [store.begin(), store.begin()];
       await a.insert(member, doc({ _key: 'late', team: 'red' }));
-      await b.remove(team, uuidOfKey(team.uuidNamespace, 'red'));
+      await b.remove(team, uuidOfKey(team, 'red'));
       const ends = await Promise.allSettled([a.commit(), b.commit()]);
       expect(ends.map((end) => end.status).sort()).toEqual(['fulfilled', 'rejected']);
       const orphan =
@@ -313,7 +312,7 @@ test('edges of a named graph join the collections that it names', async () => {
     const wrong = /from cities\/rome to people\/ada is not allowed .*map: from people to cities/;
     await rejects(insert('new', 'cities/rome', 'people/ada'), 'INVALID_EDGE', wrong);
     const update = (key: string, patch: ValueObject): Promise<unknown> =>
-      write(store, (t) => t.update(livesIn, uuidOfKey(livesIn.uuidNamespace, key), patch));
+      write(store, (t) => t.update(livesIn, uuidOfKey(livesIn, key), patch));
     await rejects(update('ada', doc({ _to: 'people/eve' })), 'INVALID_EDGE', /people\/eve/);
     // Edges that predate the graph can still be updated.
     await update('old', doc({ since: 1990 }));

@@ -1,18 +1,12 @@
-import {
-  keyBytesMax,
-  looksLikeUrn,
-  parseUrn,
-  splitEntityId,
-  uuidOfKey,
-  type Uuid,
-} from '@themisdb/protocol';
+import { keyBytesMax, looksLikeUrn, parseUrn, splitEntityId, type Uuid } from '@themisdb/protocol';
 import { hasCode } from '@themisdb/base';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 
 /** The uuid for a `_key`. Different keys can map to the same uuid, so callers must compare the record's `_key`. */
 export function uuidOfKeyValue(collection: CollectionInfo, key: string): Uuid | undefined {
   if (key === '' || key.length > keyBytesMax) return undefined;
-  return uuidOfKey(collection.uuidNamespace, key);
+  return uuidOfKey(collection, key);
 }
 
 /** The uuid that `collection/key` names; undefined when that is another collection. */

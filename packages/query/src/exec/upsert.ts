@@ -1,6 +1,6 @@
 import { isObject, type Value } from '@themisdb/base';
-import { uuidOfKey } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { gather, openChain, rebatch, type Chain } from './chain.ts';
@@ -55,7 +55,7 @@ async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome>
     const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT');
     return run.transaction.insert(collection, document);
   }
-  const uuid = uuidOfKey(collection.uuidNamespace, found['_key'] as string);
+  const uuid = uuidOfKey(collection, found['_key'] as string);
   const change = changesOf(await firstResult(deps.modify, row, run), 'UPSERT');
   return writeChange(deps.modifyKind, { uuid }, change, {}, { collection, options }, run);
 }

@@ -1,6 +1,7 @@
 import { isObject, makeObject, typeRank, type Value, type ValueObject } from '@themisdb/base';
-import { looksLikeUrn, themisError, uuidOfKey, type Uuid } from '@themisdb/protocol';
+import { looksLikeUrn, themisError, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, Timestamp } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 import { uuidOfUrn } from './entity-id.ts';
 
 /** The entity that an UPDATE, REPLACE or REMOVE modifies. */
@@ -16,7 +17,7 @@ export function mustTarget(value: Value, collection: CollectionInfo, clause: str
   if (typeof key === 'string' && key !== '') {
     const urn = looksLikeUrn(key) ? uuidOfUrn(collection, key) : undefined;
     return urn === undefined
-      ? { uuid: uuidOfKey(collection.uuidNamespace, key), key }
+      ? { uuid: uuidOfKey(collection, key), key }
       : { uuid: urn };
   }
   const given = isObject(value)

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { objectFrom, toHex, type ValueObject } from '@themisdb/base';
-import { uuidOfKey } from '@themisdb/protocol';
 import { verify, type CollectionInfo, type Store } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 import type { Replica } from '../contract.ts';
 import type { SimOptions } from './sim-group.ts';
 import { SimGroup } from './sim-group.ts';
@@ -27,7 +27,7 @@ export async function put({ store }: Replica, key: string, n: number): Promise<b
   const t = store.begin();
   const c = collectionOf(store);
   try {
-    const uuid = uuidOfKey(c.uuidNamespace, key);
+    const uuid = uuidOfKey(c, key);
     const existing = await t.get(c, uuid);
     if (existing === undefined) await t.insert(c, doc({ _key: key, n }));
     else await t.update(c, uuid, doc({ n }));
@@ -41,7 +41,7 @@ export async function get({ store }: Replica, key: string): Promise<unknown> {
   const t = store.begin({ readOnly: true });
   try {
     const c = collectionOf(store);
-    return (await t.get(c, uuidOfKey(c.uuidNamespace, key)))?.document()['n'];
+    return (await t.get(c, uuidOfKey(c, key)))?.document()['n'];
   } finally {
     t.rollback();
   }

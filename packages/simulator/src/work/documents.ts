@@ -1,6 +1,7 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import { themisError, uuidOfKey, type Uuid } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 import type { NodeEnv } from '../world/node-env.ts';
 import type { Data, Work } from '../world/service.ts';
 
@@ -21,7 +22,7 @@ export function collectionOf(t: Transaction, name: string): CollectionInfo {
 }
 
 export function idOf(collection: CollectionInfo, key: string): Uuid {
-  return uuidOfKey(collection.uuidNamespace, key);
+  return uuidOfKey(collection, key);
 }
 
 export async function readOf(

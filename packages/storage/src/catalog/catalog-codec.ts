@@ -12,6 +12,7 @@ import { openValue, sealValue } from '../format/sealed-value.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { CatalogEntry } from './catalog.ts';
 import { indexInfo } from './index-info.ts';
+import { type ShardKeySpec } from './shard-key.ts';
 
 /** Encodes a catalog entry without the collection id, which is part of the key. */
 export function encodeEntry({ info, historyStart, isDropped }: CatalogEntry): Uint8Array {
@@ -25,25 +26,32 @@ export function encodeEntry({ info, historyStart, isDropped }: CatalogEntry): Ui
   if (info.foreignKeys) stored['foreignKeys'] = plain(info.foreignKeys);
   if (info.retention !== undefined) stored['retention'] = info.retention;
   if (info.encryption) stored['encryption'] = plain(info.encryption);
-  return sealValue(objectFrom(stored));
+  if (info.shardKey !== undefined) stored['shardKey'] = info.shardKey;
+if (info.disjoint === true) stored['disjoint'] = true;
+return sealValue(objectFrom(stored));
 }
 
 export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
   const stored = openValue(bytes, 'a catalog entry') as ValueObject;
   const namespace = stored['namespace'] as string;
   const name = stored['name'] as string;
-  const info: CollectionInfo = {
+  const placement = {
+type: stored['type'] as CollectionInfo['type'],
+shardKey: stored['shardKey'] as string | undefined,
+disjoint: stored['disjoint'] as true | undefined,
+};
+const info: CollectionInfo = {
     id,
     namespace,
     name,
     model: stored['model'] as Model,
-    type: stored['type'] as CollectionInfo['type'],
+...placement,
     schema: stored['schema'] as unknown as SchemaSpec | undefined,
     columns: stored['columns'] as unknown as readonly ColumnSpec[] | undefined,
     foreignKeys: stored['foreignKeys'] as unknown as readonly ForeignKeySpec[] | undefined,
     retention: stored['retention'] as string | undefined,
     encryption: stored['encryption'] as unknown as EncryptionSpec | undefined,
-    indexes: (stored['indexes'] as readonly ValueObject[]).map((each) => indexFromValue(id, each)),
+    indexes: (stored['indexes'] as readonly ValueObject[]).map((each) => indexFromValue(id, each, placement)),
     uuidNamespace: collectionUuidNamespace(namespace, name),
     schemaVersion: stored['schemaVersion'] as number,
   };
@@ -61,7 +69,7 @@ function indexToValue(index: IndexInfo): Value {
   });
 }
 
-function indexFromValue(collectionId: number, stored: ValueObject): IndexInfo {
+function indexFromValue(collectionId: number, stored: ValueObject, collection: ShardKeySpec): IndexInfo {
   const identity = {
     id: stored['id'] as number,
     claimsId: (stored['claimsId'] ?? stored['id']) as number,
@@ -77,7 +85,7 @@ function indexFromValue(collectionId: number, stored: ValueObject): IndexInfo {
     deduplicate: stored['deduplicate'] as boolean,
     storedValues: stored['storedValues'] as readonly string[],
     params: (stored['params'] as ValueObject | undefined) ?? makeObject(),
-  });
+}, collection);
 }
 
 /** A copy with only defined attributes, as engine values. */

@@ -16,6 +16,7 @@ import type {
 import type { IdSource } from '../contract/id-source.ts';
 import { indexInfo } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
+import { type ShardKeySpec } from './shard-key.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
@@ -44,8 +45,10 @@ export async function defineCollection(
     foreignKeys: spec.foreignKeys,
     retention: spec.retention,
     encryption: spec.encryption,
+shardKey: spec.shardKey,
+disjoint: spec.disjoint === true ? true : undefined,
     indexes: indexes.map((index, i) => ({
-      ...defineIndex(kinds, index, { id: firstIndexId + i, collectionId: id }),
+      ...defineIndex(kinds, index, { id: firstIndexId + i, collectionId: id }, spec),
       state: 'ready' as const,
     })),
     uuidNamespace: collectionUuidNamespace(namespace, spec.name),
@@ -69,7 +72,7 @@ export function checkColumns(
 
 /** Returns the indexes that a declaration implies. */
 export function indexesOfCollection(
-  spec: Pick<CollectionSpec, 'type' | 'columns' | 'foreignKeys' | 'vector'>,
+  spec: Pick<CollectionSpec, 'type' | 'columns' | 'foreignKeys' | 'vector' | 'shardKey'>,
 ): IndexSpec[] {
   const edge = spec.type === 'edge' ? [edgeIndex('_from', '_to'), edgeIndex('_to', '_from')] : [];
   const vector = spec.vector === undefined ? [] : [vectorIndexOf(spec.vector)];
@@ -110,7 +113,7 @@ function edgeIndex(end: string, otherEnd: string): IndexSpec {
  * Returns the indexes for unique columns, and for foreign keys, which are looked up when a referenced
  * row is removed.
  */
-export function columnIndexes(spec: Pick<CollectionSpec, 'columns' | 'foreignKeys'>): IndexSpec[] {
+export function columnIndexes(spec: Pick<CollectionSpec, 'columns' | 'foreignKeys' | 'shardKey'>): IndexSpec[] {
   const unique = (spec.columns ?? [])
     .filter((column) => column.unique && column.name !== '_key')
     .map(({ name }): IndexSpec => ({
@@ -120,11 +123,10 @@ export function columnIndexes(spec: Pick<CollectionSpec, 'columns' | 'foreignKey
       unique: true,
       sparse: true,
     }));
-  const foreign = (spec.foreignKeys ?? []).map(({ column }): IndexSpec => ({
-    name: indexName('foreign', column),
-    type: 'persistent',
-    fields: [column],
-  }));
+  const foreign = (spec.foreignKeys ?? []).map(({ column, includesShardKey }): IndexSpec => {
+const fields = includesShardKey === true ? [spec.shardKey!, column] : [column];
+return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
+});
   const names = new Set<string>();
   return [...unique, ...foreign].filter(({ name }) => !names.has(name!) && names.add(name!));
 }
@@ -134,12 +136,13 @@ export function defineIndex(
   kinds: IndexKinds,
   spec: IndexSpec,
   { id, collectionId }: Pick<IndexInfo, 'id' | 'collectionId'>,
+collection: ShardKeySpec,
 ): IndexInfo {
   const definition = kinds.declared(spec.type).define(spec);
   const name = spec.name ?? `idx_${id}`;
   mustName(name, 'index');
   const identity = { id, claimsId: id, collectionId, name, type: spec.type };
-  return indexInfo({ ...identity, state: 'building' }, definition);
+  return indexInfo({ ...identity, state: 'building' }, definition, collection);
 }
 
 /** Whether `index` matches `spec`, ignoring the name. @throws INVALID_INDEX */

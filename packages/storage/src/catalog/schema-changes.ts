@@ -181,7 +181,7 @@ export class SchemaChanges {
         });
       const id = await this.#deps.ids.take('index', 1);
       const identity = { id, collectionId: collection.id };
-      const index = defineIndex(this.#deps.indexKinds, spec, identity);
+      const index = defineIndex(this.#deps.indexKinds, spec, identity, entry.info);
       await this.#put(withIndexes(entry, [...indexes, index]));
       return index;
     });

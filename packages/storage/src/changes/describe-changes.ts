@@ -1,5 +1,6 @@
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
 import { formatUrn } from '@themisdb/protocol';
+import { tokenOf } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Change, ChangesRequest } from '../contract/store.ts';
@@ -38,16 +39,14 @@ export function findChange(
 export async function withDocuments(
   {
     engine,
-    keys,
-    tokenOf,
-  }: Pick<ShardState, 'keys' | 'tokenOf'> & { readonly engine: Pick<KvEngine, 'multiGet'> },
+    keys }: Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> },
   snapshot: KvSnapshot,
   found: readonly FoundChange[],
 ): Promise<Change[]> {
   const wanted = found.flatMap(({ change, collection }, i) => {
     if (collection === undefined) return [];
     const uuid = change.uuid!;
-    const key = keys.record(collection.id, tokenOf(uuid), uuid);
+    const key = keys.record(collection.id, tokenOf(collection, uuid), uuid);
     return [{ i, collection, key, version: change.timestamp }];
   });
   const changes = found.map(({ change }) => change);

@@ -29,7 +29,8 @@ import type { Timestamp } from '../contract/transaction.ts';
  * Records, history, points, claims and idempotency records are ordered by token, within a collection
  * where there is one. A token range that moves between shards therefore maps to a few key ranges. The
  * token of an entity is the hash of its uuid, that of a claim is the hash of the rest of its key, and
- * that of an idempotency record is the hash of the idempotency key.
+ * that of an idempotency record is the hash of the idempotency key. A shard key determines the upper half
+ * of the token of an entity, and of a claim whose values include it.
  *
  * The spaces text, vector and digest are reserved.
  */
@@ -161,19 +162,24 @@ export class KeySpace {
     return key;
   }
 
-  /** The key of the claim for an entry of a unique index. */
-  claim(claimsId: number, entryKey: Uint8Array): Uint8Array {
-    return this.claimOfTuple(claimsId, entryKey, entryKey.length - ownerBytes);
+  /** The key of the claim for an entry of a unique index. `isLocal`: the index includes the shard key. */
+claim(claimsId: number, entryKey: Uint8Array, isLocal: boolean): Uint8Array {
+const end = entryKey.length - ownerBytes;
+return this.claimOfTuple(claimsId, entryKey, end, isLocal ? getU64(entryKey, end) : undefined);
   }
 
-  /** The key of the claim for the values in `entryKey`, between the index id and `end`. */
-  claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number): Uint8Array {
+  /**
+ * The key of the claim for the values in `entryKey`, between the index id and `end`.
+ * @param near A ring token of the shard key value in whose range the claim is placed.
+ */
+claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
     assert(entryKey[4] === space.index, 'a claim goes with an index entry');
     const key = this.#start(space.placed, tokenBytes + 4 + end - ownedPrefixBytes);
     setU32(key, claimIdOffset, claimsId);
     for (let from = ownedPrefixBytes, to = claimIdOffset + 4; from < end; from++, to++)
       key[to] = entryKey[from]!;
     setU64(key, prefixBytes, tokenOfBytes(key.subarray(claimIdOffset)));
+if (near !== undefined) setU32(key, prefixBytes, Number(near >> 32n));
     return key;
   }
 

@@ -59,7 +59,9 @@ export class EntryEncoder {
   /** The claim that goes with the entry of this key. */
   claimOf(entryKey: Uint8Array): RawEntry {
     assert(this.index.unique, 'only unique indexes have claims');
-    return { key: this.#keys.claim(this.index.claimsId, entryKey), value: ownerOfEntry(entryKey) };
+    const { claimsId, routingField } = this.index;
+const key = this.#keys.claim(claimsId, entryKey, routingField !== undefined);
+return { key, value: ownerOfEntry(entryKey) };
   }
 
   /** The key prefix shared by all entries whose first fields equal `values`. */

@@ -1,4 +1,5 @@
 import { assert } from '@themisdb/base';
+import { tokenOf } from '@themisdb/sharding';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges } from '../format/change-codec.ts';
 import { getU53 } from '../format/codec/integers.ts';
@@ -84,7 +85,7 @@ export class GarbageCollector {
   async #tooOldHistory(
     cutoff: Timestamp,
   ): Promise<{ readonly keys: Uint8Array[]; readonly next: Retained } | undefined> {
-    const { engine, keys, tokenOf } = this.#context;
+    const { engine, keys, views } = this.#context;
     const gte = keys.change(this.#retained.historyIndex + 1);
     const found: Uint8Array[] = [];
     let next: Retained | undefined;
@@ -94,7 +95,10 @@ export class GarbageCollector {
         if (timestamp > cutoff || found.length >= deletesMax) return next && { keys: found, next };
         for (const { operation, collectionId, uuid, previousVersion } of changes) {
           if (uuid === undefined || previousVersion === undefined) continue;
-          const record = keys.record(collectionId, tokenOf(uuid), uuid);
+          // The history of a dropped collection is gone already.
+const collection = views.current.catalog.byId(collectionId);
+if (collection === undefined) continue;
+const record = keys.record(collectionId, tokenOf(collection, uuid), uuid);
           found.push(keys.history(record, previousVersion));
           if (operation === 'remove') found.push(keys.history(record, version));
         }

@@ -12,10 +12,11 @@ import {
   themisError,
   tryFormatIso,
   tryParseDate,
-  uuidOfKey,
+  uuidOfPlainKey,
 } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Points, SeriesWrite } from '../contract/series.ts';
+import { mustPrefix } from '../catalog/shard-key.ts';
 
 /** Converts a point's time to milliseconds since 1970. @throws INVALID_POINT */
 export function timeOf(given: Value): number {
@@ -84,11 +85,15 @@ export function tagsOf(given: ValueObject, except: ReadonlySet<string> = none): 
 
 const none: ReadonlySet<string> = new Set();
 
-/** The `_key` of a series: its tags as JSON, or a hash of that where it is too long. */
-export function seriesKeyOf({ uuidNamespace }: CollectionInfo, tags: ValueObject): string {
-  const text = JSON.stringify(tags);
+/**
+ * The `_key` of a series: its tags as JSON, or a hash of that where it is too long.
+ * @throws INVALID_SHARD_KEY
+ */
+export function seriesKeyOf(collection: CollectionInfo, tags: ValueObject): string {
+const prefix = collection.shardKey === undefined ? '' : `${mustPrefix(collection, tags)}:`;
+const text = prefix + JSON.stringify(tags);
   const isShort = text.length * 3 <= keyBytesMax || utf8Encode(text).length <= keyBytesMax;
-  return isShort ? text : uuidOfKey(uuidNamespace, text);
+  return isShort ? text : prefix + uuidOfPlainKey(collection.uuidNamespace, text);
 }
 
 /**

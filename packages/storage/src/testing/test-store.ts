@@ -1,7 +1,7 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
-import { uuidOfKey, type Uuid } from '@themisdb/protocol';
-import { loadTokenHash } from '@themisdb/sharding';
+import { type Uuid } from '@themisdb/protocol';
+import { loadTokenHash, uuidOfKey } from '@themisdb/sharding';
 import { makeSimEnv, type RunLimits, type SimEnv } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
 import { defineIndex } from '../catalog/definition.ts';
@@ -63,11 +63,11 @@ function toValue(value: unknown): Value {
 
 /** An index as the catalog would describe it. */
 export function persistent(spec: Omit<IndexSpec, 'type'> & { type?: string }, id = 1): IndexInfo {
-  return defineIndex(new IndexKinds(), { type: 'persistent', ...spec }, { id, collectionId: 1 });
+  return defineIndex(new IndexKinds(), { type: 'persistent', ...spec }, { id, collectionId: 1 }, {});
 }
 
 export function idOf(collection: CollectionInfo, key: string): Uuid {
-  return uuidOfKey(collection.uuidNamespace, key);
+  return uuidOfKey(collection, key);
 }
 
 /** The user's part of a record: without system attributes but `_key`. */

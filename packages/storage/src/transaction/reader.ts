@@ -14,6 +14,7 @@ import { pagedScan } from '../mvcc/paged-scan.ts';
 import type { ShardContext } from './context.ts';
 import { mergeScan } from './merge-scan.ts';
 import type { TransactionState } from './state.ts';
+import { ringRangesOfEntries } from '../catalog/shard-key.ts';
 
 const scanBatchEntries = 512;
 const lastReadMax = 64;
@@ -164,7 +165,10 @@ async function readUnique(
 ): Promise<IndexEntry | undefined> {
   state.mustBeOpen();
   const { keys } = state.context;
-  const owner = await readEntry(state, keys.claimOfTuple(index.claimsId, prefix, prefix.length));
+  const near = ringRangesOfEntries(index, values);
+if (near?.length === 0) return undefined;
+const claim = keys.claimOfTuple(index.claimsId, prefix, prefix.length, near?.[0]!.start);
+const owner = await readEntry(state, claim);
   if (owner === undefined) return undefined;
   assert(owner.length === ownerBytes, 'a claim holds token and uuid');
   const key = concatBytes(prefix, owner);

@@ -1,6 +1,7 @@
 import { assert } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
+import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { IdempotencyRecord, Timestamp, TransactionOptions } from '../contract/transaction.ts';
 import type { TransactionContext } from './context.ts';
@@ -98,7 +99,7 @@ export class TransactionState {
   }
 
   recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {
-    return this.context.keys.record(collection.id, this.context.tokenOf(uuid), uuid);
+    return this.context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
   }
 
   noteRead(text: KeyText): void {

@@ -1,5 +1,6 @@
 import { hasCode, isNumber, isObject, type Value, type ValueObject } from '@themisdb/base';
-import { themisError, tryFormatIso, uuidOfKey, type Uuid } from '@themisdb/protocol';
+import { themisError, tryFormatIso, type Uuid } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Points, SeriesWrite, SeriesWritten } from '../contract/series.ts';
 import type { WriteResult } from '../contract/transaction.ts';
@@ -221,7 +222,7 @@ class Groups {
 
 function targetOf(collection: CollectionInfo, tags: ValueObject): Target {
   const key = seriesKeyOf(collection, tags);
-  return { key, uuid: uuidOfKey(collection.uuidNamespace, key), tags };
+  return { key, uuid: uuidOfKey(collection, key), tags };
 }
 
 /** Creates missing series, and guards existing ones so that a concurrent removal causes a conflict. */

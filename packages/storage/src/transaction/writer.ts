@@ -1,5 +1,6 @@
 import { assert, equalBytes, type Value, type ValueObject } from '@themisdb/base';
-import { themisError, uuidOfKey, type Uuid } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
 import { RowBatch } from './bulk/encoded-rows.ts';
 import { insertRows, mayInsertRows } from './bulk/insert-rows.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
@@ -32,6 +33,7 @@ import { PendingRecord } from './write-buffer.ts';
 import { readRecord } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { recordKeyOf } from './value-taken.ts';
+import { mustKeepShardKey } from '../catalog/shard-key.ts';
 
 type Operation = 'insert' | 'replace' | 'update' | 'remove';
 
@@ -219,8 +221,9 @@ export class TransactionWriter {
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known) ?? known;
     const prepared = (change && rules?.prepare?.(wanted, { operation, before: known })) ?? wanted;
-    const key = old['_key'] as string;
-    const plain = toStored(collection, prepared, key);
+    mustKeepShardKey(collection, known, prepared);
+const key = old['_key'] as string;
+const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
     return this.#finish(this.#draft(operation, collection, { uuid, key, before, document, old }));
   }
@@ -280,9 +283,9 @@ export class TransactionWriter {
     options: DraftOptions,
   ): Draft {
     const prepared = rules?.prepare?.(given, { operation: 'insert' }) ?? given;
-    const { key, isMade } = keyOfNew(this.#state.context, prepared);
+    const { key, isMade } = keyOfNew(this.#state.context, collection, prepared);
     const plain = toStored(collection, prepared, key);
-    const uuid = uuidOfKey(collection.uuidNamespace, key);
+    const uuid = uuidOfKey(collection, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
     const parts = { uuid, key, before: undefined, document, old: undefined };
     const isKnown = options.isAbsent === true;
@@ -455,7 +458,7 @@ export class TransactionWriter {
 /** Derives the uuid from the document's `_key`, if it has one. @throws INVALID_KEY */
 function uuidIn(collection: CollectionInfo, document: ValueObject): Uuid | undefined {
   if (!Object.hasOwn(document, '_key')) return undefined;
-  return uuidOfKey(collection.uuidNamespace, mustKey(document['_key']!));
+  return uuidOfKey(collection, mustKey(document['_key']!));
 }
 
 /** @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */

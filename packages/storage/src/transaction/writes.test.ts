@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { hasCode, type ValueObject } from '@themisdb/base';
-import { tryUuid, uuidOfKey, type Uuid } from '@themisdb/protocol';
+import { tryUuid, type Uuid } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { CollectionRules, RulesFactory } from '../contract/store.ts';
 import type { Transaction } from '../contract/transaction.ts';
@@ -51,7 +52,7 @@ describe('keys and system attributes', () => {
         code: 'KEY_EXISTS',
       });
       const two = await t.insert(c, doc({ _key: 'users:123' }));
-      expect(two.uuid).toBe(uuidOfKey(c.uuidNamespace, 'users:123'));
+      expect(two.uuid).toBe(uuidOfKey(c, 'users:123'));
     }));
 
   test.each([[''], [1], [null], ['x'.repeat(255)], ['ä'.repeat(128)], [[]]])(

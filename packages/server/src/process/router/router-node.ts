@@ -16,7 +16,7 @@ import {
   parseUrn,
   splitEntityId,
   themisError,
-  uuidOfKey,
+  uuidOfPlainKey,
 } from '@themisdb/protocol';
 import { tokenText } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -167,7 +167,7 @@ function uuidOfPath(path: string, namespace: string): string | undefined {
     const reference = decodeURIComponent(encoded);
     if (looksLikeUrn(reference)) return parseUrn(reference).uuid;
     const id = splitEntityId(idOfReference(reference));
-    return id && uuidOfKey(collectionUuidNamespace(namespace, id.collection), id.key);
+    return id && uuidOfPlainKey(collectionUuidNamespace(namespace, id.collection), id.key);
   } catch {
     return undefined;
   }

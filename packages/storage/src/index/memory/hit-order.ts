@@ -1,6 +1,8 @@
 import { compareBytes } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import { tokenOf } from '@themisdb/sharding';
 import type { ShardState } from '../../mvcc/shard-state.ts';
+import { type CollectionInfo } from '../../contract/catalog.ts';
 
 interface Ranked {
   readonly uuid: Uuid;
@@ -11,9 +13,8 @@ export type HitOrder = (a: Ranked, b: Ranked) => number;
 
 /** Best first; equal scores in the order of a scan of the collection, which is the same for any number of shards. */
 export function hitOrder(
-  { keys, tokenOf }: Pick<ShardState, 'keys' | 'tokenOf'>,
-  collectionId: number,
+  { keys }: Pick<ShardState, 'keys'>, collection: CollectionInfo,
 ): HitOrder {
-  const keyOf = (uuid: Uuid): Uint8Array => keys.record(collectionId, tokenOf(uuid), uuid);
+  const keyOf = (uuid: Uuid): Uint8Array => keys.record(collection.id, tokenOf(collection, uuid), uuid);
   return (a, b) => b.score - a.score || compareBytes(keyOf(a.uuid), keyOf(b.uuid));
 }

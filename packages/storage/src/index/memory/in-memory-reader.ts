@@ -1,7 +1,8 @@
 import { assert, type Value } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
+import { tokenOf } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
-import type { IndexInfo } from '../../contract/catalog.ts';
+import { type IndexInfo, type CollectionInfo } from '../../contract/catalog.ts';
 import type {
   IndexSearch,
   SearchHit,
@@ -24,7 +25,7 @@ import type { EntityChange, IndexReader } from './index-reader.ts';
 const waitMs = 20;
 const waitMsMax = 10_000;
 
-type Context = Pick<ShardState, 'engine' | 'env' | 'keys' | 'tokenOf'> & {
+type Context = Pick<ShardState, 'engine' | 'env' | 'keys' > & {
   readonly inMemoryIndexes: InMemoryIndexes;
 };
 
@@ -49,10 +50,11 @@ export class InMemoryReader implements IndexReader {
     for (; next.done !== true; next = await loading.next()) yield [];
     const generation = next.value;
     const wanted = request.wanted && request.wanted + changed.length;
-    const keys = among && Array.from(among, (uuid) => this.#recordKey(index, uuid));
+    const collection = view.catalog.byId(index.collectionId)!;
+const keys = among && Array.from(among, (uuid) => this.#recordKey(collection, uuid));
     const search = generation.search({ ...request, wanted }, view.index, keys);
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
-    const bestFirst = hitOrder(this.#context, index.collectionId);
+    const bestFirst = hitOrder(this.#context, collection);
     /** Hits with exact scores, held back until no better hit can follow. */
     let held = changed
       .flatMap(({ after }) => (after === undefined ? [] : hitOf(search, after)))
@@ -108,7 +110,8 @@ export class InMemoryReader implements IndexReader {
     if (generation === undefined) return [];
     const visible = generation.table.visibleAt(view.index);
     if (changes.length === 0) return generation.index.read(request, (slot) => visible.has(slot));
-    const keys = changes.map(({ uuid }) => this.#recordKey({ collectionId }, uuid));
+    const collection = view.catalog.byId(collectionId)!;
+const keys = changes.map(({ uuid }) => this.#recordKey(collection, uuid));
     const replaced = new Set(generation.slotsOf(keys, view.index));
     const path = { steps: [request.end] };
     const incomplete = new Set(changes.map(({ after }) => after?.read(path)));
@@ -138,7 +141,7 @@ export class InMemoryReader implements IndexReader {
   ): Promise<HitWithUuid[]> {
     if (found.length === 0) return [];
     const collection = view.catalog.byId(index.collectionId)!;
-    const keys = found.map(({ uuid }) => this.#recordKey(index, uuid));
+    const keys = found.map(({ uuid }) => this.#recordKey(collection, uuid));
     const records = await this.#context.engine.multiGet(keys, { snapshot: view.snapshot() });
     return records.flatMap((envelope, i) => {
       assert(envelope !== undefined, 'every visible slot has a record');
@@ -147,9 +150,8 @@ export class InMemoryReader implements IndexReader {
     });
   }
 
-  #recordKey({ collectionId }: Pick<IndexInfo, 'collectionId'>, uuid: Uuid): Uint8Array {
-    const { keys, tokenOf } = this.#context;
-    return keys.record(collectionId, tokenOf(uuid), uuid);
+  #recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {
+return this.#context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
   }
 }
 

@@ -25,6 +25,7 @@ export function takesRows(context: ShardContext, collection: CollectionInfo): bo
   return (
     collection.type === 'document' &&
     collection.model !== 'timeseries' &&
+collection.shardKey === undefined &&
     context.rulesOf(collection) === undefined &&
     !collection.indexes.some((index) => index.unique || context.indexKinds.checks(index))
   );
@@ -74,7 +75,7 @@ class CollectionRowEncoder implements RowEncoder {
   }
 
   addDocument(given: ValueObject): void {
-    const { key, isMade } = keyOfNew(this.#context, given);
+    const { key, isMade } = keyOfNew(this.#context, this.#collection, given);
     const document = toStored(this.#collection, given, key);
     const body = this.#context.arena.encode(document, key);
     const out = this.#out;

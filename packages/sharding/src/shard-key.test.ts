@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { collectionUuidNamespace } from '@themisdb/protocol';
+import { prefixOfValue, ringRangeOfPrefix, ringRangesOfPrefixes, tokenOf, tokenOfShardKey, uuidOfKey } from './shard-key.ts';
+import { loadTokenHash } from './token.ts';
+
+const hash = await loadTokenHash();
+const placed = (name: string) => ({ uuidNamespace: collectionUuidNamespace('default', name), shardKey: 'tenant' });
+
+test('values that are equal in a query have the same prefix', () => {
+  expect([7, 7n, -0, 1e18, 10n ** 18n].map(prefixOfValue)).toEqual(['7', '7', '0', '1000000000000000000', '1000000000000000000']);
+  expect(['a:b', 'a%3Ab', 'ü'.repeat(64)].map(prefixOfValue)).toEqual(['a%3Ab', 'a%253Ab', 'ü'.repeat(64)]);
+});
+
+test('other values have no prefix', () => {
+  for (const value of [undefined, null, true, 1.5, 1e300, '', [], ':'.repeat(43), 'ü'.repeat(65)])
+    expect(prefixOfValue(value)).toBeUndefined();
+});
+
+test('all keys with one prefix lie in its ring range, in every collection', () => {
+  const looksLikeUuid = '550e8400-e29b-41d4-a716-446655440000';
+  for (const prefix of ['abc', looksLikeUuid])
+    for (const collection of [placed('orders'), placed('users')])
+      for (const key of [prefix, `${prefix}:`, `${prefix}:1`, `${prefix}:a:b`]) {
+        const uuid = uuidOfKey(collection, key);
+        expect(uuid[14]).toBe('8');
+        expect(tokenOf(collection, uuid) >> 32n).toBe(hash(prefix) >> 32n);
+      }
+  expect(ringRangeOfPrefix('abc')).toEqual({ start: 0x44bc2cf5_00000000n, end: 0x44bc2cf6_00000000n });
+  expect(tokenOfShardKey('a:b')).toBe(ringRangeOfPrefix('a%3Ab').start);
+  expect(ringRangesOfPrefixes(['a', 'abc', 'a'])).toEqual(['abc', 'a'].map(ringRangeOfPrefix));
+});
+
+test('a version 8 uuid in a collection without a shard key is hashed like any other', () => {
+  const uuid = uuidOfKey(placed('orders'), 'abc:1');
+  expect(tokenOf({}, uuid)).toBe(hash(uuid));
+});

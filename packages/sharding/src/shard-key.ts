@@ -1,0 +1,83 @@
+import { utf8Encode, type Value } from '@themisdb/base';
+import { uuidOfPlainKey, uuidV5, type Uuid } from '@themisdb/protocol';
+import { tokensPerValue, valueBoundary, type TokenRange } from './shard-map.ts';
+import { tokenOfText } from './token.ts';
+
+/**
+ * The part of a collection's definition that places its entities.
+ *
+ * With a shard key, both `collection/_key` and a URN must locate an entity without a lookup. So the value
+ * is the **prefix** of the `_key`, and H, the upper 32 bits of xxh64(prefix), begins both the uuid and the
+ * ring token. One value is therefore one range of 2^32 ring tokens, in every collection.
+ *
+ * The rule comes from the definition and never from the version of a uuid, because users may bring
+ * version 8 UUIDs of their own. `loadTokenHash` must have resolved before anything here is hashed.
+ */
+export interface EntityPlacement {
+  readonly uuidNamespace: Uint8Array;
+  /** The name of the attribute. */
+  readonly shardKey?: string | undefined;
+}
+
+export const prefixBytesMax = 128;
+
+/**
+ * Returns the prefix of a shard key value: its text with `%` and `:` percent-encoded. Undefined if the value
+ * is not a string or an integer, or its prefix is empty or too long.
+ */
+export function prefixOfValue(value: Value | undefined): string | undefined {
+  if (typeof value === 'bigint') return prefixOfValue(String(value));
+  if (typeof value === 'number')
+    return Number.isInteger(value) ? prefixOfValue(BigInt(value)) : undefined;
+  if (typeof value !== 'string' || value === '' || value.length > prefixBytesMax) return undefined;
+  const prefix = escaped(value);
+  const fits = prefix.length * 3 <= prefixBytesMax || utf8Encode(prefix).length <= prefixBytesMax;
+  return fits ? prefix : undefined;
+}
+
+function escaped(text: string): string {
+  return text.replaceAll('%', '%25').replaceAll(':', '%3A');
+}
+
+/** Returns the text of a `_key` before its first colon. */
+export function prefixOfKey(key: string): string {
+  const colon = key.indexOf(':');
+  return colon < 0 ? key : key.slice(0, colon);
+}
+
+/** Returns the prefix of the key in `collection/key`. */
+export function prefixOfId(id: string): string {
+  return prefixOfKey(id.slice(id.indexOf('/') + 1));
+}
+
+/** Returns the ring tokens of all entities with this prefix. */
+export function ringRangeOfPrefix(prefix: string): TokenRange {
+  const start = valueBoundary(tokenOfText(prefix));
+  return { start, end: start + tokensPerValue };
+}
+
+/** Returns the ring ranges of some prefixes, in ascending order and without duplicates. */
+export function ringRangesOfPrefixes(prefixes: Iterable<string>): TokenRange[] {
+  const starts = new Set(Array.from(prefixes, (prefix) => ringRangeOfPrefix(prefix).start));
+  return Array.from(BigUint64Array.from(starts).sort(), (start) => ({ start, end: start + tokensPerValue }));
+}
+
+/** Returns the ring token to which a request's `shardKey` option routes it. Any text is accepted. */
+export function tokenOfShardKey(value: string): bigint {
+  return ringRangeOfPrefix(escaped(value)).start;
+}
+
+/** Returns the uuid of a `_key`. */
+export function uuidOfKey({ uuidNamespace, shardKey }: EntityPlacement, key: string): Uuid {
+  if (shardKey === undefined) return uuidOfPlainKey(uuidNamespace, key);
+  const high = (tokenOfText(prefixOfKey(key)) >> 32n).toString(16).padStart(8, '0');
+  const named = uuidV5(uuidNamespace, key);
+  return `${high}${named.slice(8, 14)}8${named.slice(15)}` as Uuid;
+}
+
+/** Returns the ring token of an entity. */
+export function tokenOf({ shardKey }: Pick<EntityPlacement, 'shardKey'>, uuid: string): bigint {
+  const hash = tokenOfText(uuid);
+  if (shardKey === undefined) return hash;
+  return (BigInt(`0x${uuid.slice(0, 8)}`) << 32n) | BigInt.asUintN(32, hash);
+}

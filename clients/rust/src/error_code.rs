@@ -72,6 +72,9 @@ pub enum ErrorCode {
     InvalidName,
     /// A _key must be a string of 1 to 254 bytes.
     InvalidKey,
+    /// The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix
+    /// of the _key.
+    InvalidShardKey,
     /// The model in the URN differs from the model of the collection.
     ModelMismatch,
     /// The namespace does not exist.
@@ -124,7 +127,7 @@ pub enum ErrorCode {
     UniqueViolation,
     /// The current version of the entity does not satisfy If-Match, If-None-Match or _rev.
     PreconditionFailed,
-    /// A system attribute (_key, _id, _rev, _urn) cannot be changed.
+    /// A system attribute (_key, _id, _rev, _urn) or a shard key cannot be changed.
     ImmutableAttribute,
     /// An edge needs _from and _to of the form collection/key, and both collections must be
     /// allowed by its named graph.
@@ -337,6 +340,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::InvalidUrn, "INVALID_URN", ErrorKind::Invalid, false),
     (ErrorCode::InvalidName, "INVALID_NAME", ErrorKind::Invalid, false),
     (ErrorCode::InvalidKey, "INVALID_KEY", ErrorKind::Invalid, false),
+    (ErrorCode::InvalidShardKey, "INVALID_SHARD_KEY", ErrorKind::Invalid, false),
     (ErrorCode::ModelMismatch, "MODEL_MISMATCH", ErrorKind::Invalid, false),
     (ErrorCode::NamespaceNotFound, "NAMESPACE_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::NamespaceMismatch, "NAMESPACE_MISMATCH", ErrorKind::Denied, false),

@@ -201,10 +201,10 @@ export interface CollectionSpecBody {
   readonly retention?: string;
   /** Which attributes are encrypted before they are stored. */
   readonly encryption?: EncryptionBody;
-/** The attribute whose value places an entity. Entities with equal values share a shard, across collections. */
-readonly shardKey?: string;
-/** For edges with a shard key: whether both ends must have the edge's value. Default: only `_from`. */
-readonly disjoint?: boolean;
+  /** The attribute whose value places an entity. Entities with equal values share a shard, across collections. */
+  readonly shardKey?: string;
+  /** For edges with a shard key: whether both ends must have the edge's value. Default: only `_from`. */
+  readonly disjoint?: boolean;
 }
 
 export interface EncryptionBody {
@@ -242,8 +242,8 @@ export interface ColumnBody {
 }
 
 export interface ForeignKeyBody {
-/** Whether the referenced entity must have the same shard key value, so that one shard checks the key. */
-readonly includesShardKey?: boolean;
+  /** Whether the referenced entity must have the same shard key value, so that one shard checks the key. */
+  readonly includesShardKey?: boolean;
   readonly column: string;
   readonly references: { readonly collection: string; readonly column?: string };
   readonly onDelete?: 'restrict' | 'cascade' | 'set null';

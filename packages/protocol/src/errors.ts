@@ -189,11 +189,12 @@ export const errorCatalog = {
     meaning: 'A _key must be a string of 1 to 254 bytes.',
   },
   INVALID_SHARD_KEY: {
-kind: 'invalid',
-status: 400,
-meaning: 'The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix of the _key.',
-},
-MODEL_MISMATCH: {
+    kind: 'invalid',
+    status: 400,
+    meaning:
+      'The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix of the _key.',
+  },
+  MODEL_MISMATCH: {
     kind: 'invalid',
     status: 400,
     meaning: 'The model in the URN differs from the model of the collection.',

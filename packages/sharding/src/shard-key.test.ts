@@ -1,14 +1,34 @@
 import { expect, test } from 'vitest';
 import { collectionUuidNamespace } from '@themisdb/protocol';
-import { prefixOfValue, ringRangeOfPrefix, ringRangesOfPrefixes, tokenOf, tokenOfShardKey, uuidOfKey } from './shard-key.ts';
+import {
+  prefixOfValue,
+  ringRangeOfPrefix,
+  ringRangesOfPrefixes,
+  tokenOf,
+  tokenOfShardKey,
+  uuidOfKey,
+} from './shard-key.ts';
 import { loadTokenHash } from './token.ts';
 
 const hash = await loadTokenHash();
-const placed = (name: string) => ({ uuidNamespace: collectionUuidNamespace('default', name), shardKey: 'tenant' });
+const placed = (name: string) => ({
+  uuidNamespace: collectionUuidNamespace('default', name),
+  shardKey: 'tenant',
+});
 
 test('values that are equal in a query have the same prefix', () => {
-  expect([7, 7n, -0, 1e18, 10n ** 18n].map(prefixOfValue)).toEqual(['7', '7', '0', '1000000000000000000', '1000000000000000000']);
-  expect(['a:b', 'a%3Ab', 'ü'.repeat(64)].map(prefixOfValue)).toEqual(['a%3Ab', 'a%253Ab', 'ü'.repeat(64)]);
+  expect([7, 7n, -0, 1e18, 10n ** 18n].map(prefixOfValue)).toEqual([
+    '7',
+    '7',
+    '0',
+    '1000000000000000000',
+    '1000000000000000000',
+  ]);
+  expect(['a:b', 'a%3Ab', 'ü'.repeat(64)].map(prefixOfValue)).toEqual([
+    'a%3Ab',
+    'a%253Ab',
+    'ü'.repeat(64),
+  ]);
 });
 
 test('other values have no prefix', () => {
@@ -25,7 +45,10 @@ test('all keys with one prefix lie in its ring range, in every collection', () =
         expect(uuid[14]).toBe('8');
         expect(tokenOf(collection, uuid) >> 32n).toBe(hash(prefix) >> 32n);
       }
-  expect(ringRangeOfPrefix('abc')).toEqual({ start: 0x44bc2cf5_00000000n, end: 0x44bc2cf6_00000000n });
+  expect(ringRangeOfPrefix('abc')).toEqual({
+    start: 0x44bc2cf5_00000000n,
+    end: 0x44bc2cf6_00000000n,
+  });
   expect(tokenOfShardKey('a:b')).toBe(ringRangeOfPrefix('a%3Ab').start);
   expect(ringRangesOfPrefixes(['a', 'abc', 'a'])).toEqual(['abc', 'a'].map(ringRangeOfPrefix));
 });

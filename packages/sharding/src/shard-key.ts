@@ -59,7 +59,10 @@ export function ringRangeOfPrefix(prefix: string): TokenRange {
 /** Returns the ring ranges of some prefixes, in ascending order and without duplicates. */
 export function ringRangesOfPrefixes(prefixes: Iterable<string>): TokenRange[] {
   const starts = new Set(Array.from(prefixes, (prefix) => ringRangeOfPrefix(prefix).start));
-  return Array.from(BigUint64Array.from(starts).sort(), (start) => ({ start, end: start + tokensPerValue }));
+  return Array.from(BigUint64Array.from(starts).sort(), (start) => ({
+    start,
+    end: start + tokensPerValue,
+  }));
 }
 
 /** Returns the ring token to which a request's `shardKey` option routes it. Any text is accepted. */

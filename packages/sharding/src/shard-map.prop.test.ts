@@ -1,6 +1,13 @@
 import { Prng } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import { equalArcs, ShardMap, tokensEnd, type OwnedRange, tokensPerValue, valueBoundary } from './shard-map.ts';
+import {
+  equalArcs,
+  ShardMap,
+  tokensEnd,
+  type OwnedRange,
+  tokensPerValue,
+  valueBoundary,
+} from './shard-map.ts';
 
 const last = tokensEnd - 1n;
 
@@ -53,7 +60,7 @@ test.each([1, 2, 3, 4, 5, 7, 8, 12, 1000])('%i equal arcs cover the ring once', 
   expect(shards).toEqual(Array.from({ length: count }, (_, n) => n + 1));
   const sizes = ranges.map(({ start, end }) => end - start);
   const fair = valueBoundary(tokensEnd / BigInt(count));
-for (const size of sizes) expect([fair, fair + tokensPerValue]).toContain(size);
+  for (const size of sizes) expect([fair, fair + tokensPerValue]).toContain(size);
 });
 
 const half = 2n ** 63n;

@@ -209,6 +209,13 @@ class InvalidKey(InvalidError):
     code = "INVALID_KEY"
 
 
+class InvalidShardKey(InvalidError):
+    """The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix
+    of the _key."""
+
+    code = "INVALID_SHARD_KEY"
+
+
 class ModelMismatch(InvalidError):
     """The model in the URN differs from the model of the collection."""
 
@@ -359,7 +366,7 @@ class PreconditionFailed(ConflictError):
 
 
 class ImmutableAttribute(InvalidError):
-    """A system attribute (_key, _id, _rev, _urn) cannot be changed."""
+    """A system attribute (_key, _id, _rev, _urn) or a shard key cannot be changed."""
 
     code = "IMMUTABLE_ATTRIBUTE"
 
@@ -888,6 +895,7 @@ _classes: tuple[type[ThemisError], ...] = (
     InvalidUrn,
     InvalidName,
     InvalidKey,
+    InvalidShardKey,
     ModelMismatch,
     NamespaceNotFound,
     NamespaceMismatch,
@@ -1074,6 +1082,7 @@ __all__ = [
     "InvalidName",
     "InvalidPoint",
     "InvalidSchema",
+    "InvalidShardKey",
     "InvalidUrn",
     "InvalidVector",
     "JobNotFound",

@@ -1,4 +1,11 @@
-import { shardName, sizeOf, tokensEnd, type ShardMap, type TokenRange, valueBoundary } from '@themisdb/sharding';
+import {
+  shardName,
+  sizeOf,
+  tokensEnd,
+  type ShardMap,
+  type TokenRange,
+  valueBoundary,
+} from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import { moveRefused } from '../state/errors.ts';
 
@@ -100,17 +107,17 @@ export function movesToSplit(map: ShardMap, from: number, to: number): readonly 
   const moves: RangeMove[] = [];
   for (const { start, end } of [...ranges].reverse()) {
     if (left <= 0n) break;
-const range = lastPart({ start, end }, left);
-moves.push({ from, to, range });
-left -= end - range.start;
-}
-return moves;
+    const range = lastPart({ start, end }, left);
+    moves.push({ from, to, range });
+    left -= end - range.start;
+  }
+  return moves;
 }
 
 /** Returns the last `size` tokens of a range, extended so that the cut divides no value of a shard key. */
 function lastPart({ start, end }: TokenRange, size: bigint): TokenRange {
-const cut = valueBoundary(end - size);
-return { start: cut > start ? cut : start, end };
+  const cut = valueBoundary(end - size);
+  return { start: cut > start ? cut : start, end };
 }
 
 /** Moves all of a shard's ring tokens to another shard. */

@@ -61,8 +61,8 @@ export class DistributedReader implements IndexReader {
     const bestFirst = (a: RankedHit, b: RankedHit): number => order(a, b);
     const own = this.#scored(index, request, changed).sort(bestFirst);
     const wanted = request.wanted && request.wanted + changed.length;
-    const found = this.#requests(snapshot, collection, { ...request, wanted }).map(([state, part]) =>
-      hitsOf(state.search(index.id, part), collection, isChanged),
+    const found = this.#requests(snapshot, collection, { ...request, wanted }).map(
+      ([state, part]) => hitsOf(state.search(index.id, part), collection, isChanged),
     );
     yield* mergeSorted([listsOf(own), ...found], bestFirst);
   }
@@ -110,7 +110,9 @@ export class DistributedReader implements IndexReader {
   /** What to ask each shard that can have hits. */
   #requests(
     snapshot: DistributedSnapshot,
-    collection: CollectionInfo, request: SearchRequest, ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
+    collection: CollectionInfo,
+    request: SearchRequest,
+  ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
     if (request.among === undefined)
       return snapshot.shards.map((shard) => [snapshot.at(shard), request]);
     const byShard = new Map<number, Set<Uuid>>();

@@ -125,7 +125,19 @@ function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollec
   const vector = vectorSpecOf(collection);
   return {
     namespace,
-    spec: { name, model, type, schema, columns, foreignKeys, vector, retention, encryption, shardKey, disjoint },
+    spec: {
+      name,
+      model,
+      type,
+      schema,
+      columns,
+      foreignKeys,
+      vector,
+      retention,
+      encryption,
+      shardKey,
+      disjoint,
+    },
     indexes: collection.indexes.map((index) => ({
       name: index.name,
       type: index.type,

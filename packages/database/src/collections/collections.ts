@@ -173,13 +173,13 @@ function mustBeCompatible(found: CollectionInfo, spec: CollectionSpec): void {
     });
   }
   const { shardKey = found.shardKey, disjoint = found.disjoint } = spec;
-if (shardKey !== found.shardKey || (disjoint === true && found.disjoint !== true)) {
-throw themisError('COLLECTION_EXISTS', {
-message: `there is a collection ${found.name} with another shardKey or disjoint setting; copy it into a new one`,
-details: { collection: found.name },
-});
-}
-const { model = found.model, type = found.type } = spec;
+  if (shardKey !== found.shardKey || (disjoint === true && found.disjoint !== true)) {
+    throw themisError('COLLECTION_EXISTS', {
+      message: `there is a collection ${found.name} with another shardKey or disjoint setting; copy it into a new one`,
+      details: { collection: found.name },
+    });
+  }
+  const { model = found.model, type = found.type } = spec;
   if (found.model === model && found.type === type) return;
   throw themisError('COLLECTION_EXISTS', {
     message: `there is a collection ${found.name} of model ${found.model} and type ${found.type}, not ${model} and ${type}`,

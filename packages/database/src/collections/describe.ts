@@ -38,8 +38,8 @@ export function describeCollection(
     ...(retention === undefined ? {} : { retention }),
     ...(encryption === undefined ? {} : { encryption: declared }),
     ...(shardKey === undefined ? {} : { shardKey }),
-...(disjoint === undefined ? {} : { disjoint }),
-indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
+    ...(disjoint === undefined ? {} : { disjoint }),
+    indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
     count: store.approximateCount(collection),
     schemaVersion: collection.schemaVersion,
   } as CollectionBody;

@@ -30,19 +30,20 @@ export async function writeIn(
 ): Promise<WriteResult> {
   const { collection, uuid, key } = target;
   const isUnnamed = key === undefined && document['_key'] === undefined;
-if (isUnnamed && collection.shardKey !== undefined && (mode === 'insert' || mode === 'put')) {
-// The _key cannot be derived from the uuid, so only an existing entity can be written.
-const check: WriteOptions['check'] = (current) => {
-options.check?.(current);
-if (current !== undefined && mode === 'put') return;
-throw themisError('INVALID_SHARD_KEY', {
-message: `collection "${collection.name}" has a shard key, so a URN alone cannot create an entity; add its _key to the document, or address it as ${collection.name}/<_key>`,
-details: { collection: collection.name, attribute: '_key' },
-});
-};
-return transaction.replace(collection, uuid, document, { ...options, check });
-}
-if (mode === 'insert') return transaction.insert(collection, withKeyOf(target, document), { check: options.check });
+  if (isUnnamed && collection.shardKey !== undefined && (mode === 'insert' || mode === 'put')) {
+    // The _key cannot be derived from the uuid, so only an existing entity can be written.
+    const check: WriteOptions['check'] = (current) => {
+      options.check?.(current);
+      if (current !== undefined && mode === 'put') return;
+      throw themisError('INVALID_SHARD_KEY', {
+        message: `collection "${collection.name}" has a shard key, so a URN alone cannot create an entity; add its _key to the document, or address it as ${collection.name}/<_key>`,
+        details: { collection: collection.name, attribute: '_key' },
+      });
+    };
+    return transaction.replace(collection, uuid, document, { ...options, check });
+  }
+  if (mode === 'insert')
+    return transaction.insert(collection, withKeyOf(target, document), { check: options.check });
   if (mode === 'put')
     return await transaction.put(collection, withKeyOf(target, document), { ...options, key });
   checkKeyOf(target, document);

@@ -1,5 +1,12 @@
 import { utf8Encode, type Value, type ValueObject } from '@themisdb/base';
-import { keyBytesMax, looksLikeUrn, parseUrn, splitEntityId, themisError, type Uuid } from '@themisdb/protocol';
+import {
+  keyBytesMax,
+  looksLikeUrn,
+  parseUrn,
+  splitEntityId,
+  themisError,
+  type Uuid,
+} from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
 import { mustCollection } from './must-collection.ts';

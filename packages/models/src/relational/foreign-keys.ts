@@ -68,14 +68,18 @@ async function checkTarget(
   if (before !== undefined && equalValues(attribute(before.document(), key.spec.column), value))
     return;
   if (await targetExists(transaction, key, matchOf(key, 'from', after))) return;
-const scope = key.spec.includesShardKey === true ? ` with the same ${key.to.shardKey}` : '';
+  const scope = key.spec.includesShardKey === true ? ` with the same ${key.to.shardKey}` : '';
   throw violation(
     key,
     `no ${referencedColumn(key.spec)} in ${key.to.name}${scope} has the value of ${key.from.name}.${key.spec.column}`,
   );
 }
 
-async function targetExists(transaction: Transaction, key: ForeignKey, match: Match): Promise<boolean> {
+async function targetExists(
+  transaction: Transaction,
+  key: ForeignKey,
+  match: Match,
+): Promise<boolean> {
   const value = match.get('_key');
   if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
   if (typeof value !== 'string') return false;
@@ -95,7 +99,9 @@ function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: Sto
 }
 
 function matches(record: StoredRecord, match: Match): boolean {
-  return [...match].every(([column, value]) => equalValues(record.read({ steps: [column] }), value));
+  return [...match].every(([column, value]) =>
+    equalValues(record.read({ steps: [column] }), value),
+  );
 }
 
 /** Handles the removal of a referenced entity, or a change of its referenced column. */

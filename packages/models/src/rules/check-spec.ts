@@ -49,23 +49,29 @@ export function checkCollectionSpec(
   if (spec.retention !== undefined) checkRetention(spec.retention, model);
   if (spec.schema !== undefined) checkSchema(spec.schema);
   if (spec.encryption !== undefined) checkEncryption(spec);
-checkShardKey(spec);
+  checkShardKey(spec);
 }
 
 function checkShardKey({ shardKey, disjoint, type, model, columns, vector }: CollectionSpec): void {
-if (disjoint === true && (type !== 'edge' || shardKey === undefined))
-throw invalid('disjoint', 'only a collection of type edge with a shardKey can be disjoint');
-if (shardKey === undefined) return;
-const shown = JSON.stringify(shardKey.slice(0, 80));
-if (!/^[^_.[\]][^.[\]]{0,127}$/.test(shardKey))
-throw invalid('shardKey', `${shown} must name one top-level attribute of up to 128 characters that does not begin with _`);
-if (model === 'timeseries' && (shardKey === 'time' || shardKey === 'value'))
-throw invalid('shardKey', `the shard key of time series is a tag, and ${shown} is not`);
-if (vector !== undefined && shardKey === (vector.field ?? 'embedding'))
-throw invalid('shardKey', `${shown} holds the vectors; choose an attribute with strings or integers`);
-const column = columns?.find(({ name }) => name === shardKey);
-if (columns !== undefined && !['string', 'int', 'uuid'].includes(column?.type ?? ''))
-throw invalid('shardKey', `${shown} must be a column of type string, int or uuid`);
+  if (disjoint === true && (type !== 'edge' || shardKey === undefined))
+    throw invalid('disjoint', 'only a collection of type edge with a shardKey can be disjoint');
+  if (shardKey === undefined) return;
+  const shown = JSON.stringify(shardKey.slice(0, 80));
+  if (!/^[^_.[\]][^.[\]]{0,127}$/.test(shardKey))
+    throw invalid(
+      'shardKey',
+      `${shown} must name one top-level attribute of up to 128 characters that does not begin with _`,
+    );
+  if (model === 'timeseries' && (shardKey === 'time' || shardKey === 'value'))
+    throw invalid('shardKey', `the shard key of time series is a tag, and ${shown} is not`);
+  if (vector !== undefined && shardKey === (vector.field ?? 'embedding'))
+    throw invalid(
+      'shardKey',
+      `${shown} holds the vectors; choose an attribute with strings or integers`,
+    );
+  const column = columns?.find(({ name }) => name === shardKey);
+  if (columns !== undefined && !['string', 'int', 'uuid'].includes(column?.type ?? ''))
+    throw invalid('shardKey', `${shown} must be a column of type string, int or uuid`);
 }
 
 function checkEncryption(spec: CollectionSpec): void {
@@ -86,7 +92,9 @@ function checkEncryption(spec: CollectionSpec): void {
   }
   const { field = 'embedding' } = spec.vector ?? {};
   const known = [
-...(spec.shardKey === undefined ? [] : [[spec.shardKey, 'it is the shard key, which every _key shows'] as const]),
+    ...(spec.shardKey === undefined
+      ? []
+      : [[spec.shardKey, 'it is the shard key, which every _key shows'] as const]),
     ...(spec.model === 'vector' ? [[field, 'it holds the vectors to search'] as const] : []),
     ...(spec.foreignKeys ?? []).map(({ column }) => [column, 'it is a foreign key'] as const),
     ...(spec.columns ?? [])
@@ -201,17 +209,32 @@ function checkForeignKey(
       `collection ${JSON.stringify(target)} does not exist in namespace ${namespace}`,
     );
   if (key.onDelete === 'set null' && key.column === spec.shardKey)
-throw invalid('foreignKeys', `column ${key.column} is the shard key, so it cannot be set to null on delete`);
-const shardKey = key.includesShardKey === true ? (isSelf ? spec : other!).shardKey : undefined;
-if (key.includesShardKey === true && (shardKey === undefined || spec.shardKey === undefined))
-throw invalid('foreignKeys', `includesShardKey requires a shardKey on both ${spec.name} and ${target}`);
-const column = key.references.column ?? '_key';
-if (shardKey !== undefined && (key.column === spec.shardKey || column === shardKey))
-throw invalid('foreignKeys', `the foreign key on ${key.column} names a shard key already; leave out includesShardKey`);
-if (column === '_key') return;
-const isUnique =
-(isSelf && spec.columns?.some((c) => c.name === column && c.unique)) ||
-other?.indexes.some((i) => isPersistent(i) && i.unique && i.fields.every((field) => field === column || field === shardKey) && i.fields.includes(column));
+    throw invalid(
+      'foreignKeys',
+      `column ${key.column} is the shard key, so it cannot be set to null on delete`,
+    );
+  const shardKey = key.includesShardKey === true ? (isSelf ? spec : other!).shardKey : undefined;
+  if (key.includesShardKey === true && (shardKey === undefined || spec.shardKey === undefined))
+    throw invalid(
+      'foreignKeys',
+      `includesShardKey requires a shardKey on both ${spec.name} and ${target}`,
+    );
+  const column = key.references.column ?? '_key';
+  if (shardKey !== undefined && (key.column === spec.shardKey || column === shardKey))
+    throw invalid(
+      'foreignKeys',
+      `the foreign key on ${key.column} names a shard key already; leave out includesShardKey`,
+    );
+  if (column === '_key') return;
+  const isUnique =
+    (isSelf && spec.columns?.some((c) => c.name === column && c.unique)) ||
+    other?.indexes.some(
+      (i) =>
+        isPersistent(i) &&
+        i.unique &&
+        i.fields.every((field) => field === column || field === shardKey) &&
+        i.fields.includes(column),
+    );
   if (!isUnique)
     throw invalid('foreignKeys', `${target}.${column} must be _key or have a unique index`);
 }

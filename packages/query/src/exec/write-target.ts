@@ -16,9 +16,7 @@ export function mustTarget(value: Value, collection: CollectionInfo, clause: str
   const key = isObject(value) ? (value['_key'] ?? null) : value;
   if (typeof key === 'string' && key !== '') {
     const urn = looksLikeUrn(key) ? uuidOfUrn(collection, key) : undefined;
-    return urn === undefined
-      ? { uuid: uuidOfKey(collection, key), key }
-      : { uuid: urn };
+    return urn === undefined ? { uuid: uuidOfKey(collection, key), key } : { uuid: urn };
   }
   const given = isObject(value)
     ? 'a document without a _key'

@@ -27,8 +27,8 @@ export function encodeEntry({ info, historyStart, isDropped }: CatalogEntry): Ui
   if (info.retention !== undefined) stored['retention'] = info.retention;
   if (info.encryption) stored['encryption'] = plain(info.encryption);
   if (info.shardKey !== undefined) stored['shardKey'] = info.shardKey;
-if (info.disjoint === true) stored['disjoint'] = true;
-return sealValue(objectFrom(stored));
+  if (info.disjoint === true) stored['disjoint'] = true;
+  return sealValue(objectFrom(stored));
 }
 
 export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
@@ -36,22 +36,24 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
   const namespace = stored['namespace'] as string;
   const name = stored['name'] as string;
   const placement = {
-type: stored['type'] as CollectionInfo['type'],
-shardKey: stored['shardKey'] as string | undefined,
-disjoint: stored['disjoint'] as true | undefined,
-};
-const info: CollectionInfo = {
+    type: stored['type'] as CollectionInfo['type'],
+    shardKey: stored['shardKey'] as string | undefined,
+    disjoint: stored['disjoint'] as true | undefined,
+  };
+  const info: CollectionInfo = {
     id,
     namespace,
     name,
     model: stored['model'] as Model,
-...placement,
+    ...placement,
     schema: stored['schema'] as unknown as SchemaSpec | undefined,
     columns: stored['columns'] as unknown as readonly ColumnSpec[] | undefined,
     foreignKeys: stored['foreignKeys'] as unknown as readonly ForeignKeySpec[] | undefined,
     retention: stored['retention'] as string | undefined,
     encryption: stored['encryption'] as unknown as EncryptionSpec | undefined,
-    indexes: (stored['indexes'] as readonly ValueObject[]).map((each) => indexFromValue(id, each, placement)),
+    indexes: (stored['indexes'] as readonly ValueObject[]).map((each) =>
+      indexFromValue(id, each, placement),
+    ),
     uuidNamespace: collectionUuidNamespace(namespace, name),
     schemaVersion: stored['schemaVersion'] as number,
   };
@@ -69,7 +71,11 @@ function indexToValue(index: IndexInfo): Value {
   });
 }
 
-function indexFromValue(collectionId: number, stored: ValueObject, collection: ShardKeySpec): IndexInfo {
+function indexFromValue(
+  collectionId: number,
+  stored: ValueObject,
+  collection: ShardKeySpec,
+): IndexInfo {
   const identity = {
     id: stored['id'] as number,
     claimsId: (stored['claimsId'] ?? stored['id']) as number,
@@ -78,14 +84,18 @@ function indexFromValue(collectionId: number, stored: ValueObject, collection: S
     type: stored['type'] as string,
     state: stored['state'] as IndexInfo['state'],
   };
-  return indexInfo(identity, {
-    fields: stored['fields'] as readonly string[],
-    unique: stored['unique'] as boolean,
-    sparse: stored['sparse'] as boolean,
-    deduplicate: stored['deduplicate'] as boolean,
-    storedValues: stored['storedValues'] as readonly string[],
-    params: (stored['params'] as ValueObject | undefined) ?? makeObject(),
-}, collection);
+  return indexInfo(
+    identity,
+    {
+      fields: stored['fields'] as readonly string[],
+      unique: stored['unique'] as boolean,
+      sparse: stored['sparse'] as boolean,
+      deduplicate: stored['deduplicate'] as boolean,
+      storedValues: stored['storedValues'] as readonly string[],
+      params: (stored['params'] as ValueObject | undefined) ?? makeObject(),
+    },
+    collection,
+  );
 }
 
 /** A copy with only defined attributes, as engine values. */

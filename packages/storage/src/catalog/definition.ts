@@ -45,8 +45,8 @@ export async function defineCollection(
     foreignKeys: spec.foreignKeys,
     retention: spec.retention,
     encryption: spec.encryption,
-shardKey: spec.shardKey,
-disjoint: spec.disjoint === true ? true : undefined,
+    shardKey: spec.shardKey,
+    disjoint: spec.disjoint === true ? true : undefined,
     indexes: indexes.map((index, i) => ({
       ...defineIndex(kinds, index, { id: firstIndexId + i, collectionId: id }, spec),
       state: 'ready' as const,
@@ -113,7 +113,9 @@ function edgeIndex(end: string, otherEnd: string): IndexSpec {
  * Returns the indexes for unique columns, and for foreign keys, which are looked up when a referenced
  * row is removed.
  */
-export function columnIndexes(spec: Pick<CollectionSpec, 'columns' | 'foreignKeys' | 'shardKey'>): IndexSpec[] {
+export function columnIndexes(
+  spec: Pick<CollectionSpec, 'columns' | 'foreignKeys' | 'shardKey'>,
+): IndexSpec[] {
   const unique = (spec.columns ?? [])
     .filter((column) => column.unique && column.name !== '_key')
     .map(({ name }): IndexSpec => ({
@@ -124,9 +126,9 @@ export function columnIndexes(spec: Pick<CollectionSpec, 'columns' | 'foreignKey
       sparse: true,
     }));
   const foreign = (spec.foreignKeys ?? []).map(({ column, includesShardKey }): IndexSpec => {
-const fields = includesShardKey === true ? [spec.shardKey!, column] : [column];
-return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
-});
+    const fields = includesShardKey === true ? [spec.shardKey!, column] : [column];
+    return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
+  });
   const names = new Set<string>();
   return [...unique, ...foreign].filter(({ name }) => !names.has(name!) && names.add(name!));
 }
@@ -136,7 +138,7 @@ export function defineIndex(
   kinds: IndexKinds,
   spec: IndexSpec,
   { id, collectionId }: Pick<IndexInfo, 'id' | 'collectionId'>,
-collection: ShardKeySpec,
+  collection: ShardKeySpec,
 ): IndexInfo {
   const definition = kinds.declared(spec.type).define(spec);
   const name = spec.name ?? `idx_${id}`;

@@ -8,11 +8,13 @@ import { determinesPrefix, type ShardKeySpec } from './shard-key.ts';
 export function indexInfo(
   identity: Pick<IndexInfo, 'id' | 'claimsId' | 'collectionId' | 'name' | 'type' | 'state'>,
   { fields, unique, sparse, deduplicate, storedValues, params }: IndexDefinition,
-collection: ShardKeySpec,
+  collection: ShardKeySpec,
 ): IndexInfo {
-const routingField = isPersistent(identity) ? fields.findIndex((field) => determinesPrefix(collection, field)) : -1;
-return {
-...(routingField >= 0 && { routingField }),
+  const routingField = isPersistent(identity)
+    ? fields.findIndex((field) => determinesPrefix(collection, field))
+    : -1;
+  return {
+    ...(routingField >= 0 && { routingField }),
     ...identity,
     fields,
     unique,

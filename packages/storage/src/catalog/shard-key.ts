@@ -1,12 +1,22 @@
 import { type Value, attribute, equalValues, type ValueObject } from '@themisdb/base';
-import { prefixOfId, prefixOfKey, prefixOfValue, ringRangeOfPrefix, type TokenRange, prefixBytesMax } from '@themisdb/sharding';
+import {
+  prefixOfId,
+  prefixOfKey,
+  prefixOfValue,
+  ringRangeOfPrefix,
+  type TokenRange,
+  prefixBytesMax,
+} from '@themisdb/sharding';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import { type CollectionSpec, type IndexInfo, type CollectionInfo } from '../contract/catalog.ts';
 
 export type ShardKeySpec = Pick<CollectionSpec, 'type' | 'shardKey' | 'disjoint'>;
 
 /** Whether entities with equal values of an attribute have the same shard key prefix. */
-export function determinesPrefix({ type, shardKey, disjoint }: ShardKeySpec, name: string): boolean {
+export function determinesPrefix(
+  { type, shardKey, disjoint }: ShardKeySpec,
+  name: string,
+): boolean {
   if (shardKey === undefined) return false;
   if (name === shardKey || name === '_key') return true;
   return type === 'edge' && (name === '_from' || (name === '_to' && disjoint === true));
@@ -47,7 +57,11 @@ export function mustPrefix({ name, shardKey }: CollectionInfo, document: ValueOb
 }
 
 /** Returns `key`. @throws INVALID_SHARD_KEY if it has another prefix. */
-export function mustHavePrefix({ name, shardKey }: CollectionInfo, key: string, prefix: string): string {
+export function mustHavePrefix(
+  { name, shardKey }: CollectionInfo,
+  key: string,
+  prefix: string,
+): string {
   if (prefixOfKey(key) === prefix) return key;
   throw themisError('INVALID_SHARD_KEY', {
     message: `in collection "${name}" a _key begins with the value of the shard key "${shardKey}": use ${shown(`${prefix}:${key}`)} instead of ${shown(key)}, or leave _key out`,
@@ -56,11 +70,16 @@ export function mustHavePrefix({ name, shardKey }: CollectionInfo, key: string, 
 }
 
 /** @throws IMMUTABLE_ATTRIBUTE if a write changes or removes the value of the shard key. */
-export function mustKeepShardKey({ name, shardKey }: CollectionInfo, before: ValueObject, after: ValueObject): void {
+export function mustKeepShardKey(
+  { name, shardKey }: CollectionInfo,
+  before: ValueObject,
+  after: ValueObject,
+): void {
   if (shardKey === undefined) return;
   const [old, now] = [attribute(before, shardKey), attribute(after, shardKey)];
   if (equalValues(old, now)) return;
-  const advice = now === null ? 'include it in the document' : 'remove the entity and insert a new one';
+  const advice =
+    now === null ? 'include it in the document' : 'remove the entity and insert a new one';
   throw themisError('IMMUTABLE_ATTRIBUTE', {
     message: `"${shardKey}" is the shard key of collection "${name}" and cannot change from ${shown(old)} to ${shown(now)}; ${advice}`,
     details: { collection: name, attribute: shardKey },

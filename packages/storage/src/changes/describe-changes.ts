@@ -37,9 +37,7 @@ export function findChange(
 
 /** Adds to each change the document version that it wrote, from the current records or from history. */
 export async function withDocuments(
-  {
-    engine,
-    keys }: Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> },
+  { engine, keys }: Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> },
   snapshot: KvSnapshot,
   found: readonly FoundChange[],
 ): Promise<Change[]> {

@@ -20,10 +20,10 @@ export interface CollectionSpec {
   readonly retention?: string | undefined;
   /** Which attributes are encrypted before they are stored. Only its keyring changes later. */
   readonly encryption?: EncryptionSpec | undefined;
-/** The attribute whose value places an entity; see `EntityPlacement`. It cannot be changed. */
-readonly shardKey?: string | undefined;
-/** For edges with a shard key: whether `_to` must have the edge's prefix, as `_from` must. */
-readonly disjoint?: boolean | undefined;
+  /** The attribute whose value places an entity; see `EntityPlacement`. It cannot be changed. */
+  readonly shardKey?: string | undefined;
+  /** For edges with a shard key: whether `_to` must have the edge's prefix, as `_from` must. */
+  readonly disjoint?: boolean | undefined;
 }
 
 export interface EncryptionSpec extends EncryptionBody {
@@ -88,8 +88,8 @@ export interface ForeignKeySpec {
   readonly column: string;
   readonly references: { readonly collection: string; readonly column?: string | undefined };
   readonly onDelete?: 'restrict' | 'cascade' | 'set null' | undefined;
-/** Whether the key also compares the shard keys of both collections, so that one shard can check it. */
-readonly includesShardKey?: boolean | undefined;
+  /** Whether the key also compares the shard keys of both collections, so that one shard can check it. */
+  readonly includesShardKey?: boolean | undefined;
 }
 
 export interface CollectionInfo {
@@ -105,9 +105,9 @@ export interface CollectionInfo {
   readonly retention?: string | undefined;
   readonly encryption?: EncryptionSpec | undefined;
   readonly shardKey?: string | undefined;
-readonly disjoint?: boolean | undefined;
-readonly indexes: readonly IndexInfo[];
-/** For `uuidOfKey`. */
+  readonly disjoint?: boolean | undefined;
+  readonly indexes: readonly IndexInfo[];
+  /** For `uuidOfKey`. */
   readonly uuidNamespace: Uint8Array;
   /** Incremented by every change to this entry. Part of the plan cache key. */
   readonly schemaVersion: number;
@@ -146,8 +146,8 @@ export interface IndexInfo extends IndexDefinition {
    * old claims on all shards at once.
    */
   readonly claimsId: number;
-/** The position of the first field whose value determines the entity's shard key prefix, if there is one. */
-readonly routingField?: number | undefined;
+  /** The position of the first field whose value determines the entity's shard key prefix, if there is one. */
+  readonly routingField?: number | undefined;
   /** Queries use only `ready` indexes. Writes maintain indexes in both states. */
   readonly state: 'building' | 'ready';
 }

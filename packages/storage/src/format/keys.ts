@@ -163,23 +163,23 @@ export class KeySpace {
   }
 
   /** The key of the claim for an entry of a unique index. `isLocal`: the index includes the shard key. */
-claim(claimsId: number, entryKey: Uint8Array, isLocal: boolean): Uint8Array {
-const end = entryKey.length - ownerBytes;
-return this.claimOfTuple(claimsId, entryKey, end, isLocal ? getU64(entryKey, end) : undefined);
+  claim(claimsId: number, entryKey: Uint8Array, isLocal: boolean): Uint8Array {
+    const end = entryKey.length - ownerBytes;
+    return this.claimOfTuple(claimsId, entryKey, end, isLocal ? getU64(entryKey, end) : undefined);
   }
 
   /**
- * The key of the claim for the values in `entryKey`, between the index id and `end`.
- * @param near A ring token of the shard key value in whose range the claim is placed.
- */
-claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
+   * The key of the claim for the values in `entryKey`, between the index id and `end`.
+   * @param near A ring token of the shard key value in whose range the claim is placed.
+   */
+  claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
     assert(entryKey[4] === space.index, 'a claim goes with an index entry');
     const key = this.#start(space.placed, tokenBytes + 4 + end - ownedPrefixBytes);
     setU32(key, claimIdOffset, claimsId);
     for (let from = ownedPrefixBytes, to = claimIdOffset + 4; from < end; from++, to++)
       key[to] = entryKey[from]!;
     setU64(key, prefixBytes, tokenOfBytes(key.subarray(claimIdOffset)));
-if (near !== undefined) setU32(key, prefixBytes, Number(near >> 32n));
+    if (near !== undefined) setU32(key, prefixBytes, Number(near >> 32n));
     return key;
   }
 

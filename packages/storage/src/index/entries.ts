@@ -60,8 +60,8 @@ export class EntryEncoder {
   claimOf(entryKey: Uint8Array): RawEntry {
     assert(this.index.unique, 'only unique indexes have claims');
     const { claimsId, routingField } = this.index;
-const key = this.#keys.claim(claimsId, entryKey, routingField !== undefined);
-return { key, value: ownerOfEntry(entryKey) };
+    const key = this.#keys.claim(claimsId, entryKey, routingField !== undefined);
+    return { key, value: ownerOfEntry(entryKey) };
   }
 
   /** The key prefix shared by all entries whose first fields equal `values`. */

@@ -96,9 +96,9 @@ export class GarbageCollector {
         for (const { operation, collectionId, uuid, previousVersion } of changes) {
           if (uuid === undefined || previousVersion === undefined) continue;
           // The history of a dropped collection is gone already.
-const collection = views.current.catalog.byId(collectionId);
-if (collection === undefined) continue;
-const record = keys.record(collectionId, tokenOf(collection, uuid), uuid);
+          const collection = views.current.catalog.byId(collectionId);
+          if (collection === undefined) continue;
+          const record = keys.record(collectionId, tokenOf(collection, uuid), uuid);
           found.push(keys.history(record, previousVersion));
           if (operation === 'remove') found.push(keys.history(record, version));
         }

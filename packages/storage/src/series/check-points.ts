@@ -90,8 +90,8 @@ const none: ReadonlySet<string> = new Set();
  * @throws INVALID_SHARD_KEY
  */
 export function seriesKeyOf(collection: CollectionInfo, tags: ValueObject): string {
-const prefix = collection.shardKey === undefined ? '' : `${mustPrefix(collection, tags)}:`;
-const text = prefix + JSON.stringify(tags);
+  const prefix = collection.shardKey === undefined ? '' : `${mustPrefix(collection, tags)}:`;
+  const text = prefix + JSON.stringify(tags);
   const isShort = text.length * 3 <= keyBytesMax || utf8Encode(text).length <= keyBytesMax;
   return isShort ? text : prefix + uuidOfPlainKey(collection.uuidNamespace, text);
 }

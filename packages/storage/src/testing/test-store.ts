@@ -63,7 +63,12 @@ function toValue(value: unknown): Value {
 
 /** An index as the catalog would describe it. */
 export function persistent(spec: Omit<IndexSpec, 'type'> & { type?: string }, id = 1): IndexInfo {
-  return defineIndex(new IndexKinds(), { type: 'persistent', ...spec }, { id, collectionId: 1 }, {});
+  return defineIndex(
+    new IndexKinds(),
+    { type: 'persistent', ...spec },
+    { id, collectionId: 1 },
+    {},
+  );
 }
 
 export function idOf(collection: CollectionInfo, key: string): Uuid {

@@ -22,12 +22,16 @@ import { checkEnds, mustHavePrefix, mustPrefix } from '../catalog/shard-key.ts';
 const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
 
 /** Returns the key of a document to insert, generating one if it is absent. @throws INVALID_KEY, INVALID_SHARD_KEY */
-export function keyOfNew(context: TransactionContext, collection: CollectionInfo, document: ValueObject): KeyChoice {
-const isMade = !Object.hasOwn(document, '_key');
-const key = isMade ? context.keyMaker.next() : mustKey(document['_key']!);
-if (collection.shardKey === undefined) return { key, isMade };
-const prefix = mustPrefix(collection, document);
-return { key: isMade ? `${prefix}:${key}` : mustHavePrefix(collection, key, prefix), isMade };
+export function keyOfNew(
+  context: TransactionContext,
+  collection: CollectionInfo,
+  document: ValueObject,
+): KeyChoice {
+  const isMade = !Object.hasOwn(document, '_key');
+  const key = isMade ? context.keyMaker.next() : mustKey(document['_key']!);
+  if (collection.shardKey === undefined) return { key, isMade };
+  const prefix = mustPrefix(collection, document);
+  return { key: isMade ? `${prefix}:${key}` : mustHavePrefix(collection, key, prefix), isMade };
 }
 
 export function keyExists({ name }: CollectionInfo, key: string): Error {
@@ -79,7 +83,7 @@ export function toStored(
   if (collection.type === 'edge') {
     out['_from'] = mustEnd(document, '_from');
     out['_to'] = mustEnd(document, '_to');
-if (collection.shardKey !== undefined) checkEnds(collection, out, key);
+    if (collection.shardKey !== undefined) checkEnds(collection, out, key);
   }
   for (const name of Object.keys(document)) {
     if (!derived.has(name) && name !== '_key') out[name] = document[name]!;

@@ -166,9 +166,9 @@ async function readUnique(
   state.mustBeOpen();
   const { keys } = state.context;
   const near = ringRangesOfEntries(index, values);
-if (near?.length === 0) return undefined;
-const claim = keys.claimOfTuple(index.claimsId, prefix, prefix.length, near?.[0]!.start);
-const owner = await readEntry(state, claim);
+  if (near?.length === 0) return undefined;
+  const claim = keys.claimOfTuple(index.claimsId, prefix, prefix.length, near?.[0]!.start);
+  const owner = await readEntry(state, claim);
   if (owner === undefined) return undefined;
   assert(owner.length === ownerBytes, 'a claim holds token and uuid');
   const key = concatBytes(prefix, owner);

@@ -222,8 +222,8 @@ export class TransactionWriter {
     const wanted = change?.(known) ?? known;
     const prepared = (change && rules?.prepare?.(wanted, { operation, before: known })) ?? wanted;
     mustKeepShardKey(collection, known, prepared);
-const key = old['_key'] as string;
-const plain = toStored(collection, prepared, key);
+    const key = old['_key'] as string;
+    const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
     return this.#finish(this.#draft(operation, collection, { uuid, key, before, document, old }));
   }

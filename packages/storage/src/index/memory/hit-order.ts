@@ -12,9 +12,8 @@ interface Ranked {
 export type HitOrder = (a: Ranked, b: Ranked) => number;
 
 /** Best first; equal scores in the order of a scan of the collection, which is the same for any number of shards. */
-export function hitOrder(
-  { keys }: Pick<ShardState, 'keys'>, collection: CollectionInfo,
-): HitOrder {
-  const keyOf = (uuid: Uuid): Uint8Array => keys.record(collection.id, tokenOf(collection, uuid), uuid);
+export function hitOrder({ keys }: Pick<ShardState, 'keys'>, collection: CollectionInfo): HitOrder {
+  const keyOf = (uuid: Uuid): Uint8Array =>
+    keys.record(collection.id, tokenOf(collection, uuid), uuid);
   return (a, b) => b.score - a.score || compareBytes(keyOf(a.uuid), keyOf(b.uuid));
 }

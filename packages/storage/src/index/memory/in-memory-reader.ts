@@ -25,7 +25,7 @@ import type { EntityChange, IndexReader } from './index-reader.ts';
 const waitMs = 20;
 const waitMsMax = 10_000;
 
-type Context = Pick<ShardState, 'engine' | 'env' | 'keys' > & {
+type Context = Pick<ShardState, 'engine' | 'env' | 'keys'> & {
   readonly inMemoryIndexes: InMemoryIndexes;
 };
 
@@ -51,7 +51,7 @@ export class InMemoryReader implements IndexReader {
     const generation = next.value;
     const wanted = request.wanted && request.wanted + changed.length;
     const collection = view.catalog.byId(index.collectionId)!;
-const keys = among && Array.from(among, (uuid) => this.#recordKey(collection, uuid));
+    const keys = among && Array.from(among, (uuid) => this.#recordKey(collection, uuid));
     const search = generation.search({ ...request, wanted }, view.index, keys);
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
     const bestFirst = hitOrder(this.#context, collection);
@@ -111,7 +111,7 @@ const keys = among && Array.from(among, (uuid) => this.#recordKey(collection, uu
     const visible = generation.table.visibleAt(view.index);
     if (changes.length === 0) return generation.index.read(request, (slot) => visible.has(slot));
     const collection = view.catalog.byId(collectionId)!;
-const keys = changes.map(({ uuid }) => this.#recordKey(collection, uuid));
+    const keys = changes.map(({ uuid }) => this.#recordKey(collection, uuid));
     const replaced = new Set(generation.slotsOf(keys, view.index));
     const path = { steps: [request.end] };
     const incomplete = new Set(changes.map(({ after }) => after?.read(path)));
@@ -151,7 +151,7 @@ const keys = changes.map(({ uuid }) => this.#recordKey(collection, uuid));
   }
 
   #recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {
-return this.#context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
+    return this.#context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
   }
 }
 

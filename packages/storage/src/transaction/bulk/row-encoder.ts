@@ -25,7 +25,7 @@ export function takesRows(context: ShardContext, collection: CollectionInfo): bo
   return (
     collection.type === 'document' &&
     collection.model !== 'timeseries' &&
-collection.shardKey === undefined &&
+    collection.shardKey === undefined &&
     context.rulesOf(collection) === undefined &&
     !collection.indexes.some((index) => index.unique || context.indexKinds.checks(index))
   );

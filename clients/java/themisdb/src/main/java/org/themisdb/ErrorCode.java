@@ -113,6 +113,12 @@ public enum ErrorCode {
   /** A _key must be a string of 1 to 254 bytes. */
   INVALID_KEY(ErrorKind.INVALID, false),
 
+  /**
+   * The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix
+   * of the _key.
+   */
+  INVALID_SHARD_KEY(ErrorKind.INVALID, false),
+
   /** The model in the URN differs from the model of the collection. */
   MODEL_MISMATCH(ErrorKind.INVALID, false),
 
@@ -197,7 +203,7 @@ public enum ErrorCode {
   /** The current version of the entity does not satisfy If-Match, If-None-Match or _rev. */
   PRECONDITION_FAILED(ErrorKind.CONFLICT, false),
 
-  /** A system attribute (_key, _id, _rev, _urn) cannot be changed. */
+  /** A system attribute (_key, _id, _rev, _urn) or a shard key cannot be changed. */
   IMMUTABLE_ATTRIBUTE(ErrorKind.INVALID, false),
 
   /**

@@ -10,7 +10,7 @@ async function rows(
   text: string,
   params?: Record<string, unknown>,
 ): Promise<unknown[]> {
-  return (await database.query(text, params)).all();
+  return await database.query(text, params).all();
 }
 
 const failure = (code: string, message: string) => ({

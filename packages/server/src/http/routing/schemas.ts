@@ -183,13 +183,10 @@ export const foreignKeys: z.ZodType<readonly ForeignKeyBody[]> = typed(
       column: z.string(),
       references: z.strictObject({ collection: z.string(), column: z.string().optional() }),
       onDelete: z.enum(['restrict', 'cascade', 'set null']).optional(),
-      includesShardKey: z
-        .boolean()
-        .optional()
-        .meta({
-          description:
-            'The referenced entity must have the same shard key value, so that one shard checks the foreign key.',
-        }),
+      includesShardKey: z.boolean().optional().meta({
+        description:
+          'The referenced entity must have the same shard key value, so that one shard checks the foreign key.',
+      }),
     }),
   ),
 );
@@ -230,20 +227,14 @@ const collectionShape = {
   vector: vectorSpec.optional(),
   retention: retention.optional(),
   encryption: encryption.optional(),
-  shardKey: z
-    .string()
-    .optional()
-    .meta({
-      description:
-        'The attribute whose value places an entity. Entities with equal values share a shard, across collections, and each `_key` begins with the value: `acme:order-9`. This setting cannot be changed later.',
-    }),
-  disjoint: z
-    .boolean()
-    .optional()
-    .meta({
-      description:
-        'For edges with a shard key: the key in `_to` must begin with the edge’s value, as that in `_from` must. Traversals in every direction then stay on one shard.',
-    }),
+  shardKey: z.string().optional().meta({
+    description:
+      'The attribute whose value places an entity. Entities with equal values share a shard, across collections, and each `_key` begins with the value: `acme:order-9`. This setting cannot be changed later.',
+  }),
+  disjoint: z.boolean().optional().meta({
+    description:
+      'For edges with a shard key: the key in `_to` must begin with the edge’s value, as that in `_from` must. Traversals in every direction then stay on one shard.',
+  }),
 };
 export const collectionSpec: z.ZodType<CollectionSpecBody> = typed(
   z.strictObject(collectionShape).meta({ id: 'CollectionSpec' }),

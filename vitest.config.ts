@@ -1,7 +1,7 @@
 import { configDefaults, defineConfig } from 'vitest/config';
 
-// Packages are tested from their sources: the private `themis-src` export condition leads there.
-// Node gets this list too, so with `import` in it a library's `require` would be given ES modules.
+// The private `themis-src` export condition makes tests use the packages' sources. `import` is omitted
+// because Node.js also receives this list, and would then resolve a library's `require` to ES modules.
 const conditions = ['themis-src', 'node', 'module', 'default'];
 
 export default defineConfig({
@@ -20,13 +20,14 @@ export default defineConfig({
     exclude: [...configDefaults.exclude, '**/*.slow.test.ts'],
     pool: 'forks',
     maxWorkers: 2,
-    // The files of a worker share its modules: loading them anew for each file took half of the time.
+    // Test files in a worker share modules, because reloading them for each file took half of the run time.
     isolate: false,
     // Transformed sources are kept between runs, in node_modules.
     experimental: { fsModuleCache: true },
-    // The shipped start command forbids it too: a database evaluates strangers' text.
+    // The production server uses this flag too, because a database evaluates untrusted input.
     execArgv: ['--disallow-code-generation-from-strings'],
-    // Ends what hangs. A slow machine never comes near it, so single tests name no time of their own.
+    // This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not
+    // set their own.
     testTimeout: 300_000,
     hookTimeout: 300_000,
   },

@@ -26,7 +26,7 @@ declare namespace WebAssembly {
   class Memory {
     constructor(options: { initial: number; maximum?: number });
     readonly buffer: ArrayBuffer;
-    /** Throws a RangeError where there is no more. */
+    /** Throws a RangeError if the memory cannot grow. */
     grow(pages: number): number;
   }
   class Module {

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { constants, gzip } from 'node:zlib';
 import type { Plugin } from 'vite';
 
-/** Writes `name.gz` beside each file that gets smaller, so that no node compresses at run time. */
+/** Writes `name.gz` next to each compressible file, so that the server need not compress at run time. */
 export function compressed(): Plugin {
   return {
     name: 'themis-compressed',

@@ -10,7 +10,8 @@ import { password } from './servers.ts';
 
 const command = join(import.meta.dirname, '../../../packages/cli/dist/bin/themis.js');
 
-// Ten of the twelve main tasks, in the order of a first day; cluster.int.test.ts has the other two.
+// Ten of the twelve main tasks, in the order in which a new user meets them. cluster.int.test.ts has the
+// other two.
 describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, fill, choose }) => {
   const it = useConsole();
 

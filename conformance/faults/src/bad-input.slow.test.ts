@@ -6,7 +6,7 @@ import type { ServerProcess } from '@themisdb/testing/server-process';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { HttpClient, type RequestOptions } from './clients/http-client.ts';
 
-// Three real nodes with eight shards of one replica each, so that one node takes whole shards with it.
+// Three real nodes with eight unreplicated shards, so that losing a node makes whole shards unavailable.
 const folder = mkdtempSync(join(tmpdir(), 'themis-bad-input-'));
 const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
 let nodes: ServerProcess[];
@@ -52,7 +52,7 @@ async function sumAt(node: number): Promise<unknown> {
     .results[0];
 }
 
-/** Runs a query in a transaction that stays open, and returns what commits it at a node. */
+/** Runs a query in an open transaction, and returns a function that commits it through a given node. */
 function openWith(text: string): Promise<(node: number) => Promise<Body>> {
   return eventually(async () => {
     const { id } = await send(0, 'POST', '/transaction/begin', { json: {} });

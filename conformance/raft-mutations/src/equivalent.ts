@@ -4,8 +4,8 @@ const OVERWRITTEN = 'the constructor calls becomeFollower, which overwrites it';
 const FILLER = 'a slot of the ring beyond the messages in it is written before it is read';
 
 /**
- * Mutants that no test can tell from the original, by their key, each with the reason. A key that no
- * longer names a mutant fails the run, so that the list stays true.
+ * Equivalent mutants, which no test can distinguish from the original, with the reason for each. A stale
+ * key fails the run, which keeps the list current.
  */
 export const EQUIVALENT: Readonly<Record<string, string>> = {
   'acknowledgements.ts advanceState: progress.becomeProbe(); -> ;':

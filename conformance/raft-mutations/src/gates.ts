@@ -12,7 +12,7 @@ export interface Material {
   remove(): void;
 }
 
-/** Records scenarios of the generator, so that trials need no Go and all see the same ones. */
+/** Records the generator's scenarios, so that all trials use the same ones and do not need Go. */
 export function recordMaterial(library: string, generator: string, count: number): Material {
   const dir = mkdtempSync(join(tmpdir(), 'raft-traces-'));
   const traces = join(dir, 'traces');
@@ -48,11 +48,14 @@ export class Gates {
     this.#trials = new TrialRunner(workspace, material);
   }
 
-  /** Runs G1 and G3 on the core as it is now; `first` stops at the gate that catches the change. */
+  /**
+   * Runs gates G1 and G3 on the mutated core. In mode `first`, stops at the first gate that detects the
+   * mutation.
+   */
   async tryGates(mode: 'all' | 'first'): Promise<TrialVerdict> {
     const outcome = await this.#trials.run(mode);
     if (outcome === 'time-out') return { g1: 'time-out', g3: 'time-out', scenarios: 0 };
-    // The changed core took the process down with it.
+    // The mutated core crashed the process.
     if (outcome === 'crashed') return { g1: 'differs', g3: 'differs', scenarios: 0 };
     const verdict = (isEqual: boolean | undefined): Verdict => {
       if (isEqual === undefined) return 'not run';
@@ -62,7 +65,7 @@ export class Gates {
     return { g1: verdict(g1), g3: verdict(g3), scenarios };
   }
 
-  /** Runs the tests of `packages/raft` on the core as it is now; first those named after a file. */
+  /** Runs the tests of `packages/raft` on the mutated core, starting with the tests of `changedFile`. */
   async tryTests(changedFile?: string): Promise<Verdict> {
     const own = `packages/raft/src/${changedFile?.replace(/\.ts$/, '.')}`;
     if (changedFile !== undefined && existsSync(join(this.#dir, `${own}test.ts`))) {
@@ -74,7 +77,7 @@ export class Gates {
 
   #vitest(filter: string): Promise<Verdict> {
     const vitest = join(ROOT, 'node_modules', 'vitest', 'vitest.mjs');
-    // One process for all files: that spares loading the same modules again.
+    // Run all files in one process, to avoid loading the same modules repeatedly.
     const options = ['--bail', '1', '--no-isolate', '--maxWorkers', '1'];
     const limited = `ulimit -t ${TESTS_CPU_SECONDS}; exec "$0" "$@"`;
     const args = ['-c', limited, process.execPath, vitest, 'run', ...options, filter];

@@ -22,7 +22,10 @@ export class Loader {
     this.#dir = dir;
   }
 
-  /** The exports of these modules, given relative to the workspace, which share what they import. */
+  /**
+   * Loads modules, given relative to the workspace, and returns their exports. Common imports are loaded
+   * once.
+   */
   load(...paths: string[]): unknown[] {
     const modules = new Map<string, LoadedModule>();
     return paths.map((path) => this.#load(join(this.#dir, path), modules));

@@ -26,7 +26,7 @@ const { values } = parseArgs({
 });
 
 const SCORE_MIN = 0.95;
-/** Enough for most of thousands of mutants, and for each of a few known bugs. */
+/** A short run catches most mutants. The few planted bugs get a longer one, because each must be caught. */
 const SCENARIOS = values.scenarios ?? (values.score ? '100' : '300');
 
 /** The compiled gates, which are loaded by path because they are not a package. */

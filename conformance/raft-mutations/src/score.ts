@@ -16,7 +16,7 @@ const LEFT_OUT: ReadonlySet<string> = new Set([
 ]);
 
 export interface ScoreOptions {
-  /** Stops taking up new mutants after this time. */
+  /** No new mutant is started after this time. */
   readonly budgetSeconds: number;
   /** Only files whose name contains this. */
   readonly file: string;
@@ -25,7 +25,7 @@ export interface ScoreOptions {
   readonly workers: number;
   /** Run G1 and G3. */
   readonly gates: boolean;
-  /** Run the tests of the package on mutants that the gates let pass. */
+  /** Also run the package's tests on mutants that survive the gates. */
   readonly tests: boolean;
 }
 
@@ -79,7 +79,7 @@ export async function measureScore(material: Material, options: ScoreOptions): P
   return { mutants: all.length, tried, equivalent: equivalent.length, caughtBy, survivors };
 }
 
-/** The gate that catches a mutant; undefined where it survives. */
+/** Returns the gate that catches a mutant, or undefined if the mutant survives. */
 async function tryMutant(
   workspace: Workspace,
   gates: Gates,

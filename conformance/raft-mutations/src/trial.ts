@@ -12,7 +12,7 @@ import { Loader } from './loader.ts';
 export type TrialMode = 'all' | 'first';
 
 export interface TrialReport {
-  /** Undefined where the gate was not run because another had caught the change. */
+  /** Undefined if the gate was skipped because another one had already caught the mutation. */
   readonly g1: boolean | undefined;
   readonly g3: boolean | undefined;
   /** Scenarios replayed until the first difference, or all of them. */

@@ -24,8 +24,8 @@ const COPIED = ['base', 'kv', 'protocol', 'raft', 'testing'];
 const CONFORMANCE = ['raft-scripts', 'raft-oracle'];
 
 /**
- * A private copy of the core and of what drives it, in which the core can be changed. The working tree
- * is never written to.
+ * A temporary copy of the Raft core and its test drivers, to which mutations are applied. The working tree
+ * is never modified.
  */
 export class Workspace {
   readonly dir: string;

@@ -16,7 +16,7 @@ export function describeResult(op: number, result: Uint8Array): string[] {
   return [...lines, basicsLine(reader)];
 }
 
-/** Everything known about a difference, the two sides line against line. */
+/** Describes a difference in full, with the lines of both implementations side by side. */
 export function describeDifference(difference: Difference): string {
   const { seed, step, op, node, expected, actual, draws, drawn, error } = difference;
   const library = describeResult(op, expected);

@@ -39,7 +39,7 @@ export const Outcome = {
   Dropped: 1,
   LocalMessage: 2,
   PeerNotFound: 3,
-  /** The library panicked, our core failed an assertion: the end of the scenario. */
+  /** The reference library panicked, or our core failed an assertion. This ends the scenario. */
   Panic: 4,
   /** An error other than a failed assertion. Only our core produces it, so it never matches. */
   Crash: 5,

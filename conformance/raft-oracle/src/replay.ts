@@ -5,7 +5,7 @@ import { Disk, type RaftModule, Replica } from './replica.ts';
 import { ResultWriter } from './result-writer.ts';
 import { TraceReader } from './trace-reader.ts';
 
-/** The first operation at which the core did not do what the library did. */
+/** The first operation at which our core diverged from the reference library. */
 export interface Difference {
   readonly seed: number;
   /** Number of the operation, from 0. */

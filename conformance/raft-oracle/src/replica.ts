@@ -82,7 +82,7 @@ export class Replica {
     this.disk = new Disk(raft);
   }
 
-  /** Forgets everything that is not on disk. */
+  /** Discards all state that is not on disk. */
   crash(): void {
     this.node = undefined;
     this.ready = undefined;

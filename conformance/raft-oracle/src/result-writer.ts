@@ -19,7 +19,7 @@ export class ResultWriter {
   #bytes = new Uint8Array(1 << 12);
   #length = 0;
 
-  /** Starts over; the bytes of the last result are gone. */
+  /** Resets the buffer, which invalidates the previous result. */
   reset(): void {
     this.#length = 0;
   }

@@ -15,7 +15,7 @@ import {
   type StateType,
 } from '@themisdb/raft';
 
-/** Stand-ins for the two reserved ids, which are other numbers in the library. */
+/** Placeholders for the two reserved ids, which have different values in the reference library. */
 export const APPEND_THREAD_NAME = 1_000_001;
 export const APPLY_THREAD_NAME = 1_000_002;
 

@@ -61,7 +61,7 @@ function handlerFor(name: string): ScriptHandler {
   return (command) => runInteraction(group, command);
 }
 
-/** A failed assertion is a difference like any other: it becomes the command's output. */
+/** Reports a failed assertion as the command's output, so that it shows up as an ordinary difference. */
 function withPlace(run: ScriptHandler): ScriptHandler {
   return (command) => {
     try {

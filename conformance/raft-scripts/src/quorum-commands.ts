@@ -37,7 +37,7 @@ function committed(config: MajorityConfig, indexes: ReadonlyMap<number, number>)
   return `${describeAcked(config, acked)}${differences(others, index)}${name(index)}\n`;
 }
 
-/** A voter that is behind the committed index does not change it by falling further behind. */
+/** Checks that the committed index is unchanged when a voter that lags behind it falls further behind. */
 function overlays(
   config: MajorityConfig,
   indexes: ReadonlyMap<number, number>,

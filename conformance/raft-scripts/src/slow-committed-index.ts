@@ -1,8 +1,8 @@
 import type { AckedIndex, MajorityConfig } from '@themisdb/raft';
 
 /**
- * The committed index by its definition, as slowly as can be: the largest acknowledged index that more
- * than half of the voters have reached; 0 if there is none, everything if there are no voters.
+ * Computes the committed index directly from its definition: the largest index acknowledged by a majority
+ * of the voters. Returns 0 if there is none, and the maximum index if there are no voters.
  */
 export function slowCommittedIndex(config: MajorityConfig, acked: AckedIndex): number {
   if (config.ids.length === 0) return Number.POSITIVE_INFINITY;

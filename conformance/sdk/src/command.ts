@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { root, type Command, type Language } from './languages.ts';
 
-/** A command that hangs fails its language instead of holding up all others. */
+/** The time limit makes a hanging command fail its own language, instead of blocking the others. */
 const timeout = 20 * 60_000;
 
 /** Runs a command with inherited output, and returns whether it succeeded. */

@@ -63,7 +63,7 @@ const overHttp: readonly Language[] = [
     folder: 'conformance/sdk',
     needs: [[[process.env['CHROMIUM'] ?? 'chromium', '--version'], 'Chromium']],
     checks: [],
-    // A page may talk only to the server it came from.
+    // A web page can only connect to its own origin.
     cannotReach: [
       'scripted',
       'two scripted',

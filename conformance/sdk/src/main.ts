@@ -25,7 +25,7 @@ const { values, positionals } = parseArgs({
     'only-cases': { type: 'boolean', default: false },
   },
 });
-/** `typescript` also means `typescript on bun` and the others. */
+/** The name `typescript` also selects its variants, such as `typescript on bun`. */
 const means = (given: string, { name }: Language): boolean => `${name} `.startsWith(`${given} `);
 const unknown = positionals.filter((given) => !languages.some((each) => means(given, each)));
 if (values.help || unknown.length > 0) {

@@ -119,7 +119,7 @@ export class Cursor {
     return known.element as E;
   }
 
-  /** Whether the token `ahead` places on is the first of its line. */
+  /** Whether the token that is `ahead` positions after the current one is the first on its line. */
   startsLine(ahead: number): boolean {
     const index = this.#index + ahead;
     const before = index === 0 ? 0 : this.#tokens.ends[index - 1]!;
@@ -300,7 +300,10 @@ export class Cursor {
     });
   }
 
-  /** The current token for a message. Literals are not shown: they may be data. */
+  /**
+   * Describes the current token for an error message. Literals are omitted, because they may contain user
+   * data.
+   */
   describe(): string {
     switch (this.kind) {
       case T.End:

@@ -11,7 +11,7 @@ test('the reference names the words of the table, and no others', () => {
   const named = new Set([...reference.matchAll(/'([A-Z_]+)'/g)].map((match) => match[1]!));
   const known = new Set(words.map(({ word }) => word));
   expect([...named].filter((word) => !known.has(word))).toEqual([]);
-  // Operators are in the table of powers; NEW, OLD and CURRENT are names.
+  // Operators are listed in the precedence table, and NEW, OLD and CURRENT are variable names.
   const elsewhere = ['AND', 'OR', 'NOT', 'NEW', 'OLD', 'CURRENT'];
   expect([...known].filter((word) => !named.has(word)).sort()).toEqual(elsewhere.sort());
 });

@@ -84,6 +84,6 @@ function nameClass(tokens: Tokens, i: number): TokenClass {
   const word = tokens.text.slice(tokens.starts[i], tokens.ends[i]).toUpperCase();
   if (!contextual.has(word)) return 'name';
   const wordClass = wordClasses.get(word)!;
-  // NEW, OLD and CURRENT are values; the others introduce something.
+  // NEW, OLD and CURRENT are values. The other contextual words introduce a clause or an option.
   return wordClass === 'variable' || !closing.has(after) ? wordClass : 'name';
 }

@@ -1,8 +1,9 @@
 import type { BinaryOperator } from './ast.ts';
 
 /**
- * Binding powers, in the order of ArangoDB's grammar: a higher one binds tighter. All binary
- * operators group to the left, the ternary to the right. Parser and printer share the table.
+ * Operator precedence (binding power), as in ArangoDB's grammar: a higher value binds tighter. Binary
+ * operators are left-associative, and the ternary is right-associative. The parser and the printer share
+ * this table.
  */
 export const power = {
   none: 0,

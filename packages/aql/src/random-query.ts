@@ -504,7 +504,7 @@ export class RandomQuery {
         return { type: 'BoundMember', span, object, attribute: this.#bind() };
       case 1: {
         const index = this.expression();
-        // The parser makes a member of `a["name"]`.
+        // The parser turns `a["name"]` into a Member node.
         const isMember = index.type === 'String' && !/^(?:\d|$)/.test(index.value);
         return isMember
           ? { type: 'Member', span, object, name: index.value }

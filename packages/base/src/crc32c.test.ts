@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { utf8Encode } from './bytes.ts';
 import { crc32c } from './crc32c.ts';
 
-// RFC 3720 appendix B.4, and the check value of the algorithm's catalogue entry.
+// RFC 3720 appendix B.4, and the standard check value of CRC-32C.
 test.each<[string, Uint8Array, number]>([
   ['32 zero bytes', new Uint8Array(32), 0x8a9136aa],
   ['32 bytes of ones', new Uint8Array(32).fill(0xff), 0x62a8ab43],

@@ -4,7 +4,7 @@ const sweepMs = 10;
 
 class LazyTimer implements TimerHandle {
   readonly atMs: number;
-  /** Undefined once it is cancelled. */
+  /** Undefined after the timer was cancelled. */
   run: (() => void) | undefined;
   real: TimerHandle | undefined;
 

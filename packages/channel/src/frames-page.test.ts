@@ -9,7 +9,7 @@ import { encodeHello } from './wire/hello.ts';
 
 const page = readFileSync(new URL('../../../docs/internals/frames.md', import.meta.url), 'utf8');
 
-/** The bytes that leave when one frame is sent. */
+/** Returns the bytes that are written when one frame is sent. */
 function written(...frame: Parameters<FrameWriter['send']>): string {
   const out: string[] = [];
   const connection = {

@@ -344,7 +344,7 @@ describe('a peer that overloads this side', () => {
         raw.connection.pause();
         const body = new Uint8Array(60_000);
         for (let i = 1; i < 20; i++) raw.connection.write(request(i, 0, 1, body));
-        // Refusals take memory too.
+        // Rejected calls consume memory too.
         for (let i = 20; i < 6_000; i++) raw.connection.write(request(i, 0, 1));
         await env.timers.sleep(3_000);
         const error = { code: 'PROTOCOL_ERROR', details: { reason: 'slow-peer', by: 'us' } };
@@ -467,7 +467,7 @@ describe('a peer with low limits', () => {
 });
 
 describe('fuzz', () => {
-  /** A session that is well-formed, as a start for ones that are not. */
+  /** A well-formed session, from which malformed ones are derived. */
   const session = (): Uint8Array[] => [
     helloFrame(),
     request(1, 0, 1, Uint8Array.of(1, 2, 3)),

@@ -11,7 +11,7 @@ let client: ThemisClient;
 beforeAll(async () => {
   const config = { port: 0, engine: 'memory', 'log-level': 'error', 'cluster-shards': 3 };
   server = await startServer(makeConfig(config));
-  // A client with one address has no use for the map.
+  // A client with a single address does not use the shard map.
   const urls = [server.url, server.url.replace('127.0.0.1', 'localhost')];
   client = new ThemisClient({ urls, transport });
   const things = await client.createCollection({ name: 'things' });

@@ -22,7 +22,7 @@ afterEach(async () => {
   await rm(path, { recursive: true });
 });
 
-/** Waits until the child reported `count` writes; gives the greatest number it reported. */
+/** Waits until the child has reported `count` writes, and returns the highest number reported. */
 async function untilWritten(count: number): Promise<number> {
   let greatest = 0;
   for await (const line of createInterface({ input: child.stdout })) {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { fromNative } from './errors.ts';
 
-// Texts as RocksDB 10.5 gave them for damaged, missing, locked and full disks.
+// Error messages produced by RocksDB 10.5 for corrupt, missing, locked and full disks.
 test.each([
   ['block checksum mismatch: stored(context removed) = 1, computed = 2, type = 4', 'DATA_CORRUPT'],
   ['checksum mismatch  The file /x/MANIFEST-000005 may be corrupted.', 'DATA_CORRUPT'],

@@ -17,7 +17,7 @@ import { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 
 const seeds = [1, 2, 3];
 
-// Few and awkward, so that random values share prefixes and differ in the corners.
+// A few edge cases, so that random values often share prefixes.
 const texts = ['', '\0', '\0\0', 'a', 'aa', 'ab', 'b', 'a\0', 'é', '\u07ff', '\u0800', '\uffff']
   .concat(['\u{10000}', '\u{10ffff}', '\ud7ff', '\ue000', '__proto__', 'a'.repeat(40)])
   .concat(['é'.repeat(30), '\u007f', '\u0080']);
@@ -73,7 +73,7 @@ function randomValue(prng: Prng, depth: number): Value {
   }
 }
 
-/** A value near `value`: most interesting comparisons are between values that almost agree. */
+/** Returns a value close to `value`, because comparisons of nearly equal values find the most bugs. */
 function neighbour(prng: Prng, value: Value): Value {
   if (Array.isArray(value)) {
     const items = value.map((item: Value) => (prng.chance(0.3) ? neighbour(prng, item) : item));

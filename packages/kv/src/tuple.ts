@@ -165,7 +165,7 @@ export class TupleWriter {
     return this;
   }
 
-  /** Copies what was written to `target`, and starts over. */
+  /** Copies the written bytes to `target`, and resets the writer. */
   moveTo(target: Uint8Array, to: number): void {
     const bytes = this.#bytes;
     const start = this.#start;

@@ -83,7 +83,8 @@ for (const seed of [1, 2, 3]) {
   test(`large integers keep their digits among all else, seed ${seed}`, () => {
     const prng = new Prng(seed);
     for (let round = 0; round < 1000; round++) {
-      // Now and then many values without any: the writer then tries JSON.stringify again.
+      // Occasionally generate a long run of values without bigints, so that the writer returns to its
+      // JSON.stringify fast path.
       const value = randomValue(prng, 0, round % 300 < 100 ? numbers : [...numbers, ...large]);
       const text = stringifyJson(value);
       expect(compareValues(parseJson(text), value)).toBe(0);
@@ -116,7 +117,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-/** The text by way of JSON.stringify, large integers marked and then unmarked. */
+/** A reference implementation that uses JSON.stringify, with placeholders for large integers. */
 function digitsOf(value: Value): string {
   const text = JSON.stringify(value, (_, item: unknown) =>
     typeof item === 'bigint' ? `int64 ${item}` : item,

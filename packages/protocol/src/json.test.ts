@@ -211,12 +211,12 @@ describe('a long text in steps', () => {
   const value = { rows, short: [1, 2], inner: [[rows, []], 'x'], end: true };
   const text = JSON.stringify(value);
 
-  /** The value, and how many pauses there were. */
+  /** Parses incrementally, and returns the value and the number of pauses. */
   function inSteps(input: string | Uint8Array): [unknown, number] {
     const steps = parseJsonInSteps(input);
     for (let pauses = 0; ; pauses++) {
       const next = steps.next();
-      // Others parse during the pauses.
+      // Other texts may be parsed during a pause.
       parseJson('[{"i":1}]');
       if (next.done === true) return [next.value, pauses];
     }

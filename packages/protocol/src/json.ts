@@ -98,7 +98,7 @@ function checkSurrogates(text: string): void {
   });
 }
 
-/** Counts lines only when there is a fault to report. */
+/** Computes a line and column. Called only when there is an error to report. */
 function positionOf(text: string, start: number, offset: number): TextPosition {
   let line = 1;
   let lineStart = start;
@@ -134,7 +134,7 @@ export class JsonParser {
     assert(this.#depthMax <= depthCeiling, () => `depthMax must be at most ${depthCeiling}`);
   }
 
-  /** Parses exactly `text[start, end)`; positions of faults count from `start`. */
+  /** Parses exactly `text[start, end)`. Error positions are relative to `start`. */
   parse(text: string, start: number, end: number): Value {
     this.#text = text;
     this.#start = start;
@@ -335,7 +335,7 @@ export class JsonParser {
     return name;
   }
 
-  /** After the opening quote. Without escapes the string is a slice of the text. */
+  /** Parses a string, starting after its opening quote. A string without escapes is a slice of the text. */
   #string(): string {
     const text = this.#text;
     const start = this.#at;

@@ -80,7 +80,9 @@ async function rowsOf(
   return asRows(text, await database.query(text, {}, options));
 }
 
-/** Without _rev, which differs between databases; in order only where the query says one. */
+/**
+ * Removes `_rev`, which differs between databases, and sorts the rows unless the query defines their order.
+ */
 function asRows(text: string, values: readonly unknown[]): string[] {
   const rows = values.map((row) => stringifyJson(row as Value).replace(/"_rev":"\w+",/g, ''));
   return /^(SORT|COLLECT)/m.test(text) ? rows : rows.sort();

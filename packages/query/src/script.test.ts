@@ -34,7 +34,7 @@ const files = ['query', 'explain'].flatMap((kind) =>
 );
 
 const cases = files.flatMap((file) => {
-  // Estimates differ with the number of shards, so plans may.
+  // Cost estimates depend on the number of shards, so the plans may differ too.
   const shards = file.startsWith('query/') ? [1, 5] : [1];
   return shards.map((shards) => ({ file, shards }));
 });

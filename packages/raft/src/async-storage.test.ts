@@ -19,7 +19,7 @@ function follower(options: MemberOptions = {}): Member {
   return member;
 }
 
-/** An append of a leader, straight into a member. */
+/** Delivers an append message directly to a member. */
 function append(to: Member, fields: Partial<Message>): void {
   to.node.step(makeMessage(MessageType.App, { to: to.id, ...fields }));
   to.work();

@@ -187,7 +187,7 @@ describe('a group that checks its quorum', () => {
     const outsider = network.join(2, QUORUM);
     network.elect(1);
     network.at(1).node.proposeConfChange({ type: ConfChangeType.AddNode, nodeId: 2 });
-    // Its own application of the change is what makes it a voter.
+    // The node becomes a voter only when it applies the change itself.
     expect(outsider.node.status().config.voters.has(2)).toBe(false);
     outsider.tick(3 * ELECTION_TICKS);
     expect(outsider.role).toBe('follower');
@@ -200,7 +200,7 @@ describe('a group that checks its quorum', () => {
     network.elect(1);
     network.at(3).tick(ELECTION_TICKS);
     expect([network.at(3).role, network.at(3).term]).toEqual(['candidate', 2]);
-    // A heartbeat that was on its way arrives before its vote requests go out.
+    // An in-flight heartbeat arrives before the node sends its vote requests.
     network.at(3).node.step(makeMessage(MessageType.Heartbeat, { from: 1, to: 3, term: 1 }));
     network.settle();
     expect(network.at(1).role).toBe('follower');
@@ -294,8 +294,8 @@ describe('with pre-votes as well', () => {
 });
 
 /**
- * Pre-votes being switched on member by member. Member 3, which had none, was cut off and is a
- * candidate in term 3 with a shorter log; then it is restarted with pre-votes too.
+ * A rolling activation of PreVote. Member 3, still without PreVote, was partitioned and is a candidate in
+ * term 3 with a shorter log. It is then restarted with PreVote enabled.
  */
 function midMigration(): Network {
   const network = new Network(3, {}, { 1: { preVote: true }, 2: { preVote: true } });
@@ -317,7 +317,7 @@ describe('switching pre-votes on in a running group', () => {
     network.campaign(3);
     expect(network.at(3).role).toBe('pre-candidate');
     network.campaign(2);
-    // Refused, it learns of the later term, in which it then wins.
+    // The rejection tells the node about the later term, and it wins the next election.
     expect([network.at(2).role, network.at(2).term]).toEqual(['follower', 3]);
     network.campaign(2);
     expect([network.at(2).role, network.at(2).term]).toEqual(['leader', 4]);

@@ -24,9 +24,8 @@ import {
 } from './contract/types.ts';
 
 /**
- * The core's values as text, for logs and script tests. The forms are those of the library's
- * `Describe...` functions, so that outputs can be compared character for character. Node ids in
- * messages are hexadecimal, everywhere else decimal.
+ * Formats the core's values for logs and script tests. The formats match etcd's `Describe...` functions, so
+ * that outputs can be compared exactly. Node ids are hexadecimal in messages, and decimal elsewhere.
  */
 
 /** How the bytes of a normal entry are shown; without one they are quoted. */

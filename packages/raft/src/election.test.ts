@@ -73,7 +73,7 @@ describe.each(MODES)('an election %s', (_, preVote) => {
         5: { hardState: { term: 2, vote: 3 } },
       },
     );
-    // A majority knows of term 2, which the first attempt only finds out.
+    // A majority is already in term 2, so the first campaign only discovers that term.
     network.campaign(1);
     expect([network.at(1).role, network.at(1).term]).toEqual(['follower', 2]);
     network.elect(1);
@@ -370,7 +370,7 @@ describe('who may campaign', () => {
     expect(slow.commit).toBe(2);
     network.tick(2, 10);
     expect(slow.role).toBe('follower');
-    // Removed, it does not campaign either.
+    // Once removed, the node does not campaign either.
     slow.holdsApplying = false;
     network.tick(2, 30);
     expect([slow.role, slow.term, slow.confState.voters]).toEqual(['follower', 1, [1, 3]]);

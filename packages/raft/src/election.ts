@@ -81,8 +81,8 @@ function reset(raft: RaftState, term: number): void {
 export const CAMPAIGN_TRANSFER: Uint8Array = utf8Encode('CampaignTransfer');
 
 /**
- * How far a campaign goes: `pre-vote` asks whether an election could be won (thesis section 9.6),
- * `vote` holds it, `transfer` holds it at the old leader's request.
+ * The kind of campaign: `pre-vote` checks whether an election could be won (thesis section 9.6), `vote` is
+ * a real election, and `transfer` is an election requested by the old leader.
  */
 export type Campaign = 'pre-vote' | 'vote' | 'transfer';
 

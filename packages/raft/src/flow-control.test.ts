@@ -22,7 +22,10 @@ function propose(core: Raft, size = 8): void {
   step(core, MessageType.Prop, { from: 1, entries });
 }
 
-/** A leader of two; node 2 is replicated to, and has acknowledged the first entry. */
+/**
+ * Returns the leader of a two-node group. Node 2 is in replicate state and has acknowledged the first
+ * entry.
+ */
 function replicating(options: CoreSetup = {}): Raft {
   const leader = makeLeader({ ...TWO, ...options });
   takeMessages(leader);
@@ -31,7 +34,7 @@ function replicating(options: CoreSetup = {}): Raft {
   return leader;
 }
 
-/** The same with a window of appends that is full; the last index sent. */
+/** Like `replicating`, but with a full window of in-flight appends. Also returns the last index sent. */
 function withFullWindow(window: number): { leader: Raft; last: number } {
   const leader = replicating({ inflightMessagesMax: window });
   for (let at = 0; at < window; at++) {
@@ -122,7 +125,7 @@ describe('replicating', () => {
       propose(leader);
       expect(sizes(takeMessages(leader))).toEqual([1]);
       expect(progressOf(leader, 2).isPaused).toBe(true);
-      // Old acknowledgements make no room.
+      // Stale acknowledgements do not free the window.
       for (let old = 0; old <= index; old++) {
         acknowledge(leader, 2, old);
         expect(progressOf(leader, 2).isPaused).toBe(true);

@@ -37,8 +37,8 @@ import {
 } from './contract/types.ts';
 
 /**
- * Faults that have happened to the library or to its users, told as stories. Every one of them once
- * cost somebody data, or a group that stood still.
+ * Regression scenarios for real incidents in etcd's Raft library and its users. Each one caused data loss
+ * or unavailability.
  */
 
 const THREE = { voters: [1, 2, 3] };
@@ -397,7 +397,7 @@ describe('ABA in asynchronous append', () => {
       member.node.step(makeMessage(MessageType.App, { from, to: 2, term, entries, commit }));
       member.work();
     };
-    // A of term 1, B of term 2 in its place, then A again, which its leader commits.
+    // Entry A of term 1 is replaced by B of term 2, and then by A again, which is committed.
     receive(1, 1, 1);
     receive(3, 2, 2);
     receive(1, 3, 1, 1);
@@ -406,7 +406,8 @@ describe('ABA in asynchronous append', () => {
       [2],
       [1],
     ]);
-    // The first write is done. On disk is A, but B will replace it before A comes back.
+    // The first write completes. A is on disk, but the pending write of B will overwrite it before A is
+    // rewritten.
     member.finishWrite();
     member.work();
     expect(member.applied).toEqual([]);
@@ -460,7 +461,7 @@ describe('byte counter leak', () => {
     network.tick(1, 5);
     expect(leader.progress(2)).toMatchObject({ match: 301, inflightCount: 0 });
     expect(leader.progress(3)).toMatchObject({ match: 301, inflightCount: 0 });
-    // Had bytes been left over, a proposal of the full limit would be dropped.
+    // If any bytes were still counted, a proposal as large as the limit would be dropped.
     leader.node.propose(blob(1));
     expect(leader.node.propose(blob(1023))).toBe('ok');
   });
@@ -504,7 +505,7 @@ describe('empty append after compaction', () => {
     network.tick(1, 2);
     expect(network.arrived(MessageType.Snap, mark)).toHaveLength(1);
     for (const { to, index, logTerm } of network.arrived(MessageType.App, mark)) {
-      // None without the term of the entry before it.
+      // No append is sent without the term of the preceding entry.
       if (to === 3) expect([index > 0, logTerm > 0]).toEqual([true, true]);
     }
     network.propose(1, 'f');
@@ -587,7 +588,7 @@ describe('snapshot with pending entries', () => {
     const [overtaken] = member.applications.splice(0);
     for (const response of overtaken!.responses) member.node.step(response);
     expect(member.node.basicStatus().applied).toBe(5);
-    // The bytes of the overtaken entries are not counted for ever.
+    // The bytes of the superseded entries must be released eventually.
     member.holdsApplying = false;
     receive(MessageType.App, {
       index: 5,

@@ -161,7 +161,7 @@ describe('matching (paper section 5.3)', () => {
     expect(typeof all === 'string' ? all : all.map((entry) => entry.term)).toEqual(log);
   });
 
-  // The log holds terms 1, 2, 3: where an append first differs from it is where it is written again.
+  // The log holds terms 1, 2, 3. It is rewritten from the first index at which an append conflicts.
   test.each<[number, number[], number]>([
     [1, [1, 2, 3], 4],
     [2, [2, 3], 4],
@@ -293,7 +293,7 @@ describe('applying', () => {
 });
 
 describe('positions of applying, in a log after entry 3 with entry 4 stable and entry 5 committed', () => {
-  /** Entries 4 to 6; the application has finished `applied` and was handed up to `applying`. */
+  /** A log with entries 4 to 6, which are applied up to `applied` and handed out up to `applying`. */
   function makeMidway(applied: number, applying: number, allowUnstable: boolean): RaftLog {
     const storage = new MemoryStorage();
     storage.applySnapshot(EMPTY_AT_3);
@@ -302,7 +302,7 @@ describe('positions of applying, in a log after entry 3 with entry 4 stable and 
     log.append(entries(5, 1, 1));
     log.commitTo(5);
     log.appliedTo(applied, 0);
-    // Nothing was left out for the limit, so that does not pause.
+    // The size limit omitted no entries, so applying is not paused.
     if (applying > applied) log.acceptApplying(applying, 0, allowUnstable);
     return log;
   }
@@ -325,7 +325,7 @@ describe('positions of applying, in a log after entry 3 with entry 4 stable and 
   });
 
   test.each<[number, boolean, number, boolean]>([
-    // Handing out less than there is means that the limit was reached.
+    // Handing out fewer entries than are available means that the limit was reached.
     [4, true, 99, true],
     [4, true, 100, true],
     [5, true, 99, false],
@@ -511,7 +511,8 @@ describe('a log whose head is compacted away', () => {
   });
 
   test.each<[number, number, number]>([
-    // Asked: index and term. The log starts after entry 10 of term 3: 3 3 3 4 4 4 from 10 to 15.
+    // Columns: index and term queried. The log starts after entry 10, and entries 10 to 15 have terms 3 3 3
+    // 4 4 4.
     [30, 3, 30],
     [14, 9, 14],
     [14, 4, 14],

@@ -160,9 +160,9 @@ export class RaftLog {
   }
 
   /**
-   * The last entry up to `index` whose term is at most `term`: the best guess where a log whose entry
-   * at `index` has that term may agree with ours. It skips a whole term at once, as the end of
-   * section 5.3 of the paper suggests. Term 0 where our log does not reach back so far.
+   * Finds the last entry at or before `index` whose term is at most `term`. This is the best guess for
+   * where the other log matches ours, and skips a whole term at once (end of paper section 5.3). Returns
+   * term 0 if our log does not reach back that far.
    */
   findConflictByTerm({ index, term }: EntryId): EntryId {
     let at = index;

@@ -254,7 +254,7 @@ describe('one change at a time', () => {
   test('a second one in the same proposal does too; what is beside it is kept', () => {
     const leader = makeLeader({ members: { voters: [1, 2] } });
     const entries = [proposed('a'), asEntry(add(3)), proposed('b'), asEntry(add(4)), proposed('c')];
-    // The bound of the new leader is its empty entry, which has to be applied first.
+    // A new leader accepts no change until its initial empty entry has been applied.
     leader.pendingConfIndex = 0;
     step(leader, MessageType.Prop, { from: 1, entries });
     expect(allEntries(leader).map(({ type }) => type)).toEqual([
@@ -529,7 +529,7 @@ describe('a joint change in a group', () => {
   });
 });
 
-/** The entry that leaves a joint configuration is a change without bytes. */
+/** An empty configuration change leaves the joint configuration. */
 function isLeaving(type: EntryType | undefined, data: Uint8Array | undefined): boolean {
   return type === EntryType.ConfChangeV2 && (data === undefined || data.length === 0);
 }

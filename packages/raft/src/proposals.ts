@@ -51,9 +51,9 @@ export function appendProposal(raft: RaftState, entries: readonly Entry[]): bool
 }
 
 /**
- * A proposal that would go over the limit is refused, unless it is the first: one that is larger than
- * the limit must still get through. Entries without payload always pass, a new leader's and the one
- * that leaves a joint configuration among them.
+ * Rejects a proposal that would exceed the limit, unless nothing else is uncommitted, so that an oversized
+ * proposal can still succeed. Entries without a payload are always accepted, including a new leader's first
+ * entry and the entry that leaves a joint configuration.
  */
 function reserveUncommitted(raft: RaftState, entries: readonly Entry[]): boolean {
   const bytes = payloadsSize(entries);
@@ -70,8 +70,8 @@ export function releaseUncommitted(raft: RaftState, bytes: number): void {
 }
 
 /**
- * Lets one configuration change at a time into the log. A refused one is replaced by an empty entry
- * and not dropped, because the other entries of the proposal are wanted.
+ * Admits one configuration change at a time to the log. A rejected change is replaced by an empty entry, so
+ * that the proposal's other entries are kept.
  */
 function admitConfChange(raft: RaftState, entry: Entry, at: number): Entry {
   if (!isConfChangeEntry(entry)) return entry;

@@ -38,13 +38,13 @@ import {
 } from './contract/types.ts';
 
 /**
- * A walk through the paper (Ongaro and Ousterhout, extended version, 2014) and the thesis (Ongaro,
- * 2014): each test names the section that asks for what it shows.
+ * Tests that follow the Raft paper (Ongaro and Ousterhout, extended version, 2014) and thesis (Ongaro,
+ * 2014). Each test names the section that it checks.
  */
 
 const ELECTION_TICKS = 10;
 
-/** What of a message a section speaks about. */
+/** Extracts the message fields that the paper mentions. */
 const gist = ({ type, to, term, index, logTerm, commit }: Message) => ({
   type,
   to,
@@ -58,7 +58,7 @@ function propose(core: Raft, text?: string): void {
   step(core, MessageType.Prop, { from: core.id, entries: [proposed(text)] });
 }
 
-/** A leader whose first, empty entry every member has. */
+/** Returns a leader whose initial empty entry is on every member. */
 function settledLeader(setup: Parameters<typeof makeCore>[0] = {}): Raft {
   const storage = new MemoryStorage();
   const leader = makeLeader({ ...setup, storage });
@@ -486,7 +486,7 @@ describe('section 5.4.1: election restriction', () => {
     // Later last term: length does not matter.
     [[1], 1, 2, true],
     [[1, 1, 1], 1, 2, true],
-    // Earlier last term: neither.
+    // Earlier last term: length does not matter either.
     [[2], 1, 1, false],
     [[2], 9, 1, false],
     [[1, 2], 5, 1, false],

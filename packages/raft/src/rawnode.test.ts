@@ -22,7 +22,7 @@ beforeAll(() => {
   invariants.enabled = true;
 });
 
-/** A host: one node, its storage, and what it was told to send and to apply. */
+/** A test host: one node, its storage, and the messages and entries that it has output. */
 class Host {
   readonly storage = new MemoryStorage();
   readonly sent: Message[] = [];
@@ -53,7 +53,7 @@ class Host {
     });
   }
 
-  /** Handles Readys until there are none; returns what the last one held. */
+  /** Handles all pending Readys, and returns the last one. */
   settle(): Ready | undefined {
     let last: Ready | undefined;
     while (this.node.hasReady()) {
@@ -86,7 +86,7 @@ class Cluster {
     return this.hosts[id - 1]!;
   }
 
-  /** Delivers everything, until all is quiet. */
+  /** Delivers messages until the cluster is idle. */
   settle(): void {
     for (let busy = true; busy;) {
       for (const host of this.hosts) host.settle();

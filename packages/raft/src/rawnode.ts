@@ -269,8 +269,9 @@ export class RawNode {
   }
 
   /**
-   * Messages that wait for this Ready's writes: without asynchronous writes they follow the rest, as
-   * all messages are sent after the writes; with them they travel inside the storage messages.
+   * Returns the messages that must wait for this Ready's writes. With synchronous writes, they are appended
+   * to the other messages, which are all sent after the writes. With asynchronous writes, they are attached
+   * to the storage messages.
    */
   #messagesAfter(work: StorageWork): Message[] {
     const raft = this.#raft;

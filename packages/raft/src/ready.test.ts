@@ -43,7 +43,7 @@ function turn(member: Member): Ready {
   return ready;
 }
 
-/** A member of a group of one that leads it, and has applied its first entry. */
+/** Returns the leader of a single-node group that has applied its first entry. */
 function aloneLeading(options: MemberOptions = {}): Member {
   const member = alone(options);
   member.node.campaign();

@@ -5,8 +5,8 @@ import { Interaction, runInteraction } from '@themisdb/testing/raft';
 import { beforeAll, expect, test } from 'vitest';
 
 /**
- * Scripts of our own, beside the library's that gate G1 runs. `THEMIS_REWRITE=1` writes what the
- * commands print into the scripts; read the difference before you commit it.
+ * Our own scripts, in addition to etcd's, which gate G1 runs. `THEMIS_REWRITE=1` updates the expected
+ * output; review the diff before committing it.
  */
 const FOLDER = new URL('./testdata/', import.meta.url);
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith('.txt'));

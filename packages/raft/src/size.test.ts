@@ -10,7 +10,7 @@ const entry = (index: number, text?: string, type?: EntryType): Entry => ({
   data: text === undefined ? undefined : utf8Encode(text),
 });
 
-// Sizes the library's encoder reports for the same entries.
+// The sizes that etcd's encoder reports for the same entries.
 test.each([
   [entry(6), 4],
   [entry(7, 'abc'), 9],

@@ -31,7 +31,7 @@ import {
 
 const AT_11 = snapshotAt(11, 11, { voters: [1, 2] });
 
-/** A leader of two whose log starts after entry 11: what came before is in a snapshot. */
+/** Returns the leader of a two-node group whose log is compacted up to entry 11. */
 function leaderAfterSnapshot(setup: CoreSetup = {}): Raft {
   const storage = new MemoryStorage();
   storage.applySnapshot(AT_11);
@@ -41,7 +41,7 @@ function leaderAfterSnapshot(setup: CoreSetup = {}): Raft {
   return leader;
 }
 
-/** Follower 2 turns out to need what is compacted. */
+/** Makes follower 2 request compacted entries, and returns the resulting snapshot message. */
 function needSnapshot(leader: Raft): Message {
   const progress = progressOf(leader, 2);
   progress.next = leader.log.firstIndex;
@@ -56,7 +56,7 @@ function needSnapshot(leader: Raft): Message {
   return takeOne(leader);
 }
 
-/** The host has installed what the core took. */
+/** Installs the snapshot that the core accepted, as a host would. */
 function install(core: Raft, storage: MemoryStorage, snapshot: Snapshot): void {
   storage.applySnapshot(snapshot);
   core.log.unstable.acceptInProgress();

@@ -47,7 +47,7 @@ export class RaftState {
 
   /** To be sent at once. */
   messages: Message[] = [];
-  /** To be sent, or stepped where they are for this node, once all entries so far are stable. */
+  /** Messages to send, or to step locally if addressed to this node, once all current entries are stable. */
   messagesAfterAppend: Message[] = [];
   readStates: ReadState[] = [];
   /** Read requests that came before the leader committed an entry of its term. */

@@ -177,7 +177,8 @@ describe('what is in progress', () => {
     expect(unstable.offsetInProgress).toBe(5 + terms.length);
   });
 
-  // Handed out, terms; the write that is done; then offset, offset in progress, entries left.
+  // Columns: entries in progress, terms; the completed write; resulting offset, offset in progress, entries
+  // left.
   test.each<[number, number[], [number, number], [number, number, number]]>([
     [1, [1], [5, 1], [6, 6, 0]],
     [1, [1, 1], [5, 1], [6, 6, 1]],
@@ -195,7 +196,7 @@ describe('what is in progress', () => {
     expect([unstable.offset, unstable.offsetInProgress, unstable.length]).toEqual(left);
   });
 
-  // Handed out, terms; appended from, terms; then offset, offset in progress, terms.
+  // Columns: entries in progress, terms; append index, terms; resulting offset, offset in progress, terms.
   test.each<[number, number[], number, number[], number, number, number[]]>([
     [0, [1], 6, [1, 1], 5, 5, [1, 1, 1]],
     [1, [1], 6, [1, 1], 5, 6, [1, 1, 1]],

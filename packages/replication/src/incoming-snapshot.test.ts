@@ -21,8 +21,8 @@ const transport: Pick<RaftTransport, 'fetchSnapshot'> = {
   },
 };
 
-// Found by the simulator: a chunk was counted before it was written, so that an attempt which met a
-// full disk left it out of the file, and the next one called the file whole.
+// Regression from the simulator: a chunk was counted before it was written. After a full disk the chunk was
+// missing from the file, yet the next attempt considered the file complete.
 test.each([
   { operation: 'write', code: 'DISK_FULL', nth: 4 },
   { operation: 'write', code: 'DISK_IO', nth: 2 },
@@ -36,7 +36,7 @@ test.each([
     env.disk.fail(fault);
     await expect(fetch()).rejects.toMatchObject({ code: fault.code });
     await fetch();
-    // What a failed sync covered is not durable, whatever later syncs say.
+    // Data covered by a failed sync is not durable, even if later syncs succeed.
     env.crash();
     const found: StateEntry[] = [];
     for await (const batch of readSnapshotFile(env.disk, incoming.file)) found.push(...batch);

@@ -22,7 +22,7 @@ async function withGroup(
   });
 }
 
-/** The oldest entries on disk and in memory; the one before the latter is kept for its term. */
+/** The oldest indexes on disk and in memory. The entry before the latter is kept for its term. */
 function firstOf(group: SimGroup, id: number): { readonly log: number; readonly memory: number } {
   return {
     log: group.member(id).wal!.bounds(1)!.first,

@@ -95,7 +95,7 @@ test('a removed node can rejoin and reuses its data', () =>
     // The rejoined replica counts towards the quorum.
     group.crash(leader.nodeId);
     await put(await group.leader([1, 2, 3].filter((id) => id !== leader.nodeId)), 'k0', 101);
-    // And it comes back as the same one.
+    // After a restart, it is still the same replica.
     group.crash(node);
     expect((await group.open(node, [1, 2, 3])).status().replicaId).toBe(4);
   }));
@@ -113,7 +113,7 @@ test.each([81, 82, 83])(
       await removed.discard({ replicaId, nextReplica });
       expect(removed.status()).toMatchObject({ isMember: false, appliedIndex: 0, members: [] });
       expect(await keysIn(group.member(node).engine)).toBeLessThan(5);
-      // Also after a restart with the first members in its settings it takes part in nothing.
+      // It stays inactive after a restart, although its settings list the initial members.
       group.crash(node);
       const opened = await group.open(node, [1, 2, 3]);
       await group.sleep(10_000);
@@ -121,7 +121,7 @@ test.each([81, 82, 83])(
       await put(leader, 'k0', 100);
       await leader.changeMembers({ type: 'add', nodeId: node });
       await expectEqual(group, [1, 2, 3]);
-      // A late message about the replica before does nothing.
+      // A late message about the previous replica has no effect.
       await opened.discard({ replicaId, nextReplica });
       await expectEqual(group, [1, 2, 3]);
       group.crash(node);
@@ -175,7 +175,7 @@ test('a majority that lost its disks cannot overwrite the surviving replica', ()
     await group.sleep(5000);
     const old = group.replica(leader.nodeId);
     expect(old.status().role).not.toBe('leader');
-    // What it had acknowledged is in its log, to be recovered from there.
+    // The acknowledged entries remain in its log, from which they can be recovered.
     expect(old.status().lastIndex).toBe(lastIndex);
   }));
 
@@ -243,7 +243,7 @@ test('leadership is handed over on request and at an orderly end, without an ele
     await put(next, 'k0', 500);
   }));
 
-// Found by the simulator: only the leader that was asked to add it knew that it needs a snapshot.
+// Regression from the simulator: only the leader that added a member knew that it needed a snapshot.
 test('any leader sends a new member the initial membership', () =>
   withGroup(69, async (group) => {
     const leader = await group.leader();
@@ -268,8 +268,8 @@ test('any leader sends a new member the initial membership', () =>
     expect(group.replica(4).status().failure).toBeUndefined();
   }));
 
-// Found by the simulator: the state fell back behind a change of members that had been in force, and
-// with it the membership, by which a majority of those who had left could have elected a leader.
+// Regression from the simulator: the state was rolled back to before a membership change that had taken
+// effect. Under the old membership, the removed members could have elected a leader.
 test.each([71, 72, 73, 74, 75, 76])(
   'a change of members outlives a power cut that the state does not, seed %i',
   (seed) =>

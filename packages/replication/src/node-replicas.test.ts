@@ -63,7 +63,7 @@ test('a failed replica does not stop the others on its node', () =>
     expect(roles).toEqual(['leader', 'failed', 'leader', 'leader']);
     expect(replicas[2]!.status().term).toBe(terms[2]);
     await put(replicas[2]!, 'k', 30);
-    // The node can still be closed in order.
+    // The node can still shut down cleanly.
     await group.stop(2);
   }));
 
@@ -79,7 +79,8 @@ test('heartbeats of all shards leave in one turn', () =>
       turns.set(events, (turns.get(events) ?? new Set()).add(shard));
     };
     await group.sleep(2000);
-    // Each leader has its own rhythm of two ticks, so that two turns may share the shards.
+    // Each leader sends heartbeats every second tick with its own phase, so the shards may be split over
+    // two ticks.
     const counts = [...turns.values()].map(({ size }) => size);
     expect(counts.length).toBeLessThanOrEqual(21);
     expect(counts.reduce((sum, size) => sum + size, 0)).toBeGreaterThanOrEqual(36);

@@ -12,7 +12,7 @@ const idleMs = 60_000;
 const entries: readonly StateEntry[] = Array.from({ length: 20 }, (_, n) => {
   return { key: Uint8Array.of(n), value: new Uint8Array(991).fill(n) };
 });
-/** A chunk an entry: 991 bytes of value, 1 of key, 8 of overhead. */
+/** Each entry fills one chunk: 991 bytes of value, 1 of key and 8 of overhead. */
 const chunkBytes = 1000;
 
 /** A state machine that counts its pinned snapshots. Its applied index advances with each one. */

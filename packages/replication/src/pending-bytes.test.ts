@@ -42,7 +42,7 @@ test('waiters are released when leadership is lost', async () => {
   expect(await isThere(room)).toBe(false);
   pending.clear();
   expect(await isThere(room)).toBe(true);
-  // None of it is counted when it is applied after all.
+  // These bytes are not counted again if the entries are applied later.
   pending.add(2, [new Uint8Array(11)]);
   pending.applied(1);
   expect(await isThere(pending.room())).toBe(false);

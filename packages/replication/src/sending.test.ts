@@ -11,7 +11,7 @@ test('the messages of one step are sent in one batch per peer', () =>
   withTrio(
     121,
     async (group, leader) => {
-      /** By the event in which they were sent, and to whom. */
+      /** The batches, keyed by the event that sent them and by recipient. */
       const batches = new Map<string, (readonly Message[])[]>();
       group.onSend = (from, { messages }, to) => {
         if (from !== leader.nodeId) return;
@@ -50,7 +50,7 @@ test.each([131, 132, 133, 134])(
       const { nodeId } = leader;
       const others = othersThan(leader);
       group.crash(nodeId);
-      // What it had sent is read before the end of the connection is.
+      // Messages already sent are delivered before the disconnect.
       await group.sleep(2);
       group.hangUp(nodeId);
       const startMs = group.scheduler.nowMs;

@@ -8,7 +8,7 @@ import { defaultTiming } from './timing.ts';
 
 const patienceMs = 2000;
 
-/** One peer, 2, and what the leader and the sender of states know of it. */
+/** Runs a test with one peer, node 2, as seen by the leader and the snapshot sender. */
 async function withPeer(
   body: (deps: {
     readonly env: SimEnv;

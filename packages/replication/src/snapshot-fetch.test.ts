@@ -13,17 +13,17 @@ interface Fetch extends SnapshotRequest {
   readonly signal: AbortSignal;
 }
 
-/** States of one entry, whose entry comes after 10 ms and whose end after another 10. */
+/** Runs a test with single-entry snapshots. The entry arrives after 10 ms, and the end marker 10 ms later. */
 async function withFetch(
   body: (deps: {
     readonly env: SimEnv;
     readonly fetching: SnapshotFetch;
     readonly fetches: readonly Fetch[];
-    /** The states the core was told of, by index. */
+    /** The indexes of the snapshots that were passed to the core. */
     readonly told: readonly number[];
-    /** State `index` is announced. */
+    /** Announces the snapshot at `index`. */
     readonly announce: (index: number) => void;
-    /** Fetches end behind the entry. */
+    /** Makes the next fetch fail after its entry. */
     readonly breakNext: () => void;
   }) => Promise<void>,
 ): Promise<void> {
@@ -41,7 +41,7 @@ async function withFetch(
       if (request.after === undefined)
         yield encodeChunk([{ key: Uint8Array.of(1), value: Uint8Array.of(2) }]);
       if (breaks) throw new Error('the connection broke');
-      // What has arrived already is read to its end.
+      // Data that has already arrived is still read.
       await env.timers.sleep(10);
       yield encodeEnd(1);
     },

@@ -72,7 +72,7 @@ test('an interrupted fetch resumes where it stopped', () =>
     const asked: { readonly id: string | undefined; readonly after: string | undefined }[] = [];
     group.onFetch = (_to, { id, after }) =>
       void asked.push({ id, after: after === undefined ? undefined : toHex(after) });
-    /** The last keys of the attempts that broke off, and all keys that arrived. */
+    /** The last key of each interrupted attempt, and all keys received. */
     const ends: string[] = [];
     const keys: string[] = [];
     group.onChunk = (_to, bytes) => {
@@ -110,7 +110,7 @@ test.each([
       bytes += chunk.length;
     expect(bytes).toBeGreaterThan(10_000);
     const seconds = (group.scheduler.nowMs - startMs) / 1000;
-    // The bytes of the chunks alone: head and end cost nothing.
+    // Only the bytes of the chunks are throttled, not the header or the end marker.
     expect(seconds).toBeGreaterThan((0.95 * bytes) / limit.perSecond);
     expect(seconds).toBeLessThan((1.05 * bytes) / limit.perSecond);
   }),
@@ -185,7 +185,7 @@ test.each(['is gone', 'is damaged'])(
       const file = (): string | undefined =>
         disk.files().find(({ path }) => path.startsWith('snapshots/'))?.path;
       await group.until(() => log.lines.some(({ message }) => message === 'fetching a snapshot'));
-      // Fetched in no time, and then installed at 400 ms a batch.
+      // The fetch is instant, and the installation takes 400 ms per batch.
       await group.sleep(700);
       group.kill(straggler);
       const path = file()!;

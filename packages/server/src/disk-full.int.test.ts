@@ -7,7 +7,7 @@ import { open } from './node/storage/open.ts';
 import { startServerProcess, type ServerProcess } from './testing/server-process.ts';
 import type { TestResponse } from './testing/test-server.ts';
 
-// A whole server on a file system of 128 MiB that fills up. It needs the right to mount one.
+// Runs a real server on a 128 MiB file system that fills up. Requires permission to mount it.
 
 const root = mkdtempSync(join(tmpdir(), 'themis-full-'));
 const mounting = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', root]);

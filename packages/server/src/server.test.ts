@@ -42,7 +42,7 @@ describe('stop', () => {
     const chunks: string[] = [];
     socket.setEncoding('utf8').on('data', (text: string) => chunks.push(text));
     const closed = new Promise((resolve) => socket.on('close', resolve));
-    // A request whose body is not there yet keeps its connection busy.
+    // A request with an incomplete body keeps its connection busy.
     socket.write(
       'POST /query/aql HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 20\r\n\r\n',
     );

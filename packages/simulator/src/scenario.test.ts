@@ -7,7 +7,7 @@ import { formatScenario, parseScenario } from './config/settings.ts';
 const folder = join(import.meta.dirname, '..', 'scenario');
 const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
-// Each is a run that once found a bug, as short as it could be made.
+// Each scenario is a minimized run that once found a bug.
 test.each(files)('scenario %s', async (file) => {
   const settings = parseScenario(readFileSync(join(folder, file), 'utf8'));
   expect((await runSeed(settings)).failure?.text).toBeUndefined();

@@ -1,4 +1,4 @@
 import { testSeeds } from './testing/test-seeds.ts';
 
-// Two files, so that they run beside each other.
+// The seeds are split over two files, so that they run in parallel.
 testSeeds({ part: 1, of: 2 });

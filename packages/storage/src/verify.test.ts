@@ -129,7 +129,8 @@ const damages: [string, Damage, RegExp][] = [
 
 test.each(damages)('%s is found', (_, damage, expected) =>
   withData(async (test, id) => {
-    // Behind the store's back; its current view must be one that sees it.
+    // Corrupt the engine directly, bypassing the store. The store's current snapshot must include the
+    // corruption.
     await test.engine.write([await damage(test, id)]);
     await test.store.createCollection('default', { name: 'other' });
     const { faults } = await verify(test.store);

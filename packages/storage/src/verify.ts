@@ -93,7 +93,7 @@ interface ExpectedClaims {
 class Verifier {
   readonly #shards: readonly Shard[];
   readonly #faults: VerifyFault[] = [];
-  /** For each unique index that was checked, by the number of its claims: how many there must be. */
+  /** The expected number of claims of each unique index that was checked. */
   readonly #claims = new Map<number, ExpectedClaims>();
   readonly #hasClaims: boolean;
   readonly #signal: AbortSignal | undefined;

@@ -89,7 +89,7 @@ async function rowsOf(input: string, database: ScriptTarget): Promise<readonly s
   try {
     const all = await database.query(input.slice(head.length), given('params'), given('options'));
     const rows = all.map((row) => withoutVersions(stringifyJson(row as object)));
-    // Without SORT the order is that of an index, which is another one for encrypted attributes.
+    // Without SORT, rows come in index order, which differs for encrypted attributes.
     return /\bSORT\b/.test(input) ? rows : rows.toSorted();
   } catch (error) {
     if (!isThemisError(error)) throw error;

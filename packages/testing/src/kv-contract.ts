@@ -8,7 +8,7 @@ export interface KvFixture {
   readonly engine: KvEngine;
   /** For persistent engines: closes the engine and reopens the same data. */
   readonly reopen?: () => Promise<KvEngine>;
-  /** Frees what the fixture made. The engine may be closed already. */
+  /** Releases the fixture's resources. The engine may already be closed. */
   readonly dispose: () => Promise<void>;
 }
 

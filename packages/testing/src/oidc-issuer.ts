@@ -14,7 +14,10 @@ export interface TestIssuer {
 
 const now = (): number => Math.floor(Date.now() / 1000);
 
-/** `publicKey` is published in the place of its own. Below `/moved` it answers with a redirect. */
+/**
+ * Starts an issuer. If `publicKey` is given, it is published instead of the real key. Paths under `/moved`
+ * redirect.
+ */
 export async function startTestIssuer(publicKey?: object): Promise<TestIssuer> {
   const pair = await generateKeyPair('ES256');
   const keys = [publicKey ?? (await exportJWK(pair.publicKey))];

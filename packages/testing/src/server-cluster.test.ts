@@ -74,7 +74,7 @@ test('a node that takes the place of another has a new number, and the others ar
 
   cluster.settle(2);
   expect(configOf('replaced', 4).cluster).toEqual({ ...comes, join: undefined });
-  // Numbers are never used twice.
+  // Node numbers are never reused.
   await cluster.replace(2);
   expect(cluster.idOf(2)).toBe(5);
 });

@@ -13,9 +13,9 @@ export const sourceFlags: readonly string[] = [
 ];
 
 /**
- * Runs a TypeScript file of the repository in a Node process of its own: for tests that kill a
- * process or need a second one. Files in `src/testing` are taken from the sources, everything they
- * import from the build, so starting is quick. The caller ends the process.
+ * Runs a TypeScript file of the repository in a separate Node.js process. Files in `src/testing` are loaded
+ * from source and their imports from the build, which keeps startup fast. The caller must terminate the
+ * process.
  */
 export function spawnSource(file: URL, args: readonly string[]): SourceProcess {
   return spawn(process.execPath, [...sourceFlags, fileURLToPath(file), ...args], {

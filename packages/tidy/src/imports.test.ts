@@ -24,7 +24,7 @@ function sources(name: string): string[] {
   ];
 }
 
-/** What is wrong with one import, or undefined. Each sentence says what to do instead. */
+/** Returns a message that says how to fix an import, or undefined if the import is allowed. */
 function fault(name: string, path: string, specifier: string): string | undefined {
   const rule = floors[name]!;
   if (specifier.startsWith('.')) {
@@ -58,7 +58,7 @@ function fault(name: string, path: string, specifier: string): string | undefine
 
 /** Whether the manifest in force for `path` names the package. */
 function isDeclared(name: string, path: string, specifier: string): boolean {
-  // `virtual:` is what a build makes while it runs.
+  // `virtual:` modules are generated at build time.
   if (/^(\.|#|node:|virtual:)/.test(specifier)) return true;
   const target = packageOf(specifier);
   const own = manifest(name);

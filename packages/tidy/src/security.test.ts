@@ -18,7 +18,7 @@ test.each([
   ['runs commands', /node:child_process/, ['encryption-keys.ts']],
   ['calls other sites', /await fetch\(/, ['audit-forwarder.ts', 'oidc-verifier.ts']],
   ['evaluates text', /\beval\(|new Function\(|node:vm/, []],
-  // The key id of RFC 5280 is a name, and proves nothing.
+  // The key identifier of RFC 5280 is only a label, so its hash need not be secure.
   ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],
   // XAES derives its keys from single blocks.
   ['chooses a cipher mode', /createCipheriv|publicEncrypt/, ['xaes.ts']],

@@ -79,7 +79,7 @@ describe.each([
       counts[outcome]!++;
     }
     expect(counts['refused']).toBeGreaterThan(80);
-    // Padding, the mark of the close, and bytes of the header block that mean nothing.
+    // Harmless flips hit padding, the close marker, or unused bytes of the header block.
     expect(counts['unharmed']).toBeGreaterThan(3);
     expect(counts['cut'] === 0).toBe(close);
   });

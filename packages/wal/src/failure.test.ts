@@ -256,7 +256,7 @@ describe('a failed sync', () => {
     }),
   );
 
-  // Found by the simulator: the kernel takes pages for clean once their sync has failed.
+  // Regression from the simulator: the kernel marks pages as clean after a failed sync.
   test.each([1, 2, 3, 4, 5, 6])(
     'and what is found after it, in a process started again, is as durable as it looks (seed %i)',
     (seed) => {

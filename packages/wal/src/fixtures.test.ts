@@ -6,8 +6,8 @@ import { formatVersion } from './format.ts';
 import { openWal } from './index.ts';
 import { collect, folder, record, records, settle } from './testing/fixture.ts';
 
-// A log written by each format there ever was, as files. They are made once, when a format is
-// new, with WRITE_FIXTURE=1, and never again: later versions must read what earlier ones wrote.
+// A log in each on-disk format. WRITE_FIXTURE=1 writes a fixture when its format is introduced. It must
+// never be regenerated, because later versions must read what earlier ones wrote.
 
 const fixtures = fileURLToPath(new URL('./fixtures/', import.meta.url));
 const options = { directory: folder, segmentBytes: 8_192 };

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { frameType } from './format.ts';
 import { LogIndex } from './log-index.ts';
 
-// The index against a plain map of maps, over random frames. A moved record takes its new place and
-// nothing else changes.
+// Compares the index with a map of maps over random frames. Relocating a record must change only its
+// position.
 
 interface Held {
   readonly segment: number;

@@ -180,7 +180,7 @@ describe('older segments', () => {
       env.kill();
       const end = env.disk.peek(path(1)).findLastIndex((byte) => byte !== 0);
       env.disk.flipBit(path(1), end - 100, 0);
-      // Also when the batch the next segment was begun with is torn itself.
+      // The same holds if the first batch of the next segment is torn too.
       env.disk.flipBit(path(2), headerBlockBytes + 30, 0);
       await expect(open(env)).rejects.toMatchObject({
         code: 'LOG_CORRUPT',

@@ -96,7 +96,8 @@ async function openSegment(
       }
       return new Segment(number, header.salt, file, allocated);
     }
-    // The header is durable before the first frame is written, so frames without one are damage.
+    // The header is durable before the first frame is written, so frames without a header indicate
+    // corruption.
     const rest = await inspectRemainder(new Segment(number, 0, file, allocated), headerBlockBytes);
     if (rest.end > headerBlockBytes) throw logCorrupt(path, 0, 'damaged segment header');
   } catch (error) {
@@ -191,7 +192,7 @@ function checkEnds(rolled: FrameHeader, segment: Segment, segments: readonly Seg
 async function cutTail(env: Env, segments: readonly Segment[]): Promise<number> {
   const last = segments.at(-1);
   if (last === undefined) return 0;
-  // Without an intact frame in the last segment nothing confirms the end of the one before.
+  // If the last segment has no intact frame, nothing confirms that the previous segment is complete.
   const before = last.isEmpty ? segments.findLast((s) => s !== last && !s.isEmpty) : undefined;
   if (before !== undefined && (await inspectRemainder(before, before.end)).end > before.end) {
     throw before.corrupt(before.end, 'damaged record');

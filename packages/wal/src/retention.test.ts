@@ -85,7 +85,7 @@ describe('truncation', () => {
         const one = record(i % 5, Math.ceil(i / 5), 1, 500);
         appended += one.payload.length + 44;
         await wal.append([one]);
-        // Group 0 keeps all, the others a little.
+        // Group 0 keeps all of its records, and the other groups keep only a few.
         if (i % 20 === 0) {
           for (let group = 1; group < 5; group++)
             await wal.truncateBefore(group, Math.ceil(i / 5) - 1);

@@ -17,7 +17,7 @@ import { scanFrames } from './scan.ts';
 import { Segment } from './segment.ts';
 import { collect, folder, open, record, settle } from './testing/fixture.ts';
 
-// The life of a log as scripts in testdata/. REWRITE=1 writes what the commands really print.
+// Runs the scripts in testdata/. REWRITE=1 updates their expected output.
 
 const scripts = fileURLToPath(new URL('../testdata/', import.meta.url));
 
@@ -105,7 +105,7 @@ class Player {
     return lines.join('\n') || 'nothing';
   }
 
-  /** Every frame of every file, as it stands there. */
+  /** Prints every frame of every file. */
   async #layout(): Promise<string> {
     const lines: string[] = [];
     for (const { path, size } of this.#env.disk.files()) {
@@ -125,7 +125,7 @@ class Player {
   }
 }
 
-/** Instead of chance: all that was not synced is kept, or all is lost. */
+/** A fake generator that makes a crash keep or lose all unsynced data. */
 function fate(keep: boolean): Prng {
   return { chance: () => keep, pick: () => (keep ? 1 : 0) } as unknown as Prng;
 }

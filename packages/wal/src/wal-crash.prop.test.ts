@@ -20,7 +20,7 @@ class Life {
   readonly steps: Step[] = [];
   acknowledged = 0;
   stopped = false;
-  /** What the log holds once all steps are through. */
+  /** The expected contents of the log after all steps have completed. */
   readonly #pending: Model;
   readonly issued: Map<string, Set<string>> = new Map();
 
@@ -161,7 +161,7 @@ async function lives(seed: number, coverage: Coverage): Promise<void> {
     coverage.relocated += wal.stats().relocatedRecords;
     if (prng.chance(0.2)) {
       life.stopped = true;
-      // Until the last actor has seen it.
+      // Wait until every actor has noticed the crash.
       await env.run(() => env.timers.sleep(10));
       await env.run(() => wal.close());
       expect(life.acknowledged).toBe(life.steps.length);

@@ -62,7 +62,7 @@ interface Acknowledged {
 
 const child = new URL('./testing/appender.ts', import.meta.url);
 
-/** Lets the child append until it said so many lines, and kills it in the middle of its work. */
+/** Lets the child append until it has printed `lines` lines, and then kills it. */
 async function killAfter(lines: number, acknowledged: Acknowledged): Promise<void> {
   const running = spawnSource(child, [dataRoot, options.directory]);
   const exited = new Promise((resolve) => running.once('exit', resolve));

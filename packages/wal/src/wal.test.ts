@@ -107,7 +107,7 @@ describe('append and replay', () => {
     'replay meets records that are appended meanwhile, and leaves out those truncated meanwhile',
     onNode(async (env) => {
       const wal = await open(env);
-      // Records of 9,000 bytes: one to a segment, so one to a batch.
+      // A 9,000-byte record fills a segment, so each batch holds one record.
       for (const one of records(1, 1, 4, 9_000)) await wal.append([one]);
       const seen: number[] = [];
       for await (const batch of wal.replay(1)) {

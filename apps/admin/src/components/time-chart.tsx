@@ -157,7 +157,7 @@ export function TimeChart<T extends Sample>({
 
 type Row = Readonly<Record<string, number | null>>;
 
-/** A value between two gaps is part of no line, and needs a dot to be seen. */
+/** Whether a value lies between two gaps. It is then on no line, and must be drawn as a dot. */
 function isAlone(rows: readonly Row[], name: string, at: number): boolean {
   const has = (index: number): boolean => typeof rows[index]?.[name] === 'number';
   return has(at) && !has(at - 1) && !has(at + 1);

@@ -6,7 +6,7 @@ export interface Format {
   number(value: number | bigint, digits?: number): string;
   /** A compact form for narrow spaces: 231 k, 1.7 M. */
   short(value: number): string;
-  /** From a share of 0 to 1. */
+  /** Formats a fraction from 0 to 1 as a percentage. */
   percent(share: number): string;
   bytes(value: number): string;
   /** From milliseconds: `14 ms`, `2.1 s`, `3 min`. */

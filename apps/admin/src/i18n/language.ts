@@ -3,7 +3,7 @@ import { read, write } from '../lib/stored.ts';
 
 export type Language = 'en' | 'de';
 
-/** The same text in each language. `de` has the shape of `en`, so that none can be missing. */
+/** A text in every language. `de` must have the shape of `en`, so a missing translation is a type error. */
 export interface Words<T> {
   readonly en: T;
   readonly de: T;

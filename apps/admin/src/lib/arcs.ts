@@ -11,7 +11,7 @@ export function spanOf({ first, last }: TokenRange): Span {
   return [parseInt(first, 16) / 2 ** 64, parseInt(last, 16) / 2 ** 64];
 }
 
-/** The share of all tokens that lies in the ranges. */
+/** Returns the fraction of the token ring that the ranges cover. */
 export function shareOf(ranges: readonly TokenRange[]): number {
   return ranges.map(spanOf).reduce((sum, [start, end]) => sum + end - start, 0);
 }

@@ -1,4 +1,4 @@
-/** Hands a file to the browser, to be saved. */
+/** Makes the browser download a file. */
 export function download(file: Blob, name: string): void {
   const url = URL.createObjectURL(file);
   downloadFrom(url, name);

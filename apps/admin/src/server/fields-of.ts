@@ -7,7 +7,7 @@ export interface Field {
   readonly name: string;
   /** The most common type. It is null only if all values are null. */
   readonly type: ValueType;
-  /** Other types it was seen with. */
+  /** The field's other observed types. */
   readonly others: readonly ValueType[];
   /** The fraction of sampled documents with a non-null value, from 0 to 1. */
   readonly present: number;

@@ -18,7 +18,7 @@ export type Repair =
 /** One bit flip and its outcome. */
 export interface Damage {
   readonly flip: Flip;
-  /** The log file of the process, and its length when the bit flipped. */
+  /** The process's log file, and its length at the time of the bit flip. */
   readonly logPath: string;
   readonly logFrom: number;
   evidence: Evidence | undefined;

@@ -11,7 +11,7 @@ export interface FaultContext {
   readonly leader: number;
   /** The affected nodes, for `heal`. */
   readonly victims: Set<number>;
-  /** The damage done in all rounds. */
+  /** The corruption injected in all rounds. */
   readonly damage: DamageLedger;
   /** Reports a noteworthy event that is not a violation. */
   note(text: string): void;
@@ -27,7 +27,7 @@ export interface Preparation {
 export interface FaultKind {
   readonly name: string;
   readonly summary: string;
-  /** How long it lasts under load, before `heal`. */
+  /** How long the fault lasts under load before `heal` is called. */
   readonly holdMs: number;
   /** The minimum cluster size for this fault. */
   readonly nodesMin?: number;
@@ -44,6 +44,6 @@ export interface FaultKind {
   readonly prepare?: (folder: string, nodes: number) => Promise<Preparation>;
   /** Injects the fault and resolves immediately afterwards. */
   readonly strike: (scene: FaultContext) => Promise<void>;
-  /** Leaves all nodes running. */
+  /** Removes the fault. All nodes are running afterwards. */
   readonly heal: (scene: FaultContext) => Promise<void>;
 }

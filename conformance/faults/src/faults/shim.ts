@@ -6,7 +6,7 @@ import { buildShim } from './native.ts';
 export interface ShimState {
   readonly syncErrno?: number;
   readonly writeErrno?: number;
-  /** How many calls in 100 fail. */
+  /** The percentage of calls that fail. */
   readonly share?: number;
 }
 

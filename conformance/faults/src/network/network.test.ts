@@ -6,7 +6,7 @@ import { Network } from './network.ts';
 interface FakeNode {
   readonly port: number;
   readonly server: Server;
-  /** All that arrived, of all connections. */
+  /** The data received on all connections. */
   received: string;
   readonly accepted: Socket[];
 }
@@ -47,7 +47,7 @@ async function makeNetwork(count: number, after?: (ms: number, run: () => void) 
   return { nodes, network };
 }
 
-/** A connection of `from` to `to`, with all it got back. */
+/** Opens a connection from `from` to `to`, and records the data that comes back. */
 async function dial(network: Network, from: number, to: number) {
   const socket = connect(network.portOf(from, to), '127.0.0.1');
   const end = { socket, received: '', isClosed: false };
@@ -59,7 +59,7 @@ async function dial(network: Network, from: number, to: number) {
   return end;
 }
 
-/** Turns of the event loop, until it holds; the test's time limit bounds it. */
+/** Yields to the event loop until the condition holds. The test's timeout bounds the wait. */
 async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -213,7 +213,7 @@ test('a slow reader holds the sender back instead of filling memory', async () =
   expect(end.socket.writableLength).toBeGreaterThan(0);
 });
 
-/** Whether a figure stays as it is for many turns. */
+/** Whether a value stays constant over many event loop iterations. */
 async function settles(read: () => number): Promise<boolean> {
   const before = read();
   for (let turn = 0; turn < 1000; turn++) await new Promise((resolve) => setImmediate(resolve));

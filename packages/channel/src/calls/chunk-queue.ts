@@ -10,7 +10,7 @@ interface Waiter {
 }
 
 export interface ChunkQueueEvents {
-  /** Called when the reader has consumed enough for the writer to send `bytes` more. */
+  /** Called when the reader has consumed enough data for the writer to send `bytes` more. */
   credit(bytes: number): void;
   /** Called when the reader stops before the end of the stream. */
   left(): void;

@@ -11,7 +11,7 @@ export interface ChannelOptions {
   readonly env: ChannelEnv;
   /** The identity of this side. A peer from another cluster is refused. */
   readonly identity: PeerIdentity;
-  /** What this side serves. */
+  /** The operations that this side serves. */
   readonly handlers?: ChannelHandlers;
   readonly limits?: Partial<ChannelLimits>;
   /** The node expected at the other end; any other is refused. */

@@ -36,7 +36,7 @@ function simulate(body: (world: World) => Promise<void>, seed = 1): Promise<void
   return env.run(() => body({ env, network, serve, peers }));
 }
 
-/** Every state with the virtual time of its beginning. */
+/** Records each state with the virtual time at which it began. */
 function history(env: SimEnv, peer: Peer): [string, number][] {
   const seen: [string, number][] = [];
   peer.onChange((state) => seen.push([state, env.clock.monotonicMs()]));
@@ -97,7 +97,7 @@ describe('a peer', () => {
       const gaps = starts.slice(1).map((atMs, i) => atMs - starts[i]!);
       expect(Math.max(...gaps)).toBeLessThan(2_010);
       expect(Math.max(...gaps.slice(0, 2))).toBeLessThan(420);
-      // On average half of the two seconds at most.
+      // The jittered backoff averages half of its two-second maximum.
       expect(starts.length).toBeGreaterThan(45);
       expect(starts.length).toBeLessThan(85);
       expect(new Set(gaps).size).toBe(gaps.length);

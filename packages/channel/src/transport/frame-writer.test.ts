@@ -38,7 +38,7 @@ test('nothing is written to a full connection before it has drained', () => {
   turn();
   expect(writes).toEqual([100]);
   expect(writer.bufferedBytes).toBe(100 + 10_000);
-  // One write at a time while each fills it.
+  // While every write saturates the connection, only one is issued at a time.
   writer.drained();
   expect(writes).toEqual([100, 100]);
   send(0);

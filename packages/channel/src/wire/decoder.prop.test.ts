@@ -31,7 +31,10 @@ function randomFrame(prng: Prng, bodyBytesMax: number): Frame {
   };
 }
 
-/** The stream in pieces of any length, each in memory of its own that is overwritten afterwards. */
+/**
+ * Feeds the stream in chunks of random length. Each chunk has its own buffer, which is overwritten
+ * afterwards.
+ */
 function feed(decoder: FrameDecoder, stream: Uint8Array, prng: Prng): void {
   for (let at = 0; at < stream.length;) {
     const length = prng.below(prng.pick([3, 12, 100, 5_000]));

@@ -38,7 +38,7 @@ export class FrameDecoder {
     if (at < bytes.length) this.#keep(bytes, at);
   }
 
-  /** Returns how many of `bytes` belonged to the frame that was incomplete. */
+  /** Completes the partial frame, and returns the number of bytes that it consumed. */
   #finishPartial(bytes: Uint8Array): number {
     let at = 0;
     if (this.#lengthFilled === 0) return 0;

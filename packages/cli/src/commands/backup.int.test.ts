@@ -144,7 +144,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   expect(now.collections().map(({ name }) => name)).toContain('later');
   await now.close();
 
-  // The server has three shards, and the database before had one.
+  // The target has three shards, whereas the original database had one.
   const then = await restored('then', '--to', moment, '--shards', '2');
   expect(await then.query(shop).first()).toEqual({
     ...all,

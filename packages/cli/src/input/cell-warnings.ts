@@ -27,7 +27,7 @@ export class CellWarnings {
   readonly #numbers: Float64Array;
   readonly #counts = new Map<string, { column: number; word: string; count: number }>();
 
-  /** Per column, how many numbers stayed text, and the first of them. */
+  /** For each column, the count of numbers that were kept as text, and the first such number. */
   readonly #kept = new Map<number, { readonly first: string; count: number }>();
 
   constructor(columns: readonly string[]) {

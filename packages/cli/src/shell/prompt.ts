@@ -46,7 +46,7 @@ export async function* readStatements(
   }
   prompt();
   try {
-    // Line by line rather than with question(), so that piped input is not lost meanwhile.
+    // Read line by line instead of with question(), which would drop piped input between prompts.
     for await (const line of lines) {
       pending = pending === '' ? line : `${pending}\n${line}`;
       if (isComplete(pending)) {

@@ -41,7 +41,7 @@ class FetchTransport implements Transport {
   }
 }
 
-/** Reads a stream to its end first, because browsers cannot stream request bodies over HTTP/1.1. */
+/** Buffers a stream completely, because browsers cannot stream request bodies over HTTP/1.1. */
 async function wholeBody(body: NonNullable<TransportRequest['body']>): Promise<BodyInit> {
   if (typeof body === 'string') return body;
   if (body instanceof Uint8Array) return body as Uint8Array<ArrayBuffer>;

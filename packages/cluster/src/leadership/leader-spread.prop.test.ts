@@ -2,7 +2,7 @@ import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { offersOf, type ShardLeader } from './leader-spread.ts';
 
-/** What node `own` knows when those nodes lead shards 1, 2, … and all nodes can take over. */
+/** The view of node `own`, given the leaders of shards 1, 2, …, when every node can become a leader. */
 function seenBy(
   own: number,
   leaders: readonly (number | undefined)[],
@@ -22,7 +22,7 @@ test.each([1, 2, 3])('offers in any order end, with all nodes about even; seed %
     const leaders = Array.from({ length: random.between(1, 30) }, () => random.pick(nodes));
     let offers = 0;
     for (let quiet = 0; quiet < nodes.length;) {
-      // All that take part in a turn have seen the same.
+      // All nodes that act in the same round have the same view.
       const turn = random.shuffle([...nodes]).slice(0, random.chance(0.2) ? 2 : 1);
       const made = turn.flatMap((own) => offersOf(own, seenBy(own, leaders, nodes)).slice(0, 1));
       for (const { shard, to } of made) leaders[shard - 1] = to;

@@ -30,7 +30,7 @@ beforeEach(() => {
     onRoleChange: (listener: (status: ReplicaStatus) => void) => listeners.push(listener),
   } as unknown as Replica;
   leadership = new Leadership(replica, makeSimEnv(1));
-  // The first one is its own: it wants to know when it has caught up.
+  // The first read is issued by `Leadership` itself, to detect when the node has caught up.
   for (const response of waiting.splice(0)) response();
 });
 

@@ -42,7 +42,7 @@ export interface ClusterNodesOptions {
 
 type UsedLogins = readonly (readonly [id: string, usedMs: number])[];
 
-/** What this node serves to other nodes once its data is open. */
+/** The operations that this node serves to its peers once its storage is open. */
 export interface NodeService {
   /** Handles a request that another node forwarded. */
   take(

@@ -12,8 +12,9 @@ export interface GossipOptions {
 }
 
 /**
- * Asks other nodes what the replicas of this one cannot know: who leads the shards of which it has none, and that a
- * group has removed a replica while this node was away. Silent as long as there is nothing to ask.
+ * Polls other nodes for information that the local replicas lack: the leaders of shards that have no
+ * replica here, and whether a Raft group removed a local replica while this node was offline. Sends nothing
+ * if neither is needed.
  */
 export class Gossip {
   readonly #options: GossipOptions;
@@ -63,7 +64,8 @@ export class Gossip {
     leadership.setLeaderHint(led[0]?.leader ?? undefined);
     const { replica } = leadership;
     const { nodeId, replicaId } = replica.status();
-    // Ids are given once. A group that has given this one, and lacks it, has removed it for good.
+    // Replica ids are never reused. If a group has allocated this id but no longer lists it, the replica
+    // was removed permanently.
     const without = told.find(
       ({ members, next_replica }) =>
         next_replica > replicaId && members.every(({ id }) => id !== nodeId),
@@ -72,13 +74,13 @@ export class Gossip {
     try {
       await replica.discard({ replicaId, nextReplica: without.next_replica });
     } catch (error) {
-      // It has failed or is closing; the next start asks again.
+      // The replica has failed or is closing. The check is repeated after the next start.
       if (!isThemisError(error)) throw error;
     }
   }
 }
 
-/** What was heard is asked for again after so many rounds. */
+/** The number of rounds after which cached information is refreshed. */
 const roundsRegular = 5;
 
 function isUnsure({ leader, isMember, replica }: Leadership): boolean {

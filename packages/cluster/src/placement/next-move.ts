@@ -59,7 +59,7 @@ export function nextMove(placement: Placement): Move | undefined {
   return change && { shard: 1, change };
 }
 
-/** The best nodes for a new shard. */
+/** Chooses the nodes that hold a new shard. */
 export function initialVotersOf(placement: Placement): readonly number[] {
   const nodes = new Candidates(placement).allowedFor({ shard: placement.shards.length + 1 });
   const voters: number[] = [];
@@ -209,7 +209,7 @@ function addMissing(
 ): MemberChange | undefined {
   if (voters.length >= nodes.wanted) return undefined;
   const usable = nodes.usable.filter((id) => !voters.includes(id));
-  // A learner is left over from a step that was interrupted.
+  // Prefer a learner left over from an interrupted step.
   const nodeId = usable.find((id) => learners.includes(id)) ?? nodes.ranked(usable, voters)[0];
   return nodeId === undefined ? undefined : { type: 'add', nodeId };
 }

@@ -15,7 +15,7 @@ interface TestResponse {
 const done: TestResponse = { text: 'done', isLeadershipConfirmed: true };
 const nobodyStops = new AbortController().signal;
 
-/** A request at node 1. */
+/** Creates a request that arrives at node 1. */
 function requestOf(facts: Partial<ClusterRequest<TestResponse>>): ClusterRequest<TestResponse> {
   return {
     forwardedBy: undefined,
@@ -31,7 +31,7 @@ function requestOf(facts: Partial<ClusterRequest<TestResponse>>): ClusterRequest
   };
 }
 
-/** Node 1, while `leader` leads. The clock stands still. */
+/** Creates the router of node 1, with the given leader and a stopped clock. */
 function routerOf(
   leader: number,
   confirm: () => Promise<void> = () => Promise.resolve(),

@@ -48,7 +48,7 @@ export class ImportLedger {
   readonly #key: string;
   readonly #fingerprint: string;
 
-  /** `fingerprint` covers everything except the lines that affects the result of the import. */
+  /** `fingerprint` covers every input that affects the import's result, other than the lines themselves. */
   constructor(store: Store, key: string, fingerprint: string) {
     this.#store = store;
     this.#key = key;

@@ -79,7 +79,7 @@ export async function beginImport(
   // original's errors.
   if (principal.type !== 'unrestricted')
     mustBeAllowed(session.caller, 'entity:write', isAllowed, collection.name);
-  // Everything except the lines that affects the result of the import.
+  // Every input that affects the import's result, other than the lines themselves.
   const fingerprint = JSON.stringify([collection.id, options.onDuplicate, options.keyFrom ?? null]);
   const ledger =
     idempotency === undefined

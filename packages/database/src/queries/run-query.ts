@@ -16,7 +16,7 @@ export interface ResultFormat<Result> {
    * after the commit.
    */
   whole(run: QueryRun): Promise<string>;
-  /** Turns a text made by `whole` back into the result. */
+  /** Converts a text produced by `whole` back into a result. */
   read(text: string): Result;
 }
 

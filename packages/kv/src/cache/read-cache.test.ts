@@ -5,7 +5,7 @@ import type { KvBatch, KvEngine, ScanOptions } from '../engine.ts';
 import { makeMemoryEngine } from '../memory-engine.ts';
 import { withReadCache } from './read-cache.ts';
 
-// From a cache that keeps next to nothing to one that keeps everything.
+// Capacities range from a cache that holds almost nothing to one that holds everything.
 describe.each([1_000, 4_000, 20_000, 10_000_000])('%i bytes', (bytesMax) => {
   runKvContract('a read cache', async () => {
     const engine = withReadCache(slow(makeMemoryEngine()), { bytesMax });

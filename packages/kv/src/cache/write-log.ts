@@ -38,7 +38,7 @@ export class WriteLog {
     this.#lt[at] = lt;
   }
 
-  /** Whether a write after number `since` touched [from, to), or may have. */
+  /** Whether a write after sequence number `since` may have touched [from, to). */
   touchedSince(since: number, from: Uint8Array, to: Uint8Array | undefined): boolean {
     if (since < this.#droppedUpTo) return true;
     for (let i = this.#next - 1; i >= 0 && i >= this.#next - length; i--) {

@@ -7,7 +7,7 @@ import { openMetadata } from './index.ts';
 
 const patience = { timeout: 120_000 };
 
-/** Appends numbers to a list that all writers share, and keeps what it was told about each. */
+/** Appends numbers to a list shared by all writers, and records the outcome of each write. */
 class Writer {
   static #numbers = 0;
   readonly acknowledged: string[] = [];

@@ -22,7 +22,7 @@ export class CuttableProxy {
   }
 
   #relay(client: Socket, server: Socket): void {
-    // A connection that has lost bytes stays silent, so the client has to give it up.
+    // A connection that has dropped bytes stays silent, so the client must abandon it.
     let isSilent = false;
     client.pipe(server).on('data', (bytes: Buffer) => {
       isSilent ||= this.isCut;

@@ -78,7 +78,7 @@ function isIn(numbers: readonly number[], ranges: readonly NumberRange[]): boole
 }
 
 function randomShape(prng: Prng): GeoShape {
-  // Half of them close together, near the antimeridian.
+  // Half of the shapes are clustered near the antimeridian.
   const isNear = prng.below(2) === 0;
   const longitude = isNear ? 179 + prng.float() * 2 : prng.float() * 360 - 180;
   const latitude = isNear ? 50 + prng.float() * 2 : Math.asin(prng.float() * 2 - 1) * 57.29;

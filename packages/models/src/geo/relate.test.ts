@@ -14,7 +14,7 @@ const positions = (text: string): Value =>
 const line = (text: string): GeoShape => shape('LineString', positions(text));
 const polygon = (...rings: readonly string[]): GeoShape => shape('Polygon', rings.map(positions));
 
-/** A ring around a centre whose distance from it is given by `radius`. */
+/** Returns a star-shaped ring whose vertices are at distance `radius()` from the centre. */
 function star(count: number, radius: () => number, [x, y] = [0, 0]): Value[] {
   const ring = Array.from({ length: count }, (_, i) => {
     const [turn, far] = [(2 * Math.PI * i) / count, radius()];

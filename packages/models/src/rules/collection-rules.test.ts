@@ -316,7 +316,7 @@ test('edges of a named graph join the collections that it names', async () => {
     await rejects(update('ada', doc({ _to: 'people/eve' })), 'INVALID_EDGE', /people\/eve/);
     // Edges that predate the graph can still be updated.
     await update('old', doc({ since: 1990 }));
-    // Another graph may connect other collections by the same edges.
+    // Another graph may use the same edge collection to connect other collections.
     const reversed = [{ collection: 'livesIn', from: ['cities'], to: ['people'] }];
     await store.createGraph('default', { name: 'back', edgeDefinitions: reversed });
     await insert('new', 'cities/rome', 'people/ada');

@@ -45,7 +45,7 @@ export function withinEdits({ target, prefix, ...edits }: EditRange): TermTest {
     terms: undefined,
     prefix,
     accepts(term, meter) {
-      // A character takes one or two units.
+      // A character takes one or two UTF-16 code units.
       const unitsMax = prefix.length + 2 * (wanted.length + edits.max);
       if (term.length > unitsMax || !term.startsWith(prefix)) return false;
       return isWithinEdits(codePointsOf(term.slice(prefix.length)), wanted, edits, meter);

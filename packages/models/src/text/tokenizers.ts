@@ -13,7 +13,7 @@ type Maker = (options: AnalyzerOptions) => Tokenizer;
 
 const letterCases: readonly LetterCase[] = ['lower', 'upper', 'none'];
 
-/** The types of ArangoDB that split and normalise text, with its properties and defaults. */
+/** ArangoDB's analyzer types for tokenizing and normalizing, with the same properties and defaults. */
 const makers: Readonly<Record<string, Maker>> = {
   identity: () => (text) => wholeText(text),
   delimiter(options) {

@@ -6,8 +6,8 @@ export const oneCharacter: unique symbol = Symbol('_');
 const anyCharacters: unique symbol = Symbol('%');
 
 /**
- * The LIKE pattern language: `_` one character, `%` any number of them, backslash before `_`, `%`
- * or backslash takes it literally, other backslashes stand for themselves.
+ * Parses a LIKE pattern. `_` matches one character and `%` any number of characters. A backslash escapes a
+ * following `_`, `%` or backslash; any other backslash is literal.
  */
 export function likeParts(pattern: string): readonly LikePart[] {
   const parts: LikePart[] = [];

@@ -25,7 +25,7 @@ function aggregate(series: readonly Series[], request: Partial<AggregateRequest>
   const all = new SeriesAggregate({ size, functions, fill: 'none', ...range, ...request });
   for (const points of series) {
     all.beginSeries();
-    // In two pieces, as from two chunks.
+    // Add the points in two batches, as if they came from two chunks.
     const half = points.length >> 1;
     for (const piece of [points.slice(0, half), points.slice(half)]) all.add(columnsOf(piece));
   }

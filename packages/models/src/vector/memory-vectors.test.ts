@@ -21,7 +21,7 @@ function normal(): number {
 
 const centres = Array.from({ length: 40 }, () => Array.from({ length: dimension }, normal));
 
-/** Vectors as they are in real life: in clusters. */
+/** Generates clustered vectors, like real embeddings. */
 function randomVector(): readonly number[] {
   return prng.pick(centres).map((each) => each + normal() / 2);
 }
@@ -113,7 +113,8 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
   );
 
   test('are found right after insertion, and a reader that continues gets every vector', () => {
-    // Three times as long as the others, it is the nearest to itself by the inner product as well.
+    // The vector is three times as long as the others, so it is its own nearest neighbour under the inner
+    // product too.
     const target = randomVector().map((each) => 3 * each);
     vectors.push(target);
     index.put(count, recordOf(target));

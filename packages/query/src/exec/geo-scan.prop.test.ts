@@ -29,7 +29,7 @@ test.each([1, 2, 3])('a geo index does not change results (seed %i)', async (see
   });
 });
 
-/** In the order of the query where it has one: by distance. */
+/** Sorts the rows, by distance if the query orders them. */
 function sorted(rows: readonly unknown[]): readonly string[] {
   const texts = rows.map((row) => JSON.stringify(row));
   return texts.some((text) => text.startsWith('{')) ? texts : texts.toSorted();

@@ -9,7 +9,7 @@ export interface SubqueryDeps {
   readonly nodeId: number;
   readonly register: number;
   readonly chain: Chain;
-  /** Rows that fail it get an empty array. */
+  /** Rows that fail this test get an empty array. */
   readonly when: Test | undefined;
   /** The result is the same for all rows. */
   readonly once: boolean;

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { randomValue } from './random-value.ts';
 import { evaluate, evaluateLate, type Evaluated, type TestEnvironment } from './testing.ts';
 
-// Strategy: random expressions over random variables are compiled twice, as written (constants
-// evaluated and specialised for) and with every literal hidden in a variable (the generic paths).
-// Both must give the same value and the same warnings.
+// Compiles each random expression twice: as written, so that constants are folded and specialized, and with
+// every literal replaced by a variable, so that the generic code runs. Both must produce the same value and
+// warnings.
 
 const seed = 3;
 

@@ -7,7 +7,7 @@ import { testContext, testScope } from './testing.ts';
 const names = Array.from({ length: 5000 }, (_, i) => `n${i}`);
 const people = names.map((name) => ({ name }));
 
-/** Evaluates `text` for many rows; the result has the work of all of them, in units. */
+/** Evaluates `text` for many rows, and returns the total work in units. */
 function evaluateOften(text: string): { found: number; work: number } {
   let work = 0;
   const context: EvaluationContext = {

@@ -152,7 +152,7 @@ describe('integers of 64 bits', () => {
     ['10 % 1234567890123456789', 10],
     ['"1234567890123456789" + 0', 1234567890123456789n],
     ['"0xffffffffffffffff" + 0', 18446744073709551615n],
-    // Beyond 64 bits and with fractions it is the double.
+    // Results beyond 64 bits, and results with a fraction, are doubles.
     ['18446744073709551615 + 1', 2 ** 64],
     ['1234567890123456789 * 1000', 1234567890123456800000],
     ['9007199254740993 + 0.5', 9007199254740992n],

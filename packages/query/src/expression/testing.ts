@@ -88,7 +88,7 @@ export function testContext(warnings: string[] = []): EvaluationContext {
 /** A table of expressions, their values, and the warning each raises, if any. */
 export type Cases = readonly [text: string, value: Value, warning?: string][];
 
-/** The outcomes of both ways to compile, which must not differ. */
+/** Evaluates the expression with both compilation strategies, which must agree. */
 export function bothWays(
   text: string,
   around: TestEnvironment = {},

@@ -51,7 +51,7 @@ test.each([...aggregateTable.keys()])(
   },
 );
 
-// Where aggregates and functions differ by design, the lists are kept to what both take.
+// Where an aggregate and its function differ by design, only inputs that both accept are generated.
 test.each([...aggregateTable.keys()].filter((name) => name !== 'PUSH'))(
   `%s: equals the function of the same name, seed ${String(seed)}`,
   (name) => {

@@ -72,7 +72,7 @@ test(`local time and back is the same instant, seed ${String(seed)}`, () => {
       const instant = Math.floor(prng.float() * 2_000_000_000_000);
       const local = toLocal(instant, zone);
       const back = toUtc(local, zone);
-      // Twice-shown times lead to the first of the two instants.
+      // An ambiguous local time resolves to the earlier of its two instants.
       if (back !== instant) expect(toLocal(back, zone)).toBe(local);
       expect(back).toBeLessThanOrEqual(instant);
     }

@@ -118,7 +118,7 @@ function wholeSeconds(instant: number): number {
 }
 
 function tryFormatter(name: string): Intl.DateTimeFormat | undefined {
-  // Some engines take offsets such as +01:00 for names; AQL does not.
+  // Some JavaScript engines accept offsets such as +01:00 as zone names, but AQL does not.
   if (!/^[A-Za-z][A-Za-z0-9_+\-/]*$/.test(name)) return undefined;
   try {
     return new Intl.DateTimeFormat('en-US', {

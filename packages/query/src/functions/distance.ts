@@ -48,7 +48,7 @@ interface Decay {
   readonly decay: number;
 }
 
-/** Falls from 1 at the origin to `decay` at the distance `scale` beyond `offset`. */
+/** Defines a decay function, which is 1 at the origin and falls to `decay` at distance `offset + scale`. */
 function decayFunction(
   name: string,
   summary: string,

@@ -142,7 +142,7 @@ export const miscFunctions: readonly AqlFunction[] = [
   ),
 ];
 
-/** CALL() and APPLY(): a function by its name at run time. */
+/** Defines CALL() and APPLY(), which look up a function by name at run time. */
 export function dynamicCalls(
   find: (name: string) => AqlFunction | undefined,
 ): readonly AqlFunction[] {

@@ -31,7 +31,7 @@ const circle = [...numbers.keys(), 0].map((i) =>
 );
 const date = '2024-02-29T12:00:00Z';
 
-/** First arguments, filled up with small ones. */
+/** The leading arguments of each call. The remaining ones are filled with small values. */
 const argumentLists: readonly (readonly Value[])[] = [
   [text],
   [text, text.replace('a', 'b')],

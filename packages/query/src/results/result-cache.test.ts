@@ -5,7 +5,7 @@ import { plainValue, TestDatabase } from '../testing/test-database.ts';
 const cache = { cache: true };
 const total = 'FOR b IN books COLLECT AGGREGATE sum = SUM(b.n) RETURN sum';
 
-/** How the cache was used, and the rows. */
+/** Runs a query, and returns its cache status and its rows. */
 async function ask(
   database: TestDatabase,
   text: string,

@@ -2,9 +2,10 @@ import type { Prng, Value } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 
 /**
- * Random queries over collections `left` and `right`, whose documents have attributes `a`, `b`, `c`
- * (few different values of all types), `t` (mostly arrays), `o.x` and `v` (vectors of three numbers). Results do not depend on the
- * order in which rows are read: LIMIT stands after a SORT that ends with the keys.
+ * Generates a random query over the collections `left` and `right`. Their documents have the attributes
+ * `a`, `b` and `c` (a few values of every type), `t` (mostly arrays), `o.x` and `v` (three-dimensional
+ * vectors). Results are independent of scan order, because every LIMIT follows a SORT that ends with the
+ * keys.
  */
 export function randomQuery(prng: Prng): string {
   return new QueryMaker(prng).query();

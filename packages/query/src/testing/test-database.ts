@@ -104,7 +104,7 @@ export function toValue(value: unknown): Value {
   return objectFrom(Object.fromEntries(entries));
 }
 
-/** Ordinary objects in place of the engine's, and no −0: what tests compare with literals. */
+/** Converts an engine value for comparison with a literal: objects get a prototype, and −0 becomes 0. */
 export function plainValue(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plainValue);
   if (typeof value === 'number') return value + 0;

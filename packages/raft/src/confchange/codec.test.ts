@@ -9,7 +9,7 @@ import {
 } from '../contract/types.ts';
 import { decodeConfChange, encodeConfChange } from './codec.ts';
 
-// What the library's own encoder gives.
+// The bytes produced by etcd's encoder.
 const CASES: [AnyConfChange, EntryType, number[]][] = [
   [
     { type: ConfChangeType.AddNode, nodeId: 300, id: 7, context: utf8Encode('cx') },

@@ -17,7 +17,7 @@ function someChanges(prng: Prng): ConfChangeSingle[] {
   }));
 }
 
-/** Any change at all, in whatever state: most are taken, some refused. */
+/** Applies a random change in any state. Most changes are accepted, and some are rejected. */
 function stepSomehow(prng: Prng, tracker: ProgressTracker, lastIndex: number): void {
   const changer = new Changer(tracker, lastIndex);
   const changes = someChanges(prng);

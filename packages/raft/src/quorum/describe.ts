@@ -2,8 +2,8 @@ import type { JointConfig } from './joint.ts';
 import type { AckedIndex, MajorityConfig } from './majority.ts';
 
 /**
- * A picture of what voters have acknowledged, one row per voter in order of id: the bar grows with
- * the number of voters that are behind, `?` marks a voter of whom nothing is known.
+ * Draws the acknowledged indexes as a bar chart, one row per voter in id order. A bar grows with the number
+ * of voters that are behind, and `?` marks an unknown index.
  */
 export function describeAcked(config: MajorityConfig | JointConfig, acked: AckedIndex): string {
   const count = config.ids.length;

@@ -42,8 +42,8 @@ export class MajorityConfig {
   }
 
   /**
-   * The largest index that a majority has reached. A voter of whom nothing is known counts as 0; the
-   * empty set has committed everything, which makes it neutral in a joint configuration.
+   * Returns the largest index that a majority has acknowledged. An unknown index counts as 0. The empty set
+   * has committed everything, which makes it neutral in a joint configuration.
    */
   committedIndex(acked: AckedIndex): number {
     const count = this.ids.length;

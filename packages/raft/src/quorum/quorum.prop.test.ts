@@ -28,7 +28,7 @@ test(`a commit index is what its definition says, seed ${SEED}`, () => {
     const actual = [incoming.committedIndex(acked), joint];
     const expected = [committedByDefinition(incoming, acked)];
     expected.push(Math.min(expected[0]!, committedByDefinition(outgoing, acked)));
-    // An expectation in every round would take longer than the rest.
+    // Calling `expect` in every round would dominate the run time.
     if (actual.join() !== expected.join()) expect(actual).toEqual(expected);
   }
 });

@@ -26,7 +26,7 @@ export interface MemberOptions extends Partial<Omit<RaftConfig, 'storage' | 'id'
 
 const READYS_MAX = 10_000;
 
-/** A log in memory that keeps the membership as of the applied index too, as a host has to. */
+/** An in-memory log that also stores the membership as of the applied index, as a real host must. */
 class HostStorage extends MemoryStorage {
   confState: ConfState;
 
@@ -118,7 +118,7 @@ export class Member {
     return typeof entries === 'string' ? [] : entries.map(({ term }) => term);
   }
 
-  /** Payloads of the commands applied, in order; empty entries are no commands. */
+  /** The payloads of the applied entries in order, excluding empty entries. */
   get texts(): string[] {
     const commands = this.applied.filter((entry) => !isConfChangeEntry(entry));
     return commands.map(({ data }) => textOf(data)).filter((text) => text !== '');

@@ -13,13 +13,13 @@ export class Network {
   readonly members = new Map<number, Member>();
   /** Everything that arrived, in order. */
   readonly delivered: Message[] = [];
-  /** Decides on each message after cuts and ignored types; false loses it. */
+  /** Called for each message that passes the partitions and ignored types. Returning false drops it. */
   filter: ((message: Message) => boolean) | undefined;
   readonly #initial: Snapshot;
   readonly #cuts = new Set<string>();
   readonly #ignored = new Set<MessageType>();
 
-  /** A number of voters, or a membership; options for all, and for single members on top. */
+  /** Takes a number of voters or a membership, options for all members, and overrides for single members. */
   constructor(
     members: number | Partial<ConfState>,
     options: MemberOptions = {},
@@ -32,7 +32,7 @@ export class Network {
     for (const id of ids) this.join(id, { ...options, ...own[id] });
   }
 
-  /** Adds a node that starts from the group's first membership, as a log replayed from 1 needs it. */
+  /** Adds a node with the group's initial membership, which it needs to replay the log from index 1. */
   join(id: number, options: MemberOptions = {}): Member {
     const member = new Member(id, this.#initial, options);
     this.members.set(id, member);
@@ -85,7 +85,7 @@ export class Network {
     this.settle();
   }
 
-  /** Makes a member campaign, and insists that it wins. */
+  /** Makes a member campaign, and asserts that it wins. */
   elect(id: number): Member {
     this.campaign(id);
     const member = this.at(id);
@@ -110,7 +110,7 @@ export class Network {
     this.settle();
   }
 
-  /** Time passes at one member only. */
+  /** Advances the clock of one member. */
   tick(id: number, count = 1): void {
     for (let at = 0; at < count; at++) {
       this.at(id).node.tick();
@@ -118,7 +118,7 @@ export class Network {
     }
   }
 
-  /** Time passes everywhere. */
+  /** Advances the clocks of all members. */
   tickAll(count = 1): void {
     for (let at = 0; at < count; at++) {
       for (const member of this.members.values()) member.node.tick();

@@ -66,7 +66,7 @@ export type Role = (typeof ROLES)[StateType];
 export const roleOf = (state: StateType): Role => ROLES[state];
 
 /**
- * The timeouts of every test that names no others. Nothing is random: an election is due after exactly
+ * The default configuration of tests. Timeouts are not randomized: an election starts after exactly
  * `electionTicks`.
  */
 export const DEFAULTS: Omit<RaftConfig, 'id' | 'storage'> = {

@@ -75,7 +75,7 @@ test('the window equals a plain list under random use, seed 7', () => {
     const isFull = list.length === 37 || bytes >= 5_000;
     const actual = [window.count, window.bytes, window.full];
     const expected = [list.length, bytes, isFull];
-    // An expectation in every round would take longer than the rest.
+    // Calling `expect` in every round would dominate the run time.
     if (actual.join() !== expected.join()) expect(actual).toEqual(expected);
     fullByCount += list.length === 37 ? 1 : 0;
     fullByBytes += bytes >= 5_000 ? 1 : 0;

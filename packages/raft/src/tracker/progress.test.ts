@@ -163,7 +163,7 @@ describe('tables', () => {
   });
 
   test.each<['probe' | 'replicate', number, number, number, number, boolean, number]>([
-    // State, match, next; rejected, hint; taken, next afterwards.
+    // Columns: state, match, next; rejected index, hint; whether it is accepted, resulting next.
     ['replicate', 5, 10, 5, 5, false, 10],
     ['replicate', 5, 10, 4, 4, false, 10],
     ['replicate', 5, 10, 9, 9, true, 6],

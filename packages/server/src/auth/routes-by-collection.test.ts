@@ -86,7 +86,7 @@ const others =
   /^\/(cursor\/|transaction\/|(namespaces|analyzers|changefeed\/stream|query\/aql\/parse|v1\/shard-map)$)/;
 
 let server: TestServer;
-/** Both have `grants`: a user, and a key of the administrator. */
+/** Two callers with the same `grants`: a user, and an administrator's API key. */
 const callers = { user: {} as HeaderMap, key: {} as HeaderMap };
 
 function send(

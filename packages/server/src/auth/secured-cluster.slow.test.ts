@@ -14,7 +14,10 @@ import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
 import { signedRequest } from '../testing/test-signed-requests.ts';
 import { testClient, type TestResponse, type TestClient } from '../testing/test-server.ts';
 
-/** Rights, tokens and encryption on three nodes with TLS, three shards and RocksDB. The nodes are asked in turn. */
+/**
+ * Tests permissions, tokens and encryption on three nodes with TLS, three shards and RocksDB. Requests are
+ * sent to the nodes in turn.
+ */
 const folder = mkdtempSync(join(tmpdir(), 'themis-secured-'));
 const certificates = new TestCertificates(folder);
 const admin = certificates.client('operator', 'admin');
@@ -26,7 +29,7 @@ const asAdmin = (): TestClient => cluster.nodes[turn++ % 3]!;
 const withoutCertificate = (): TestClient => testClient(asAdmin().url, { ca: admin.ca });
 const bearer = (token: string): Record<string, string> => ({ authorization: `Bearer ${token}` });
 
-/** Sends a request again where a client would, as after a change of leaders. */
+/** Retries a request whenever a client would, for example after a leader change. */
 async function post(namespace: string, path: string, json: object): Promise<TestResponse['json']> {
   const headers = { 'x-themis-namespace': namespace, 'idempotency-key': `key-${turn}` };
   for (; ; await sleep(100)) {

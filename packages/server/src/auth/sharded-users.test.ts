@@ -16,7 +16,7 @@ test('with several shards, the first user locks an idle node, and new keys and p
   };
   const [follower] = await cluster.followers();
   await (await cluster.leader()).send('POST', '/api/admin/users', { json: root });
-  // This route reads no data, so it does not make the node look at the shards.
+  // This route reads no data, so it does not trigger a refresh from the shards.
   while ((await follower!.send('GET', '/metrics')).status !== 401) await sleep(10);
   const basic = { authorization: `Basic ${btoa('root:correct horse')}` };
   for (const name of ['a', 'b', 'c']) {

@@ -167,7 +167,7 @@ export async function writeToAll(of: readonly TestNode[], name: string): Promise
     if (store.catalog().find('default', name) === undefined)
       await store.createCollection('default', { name });
   });
-  // Any node can write to all shards, and any other one reads it.
+  // Any node can write to all shards, and any other node can read the result.
   const [writer, reader] = [of[0]!.data.store, of[1]!.data.store];
   await runTransaction(writer, {}, async (t) => {
     const documents = Array.from({ length: 40 }, (_, n) => objectFrom({ n }));

@@ -24,7 +24,7 @@ const shapes = [
   { processes: 5, keys: 2, operations: 120, values: 'few', unknownChance: 0 },
 ] as const;
 
-/** Many reads, so that a fault shows. */
+/** A read-heavy mix, so that faults are observed. */
 const watchful: ToyRegisterOptions = {
   processes: 5,
   keys: 2,
@@ -77,7 +77,7 @@ describe('on histories of up to six operations', () => {
       counts[expected ? 'good' : 'bad']++;
       const type = expected ? 'linearizable' : 'violation';
       if (verdict(operations) !== type) expect({ operations, type }).toBeUndefined();
-      // Also without leaving out what cannot matter.
+      // Repeat the search without pruning irrelevant operations.
       const whole = searchLinearization(registerModel, operations, 10_000).type;
       if ((whole === 'found') !== expected) expect({ operations, whole }).toBeUndefined();
     }

@@ -24,7 +24,10 @@ test(`one stale read among thousands is explained by few operations, seed ${SEED
   expect(found.type === 'violation' && found.operations.length).toBe(3);
 });
 
-/** Writes at once and, later, what no order of them gives. Every order must be looked at. */
+/**
+ * Builds concurrent writes followed by a read that no order explains, so that the search must try every
+ * order.
+ */
 function hardHistory(key: string, writes: number): RegisterOperation[] {
   const lines = Array.from({ length: writes }, (_, at) => `w${at} [0, 100] write ${key} ${at}`);
   const swaps = lines.map((_, at) => `s${at} [0, 100] cas ${key} ${at} ${at + 100} -> swapped`);
@@ -52,7 +55,7 @@ test('a violation of one key counts more than no verdict on another', () => {
 type QueueInput = { readonly type: 'put'; readonly value: number } | { readonly type: 'take' };
 type QueueOperation = Operation<QueueInput, number | undefined>;
 
-/** Without hints: a take of unknown outcome removes whatever is there. */
+/** A model without hints: a dequeue with unknown outcome may remove any value. */
 const queueModel: Model<readonly number[], QueueInput, number | undefined> = {
   initial: [],
   step(state, { input, outcome }) {

@@ -16,7 +16,7 @@ import { registerModel } from './register.ts';
 import { parseRegisterOperations } from './testing/register-notation.ts';
 import { parseTransactions } from './testing/transaction-notation.ts';
 
-// Histories known to be good or bad, with what the checkers say. REWRITE=1 writes what they print.
+// Histories known to be valid or invalid, with the checkers' output. REWRITE=1 updates the expected output.
 
 const scripts = fileURLToPath(new URL('../testdata/', import.meta.url));
 

@@ -59,7 +59,7 @@ interface Frame<State> {
   /** The state before the operation was placed. */
   readonly state: State;
   readonly beforePending: { readonly state: State } | undefined;
-  /** No alternative is worth trying. */
+  /** Whether this choice is forced, so that backtracking need not try alternatives. */
   readonly isForced: boolean;
 }
 
@@ -72,7 +72,7 @@ class Search<State, Input, Output> {
   /** In order of call. */
   readonly #completed: Operation<Input, Output>[];
   readonly #pending: Operation<Input, Output>[];
-  /** With hints: pending operations by the state they lead to, and the states they wait for. */
+  /** If the model gives hints: pending operations by resulting state, and the states that they require. */
   readonly #leadingTo: ReadonlyMap<string, readonly number[]>;
   readonly #wishedByPending: ReadonlySet<string>;
   readonly #timeline: Timeline;
@@ -140,7 +140,7 @@ class Search<State, Input, Output> {
     return pending.some((number) => this.#tryPlace(~number) === 'placed');
   }
 
-  /** Pending operations from `first` on that lead to a state which some other candidate waits for. */
+  /** Returns the pending operations from `first` on whose resulting state is required by another candidate. */
   #wantedPending(first: number): number[] {
     if (first >= this.#pending.length) return [];
     const keys = this.#requiredStates();
@@ -194,7 +194,7 @@ class Search<State, Input, Output> {
     return 'placed';
   }
 
-  /** Whether the operation ends in the same state without the pending one placed right before. */
+  /** Whether the operation reaches the same state without the pending operation placed just before it. */
   #makesPendingRedundant(operation: Operation<Input, Output>, key: string): boolean {
     if (this.#beforePending === undefined) return false;
     const without = this.#model.step(this.#beforePending.state, operation);
@@ -235,7 +235,7 @@ class Search<State, Input, Output> {
 
   /** Records a dead end if it is the furthest so far. */
   #noteStuck(): void {
-    // The state without the pending operation is noted, and explained, by the frame below.
+    // The parent frame records and explains the state without the pending operation.
     if (this.#beforePending !== undefined) return;
     const at = this.#timeline.firstReturn();
     const furthest = this.#furthest;

@@ -79,7 +79,7 @@ function* decide(model: Model, state: State, id: number): Steps {
 
 type Plan = Pick<Run, 'parts' | 'primaryShard'>;
 
-/** Undefined where there is nothing to commit. */
+/** Returns undefined if there is nothing to commit. */
 function planOf(model: Model, { views }: Run, id: number): Plan | undefined {
   const program = model.scene.programs[id]!;
   if (program.type === 'move') return planOfMove(model, program, views);

@@ -18,7 +18,7 @@ for (const { rule, instead, scene, elections = 0, breaks } of omissions)
     expect(searchModel({ scene: scenes[scene]!, rules, elections }).violation?.what).toContain(
       breaks,
     );
-    // With the rule, the same search has found nothing above.
+    // With the rule in place, the same search found no violation in the test above.
     expect(elections).toBeLessThanOrEqual(scenes[scene]!.quick!);
   });
 

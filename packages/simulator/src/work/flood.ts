@@ -2,7 +2,7 @@ import type { World } from '../world/world.ts';
 import { Session } from './session.ts';
 
 const chunkBytesMax = 4096;
-/** With a larger log cache, no snapshot is outrun during a run. */
+/** With a larger log cache, the log would never be truncated past a snapshot in transit. */
 const cacheKbMax = 32;
 
 /**

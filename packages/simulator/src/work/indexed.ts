@@ -32,10 +32,10 @@ export interface IndexProbe {
   readonly collection: string;
   readonly index: Omit<IndexSpec, 'fields'>;
   drawValue(prng: Prng): Value;
-  /** The document for a value, if it needs more attributes. */
+  /** Builds the document for a value. Needed only if the document has further attributes. */
   documentOf?(value: Value): Readonly<Record<string, Value>>;
   drawQuery(prng: Prng): Value;
-  /** The hits among all records, in any order. */
+  /** Finds the expected hits by scanning all records. Their order does not matter. */
   scan(records: readonly StoredRecord[], query: Value, index: IndexInfo): Hit[];
   /** Returns the hits from the index, best first, or undefined if the index may decline the query. */
   search(searched: Searched, query: Value): Promise<Hit[] | undefined>;

@@ -55,9 +55,9 @@ export async function stall(world: World, prng: Prng): Promise<void> {
 }
 
 /**
- * Wipes the disk of a replica right after an entry was committed by a majority that needed it. It comes
- * back empty among the replicas that lack the entry, while the others that have it are cut off. If its
- * vote counted, a majority without the entry could elect a leader.
+ * Wipes a replica's disk just after its acknowledgement completed an entry's quorum. The replica rejoins
+ * empty while the other holders of the entry are partitioned. If its vote counted, a majority without the
+ * entry could elect a leader.
  */
 export async function wipeHolder(world: World, repairs: Repairs, prng: Prng): Promise<void> {
   const { minority: lacking, node } = drawFollowers(world, prng);
@@ -96,7 +96,7 @@ export async function killVoter(world: World, prng: Prng): Promise<void> {
   rest.heal();
 }
 
-/** Picks the followers that a majority can do without, and one more; none if there is no leader. */
+/** Picks one follower more than the quorum can spare. Returns none if there is no leader. */
 function drawFollowers(
   world: World,
   prng: Prng,

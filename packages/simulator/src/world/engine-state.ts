@@ -25,7 +25,7 @@ export async function stateOf(
   return { index, hash };
 }
 
-/** The keys of a shard begin with its number. */
+/** Returns the first key of a shard. Every key is prefixed with its shard's number. */
 function startOf(shard: number): Uint8Array {
   const start = new Uint8Array(4);
   new DataView(start.buffer).setUint32(0, shard);

@@ -27,7 +27,7 @@ export interface Cut {
   heal(): void;
 }
 
-/** How long it takes the end of a connection to notice that it is broken. */
+/** The time until an endpoint detects a broken connection. */
 const noticeMs = 200;
 
 interface Rule {
@@ -272,7 +272,7 @@ export class Network {
         else reject(toError());
       };
       end.scheduler.at(noticeMs, look);
-      // Nothing reaches a process that has died.
+      // Drop anything addressed to a dead process.
       const ifAlive =
         <V>(settle: (value: V) => void) =>
         (value: V): void => {

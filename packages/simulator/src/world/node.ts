@@ -290,7 +290,7 @@ export class SimNode {
     } else if (message === 'the replica stopped') {
       // The flipped bit may be in unused data; the failure is then due to the disk.
       if (this.isDamaged && !this.mayFail) {
-        // It received messages meant for the replica that had the data.
+        // The empty replica received messages meant for its predecessor, which had the data.
         marks.hit('a replica without its data stopped itself');
         return;
       }

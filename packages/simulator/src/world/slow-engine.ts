@@ -151,7 +151,7 @@ export class SlowEngine implements KvEngine {
     if (effectMs > 0) await this.#pass(effectMs);
     if (this.#stall !== undefined) {
       await this.#stall.over;
-      // A paused process does not continue here.
+      // A paused process blocks here.
       await this.#pass(0);
     }
     if (this.#isDead) return forever;

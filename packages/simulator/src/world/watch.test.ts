@@ -24,7 +24,7 @@ const broken = (): string | undefined => violations.first?.invariant;
 
 type Written = { readonly term: number; readonly index?: number; readonly text?: string };
 
-/** Entries, or, without an index, the knowledge of a term. */
+/** Appends log entries. A record without an index only stores a term. */
 function appending(id: number, records: readonly Written[]): WalRecord[] {
   const { ledger } = watch.node(id);
   const made = records.map(({ term, index, text = 'x' }): WalRecord => {

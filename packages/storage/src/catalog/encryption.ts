@@ -11,7 +11,10 @@ export function encryptionOf(
   return encryption && searchesOf(encryption.fields, attribute);
 }
 
-/** Whether the server encrypts attributes of the collection. What clients encrypt is ordinary data to it. */
+/**
+ * Whether the server encrypts attributes of the collection. Values encrypted by clients are ordinary data
+ * to the server.
+ */
 export function hasServerKeys({ encryption }: Declared): boolean {
   return encryption !== undefined && encryption.keys !== 'client';
 }

@@ -9,7 +9,7 @@ import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, openTestStore, plain, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 
-// An index kind in full: entities by the length of a text.
+// A complete example of an index kind, which indexes entities by the length of a text.
 const lengthIndex: IndexKind = {
   type: 'length',
   define: ({ fields }) => ({

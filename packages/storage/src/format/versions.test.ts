@@ -12,8 +12,8 @@ import { KeySpace, metaName } from './keys.ts';
 import { sealValue } from './sealed-value.ts';
 import { checkFormatVersion, formatVersion } from './versions.ts';
 
-// Fixtures: a store as each format wrote it, half in the engine and half only in the log. They are
-// written once, by `THEMIS_WRITE_FIXTURES=1`, when a format is new, and never again.
+// A fixture holds a store in one on-disk format, with half of its data only in the log.
+// `THEMIS_WRITE_FIXTURES=1` writes it when the format is introduced; it must never be regenerated.
 
 interface Fixture {
   readonly engine: readonly (readonly [key: string, value: string])[];

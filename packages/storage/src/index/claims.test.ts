@@ -36,7 +36,7 @@ test('truncating frees every value at once, and the next checkpoint removes the 
     expect((await verify(store)).faults).toEqual([]);
     await insert(store, 'again', 3);
     await expect(insert(store, 'twin', 3)).rejects.toMatchObject(violation);
-    // A description from before the truncation still leads to what there is now.
+    // A collection handle from before the truncation still refers to the current data.
     const t = store.begin();
     const found = await allOf(t.scanIndex(before, before.indexes[0]!, { equal: [3] }));
     expect(found.map(({ uuid }) => uuid)).toEqual([idOf(before, 'again')]);

@@ -7,8 +7,8 @@ import { valueAt } from '../format/codec/path-reader.ts';
 import { makeWorld, randomDocument, type ModelWorld } from '../testing/model.ts';
 import { allOf, idOf, withStore } from '../testing/test-store.ts';
 
-// Strategy: random data, part of it only in an open transaction; every range of every index must give
-// the entities, values and order that a full scan with the same condition gives.
+// Generates random data, some of it uncommitted. Every range of every index must return the same entities,
+// values and order as a full scan with the same condition.
 
 const specs: readonly IndexSpec[] = [
   { type: 'persistent', fields: ['a'] },
@@ -84,7 +84,7 @@ interface Row {
   readonly values: readonly Value[];
 }
 
-/** The rows of a document in an index, found the plain way. */
+/** Computes a document's expected index rows naively. */
 function rowsOf(index: IndexInfo, record: StoredRecord): Row[] {
   const document = record.document();
   const lists = index.fields.map((field) => listOf(document, field));

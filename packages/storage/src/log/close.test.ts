@@ -15,12 +15,12 @@ function codeOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
-/** Whether it comes to an end. */
+/** Whether the call settles. */
 function soon(env: SimEnv, call: Promise<unknown>): Promise<string> {
   return Promise.race([codeOf(call), env.timers.sleep(60_000).then(() => 'hangs')]);
 }
 
-/** Every write takes its time from when `slow` is called. */
+/** Creates an engine whose writes become slow once `slow` is called. */
 function slowEngine(env: SimEnv): { readonly engine: KvEngine; slow(): void } {
   const engine = makeMemoryEngine();
   const write = engine.write.bind(engine);
@@ -81,7 +81,7 @@ test('a store that gives up lets go of all that waits behind', async () => {
     expect(await applying).toBe('UNKNOWN_OUTCOME');
     expect(await proposed).toBe('UNKNOWN_OUTCOME');
     expect(await waiting).toBe('SHUTTING_DOWN');
-    // With a gap in front nothing more may be applied, space or not.
+    // No later entry may be applied after a gap, even if there is disk space again.
     fail(undefined);
     expect(await codeOf(machine.apply(log.held))).toBe('SHUTTING_DOWN');
     expect(machine.applied.index).toBe(first!.index - 1);

@@ -4,11 +4,10 @@ import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { CrashWorkload } from '../testing/crash-workload.ts';
 import { openTestStore, type TestStore } from '../testing/test-store.ts';
 
-// Strategy: workers write in simulated time on the simulated disk and the memory engine; power is cut
-// at a random moment, several times per seed; the store is opened again and checked
-// (`CrashWorkload.check` lists the invariants).
+// Workers write to a simulated disk and the memory engine. Several times per seed, power is cut at a random
+// time, and the store is reopened and checked. `CrashWorkload.check` lists the invariants.
 const rounds = 5;
-// More with THEMIS_SEEDS=200, say.
+// Set THEMIS_SEEDS to run more seeds.
 const seeds = Number(process.env['THEMIS_SEEDS'] ?? 8);
 
 async function crashAndReopen(env: SimEnv, last: TestStore): Promise<TestStore> {

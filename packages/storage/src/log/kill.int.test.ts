@@ -13,9 +13,8 @@ import type { ShardStore } from '../store.ts';
 import { CrashWorkload, type WorkloadEvent } from '../testing/crash-workload.ts';
 import { killOptions } from '../testing/kill-options.ts';
 
-// Strategy: a process on RocksDB and the real disk is killed (SIGKILL) after a random number of lines,
-// again and again on the same data; after each kill the store is opened here and checked.
-// More rounds with THEMIS_KILLS=200, say.
+// Repeatedly kills a writer on RocksDB and a real disk with SIGKILL, after a random number of output lines.
+// After each kill, the store is reopened and checked. Set THEMIS_KILLS to run more rounds.
 const rounds = Number(process.env['THEMIS_KILLS'] ?? 2);
 
 test(

@@ -45,7 +45,7 @@ test('own commits known to be committed succeed when a snapshot overtakes them',
     await install(next.machine, old.machine);
     expect(await commit).toBe(seen);
 
-    // Nothing of it is left in the way.
+    // The superseded command no longer blocks later ones.
     old.log.isHeld = false;
     old.log.nextIndex = old.machine.applied.index + 1;
     await old.machine.lead(3);

@@ -9,10 +9,10 @@ import { HeldLog } from '../testing/held-log.ts';
 import { doc, idOf, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 
-// Strategy: a leader whose commands take several entries each gets them back in pieces, is deposed
-// between any two of them, the next leader commits some of what is left, the leader may crash, and
-// leads again. At the end its engine must hold what that of a follower holds which got the whole log at
-// once, and all that was acknowledged.
+// A leader proposes commands that span several log entries, and is deposed between any two entries. The
+// next leader commits some of the rest, and the old leader may crash before it leads again. Finally, its
+// engine must match that of a follower that applied the whole log at once, and must contain every
+// acknowledged write.
 const seeds = Number(process.env['THEMIS_SEEDS'] ?? 8);
 const terms = 15;
 const options = { partBytesMax: 300, pageCacheBytes: 0 };
@@ -21,7 +21,7 @@ class Leader {
   readonly #env: SimEnv;
   readonly #prng: Prng;
   readonly acknowledged: string[] = [];
-  /** All that is committed: the entry of index 1 first. */
+  /** All committed entries, starting at index 1. */
   readonly entries: LogEntry[] = [];
   engine: KvEngine = makeMemoryEngine({ crashable: true });
   #store!: ShardStore;
@@ -80,7 +80,7 @@ class Leader {
     await this.open();
   }
 
-  /** The first entry of a term is the log's own. */
+  /** The first entry of a term is written by the log itself. */
   async #lead(): Promise<void> {
     this.#log.term = ++this.#term;
     const index = this.entries.length + 1;

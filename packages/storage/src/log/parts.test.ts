@@ -10,7 +10,7 @@ import { verify } from '../verify.ts';
 
 const partBytesMax = 400;
 
-/** Commits a document that takes several entries, which the log keeps. */
+/** Proposes a document that spans several entries, which the log holds back. */
 async function proposeLong(
   { store, log }: { store: ShardStore; log: HeldLog },
   env: SimEnv,
@@ -94,7 +94,7 @@ test('a command whose last parts were lost in a crash does not hold back the app
     const first = await openTestStore(env, engine, { partBytesMax });
     const c = await first.store.createCollection('default', { name: 'c' });
     const append = first.wal.append.bind(first.wal);
-    // Power goes while the parts are written.
+    // Power fails while the parts are being written.
     first.wal.append = (records) => append(records.slice(0, 1)).then(() => new Promise(() => {}));
     void write(first.store, (t) => t.insert(c, doc({ s: 'x'.repeat(1000) })));
     await env.timers.sleep(50);

@@ -79,7 +79,7 @@ test('an engine that fails stops the store; the log has what was acknowledged, a
     await late.insert(c, doc({ _key: 'c' }));
     fail('DISK_IO');
     const failed = { code: 'STORE_FAILED' };
-    // It is in the log: that it comes back must not be a surprise.
+    // The write is in the log and may reappear after a restart, so the error must allow for that.
     await expect(write(store, (t) => t.insert(c, doc({ _key: 'b' })))).rejects.toMatchObject({
       code: 'UNKNOWN_OUTCOME',
     });

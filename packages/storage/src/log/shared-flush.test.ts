@@ -2,7 +2,7 @@ import type { KvEngine } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { sharedFlush } from './shared-flush.ts';
 
-/** An engine whose flushes end when they are told to. */
+/** An engine whose flushes complete only when the test releases them. */
 class SlowFlushes {
   readonly ends: ((error?: Error) => void)[] = [];
 
@@ -22,7 +22,7 @@ test('calls made during a flush share the next one', async () => {
   engine.ends[0]!();
   await first;
   await Promise.resolve();
-  // What they wrote may have come after the first one began.
+  // Their writes may have arrived after the first flush began.
   expect(ended).toEqual([]);
   engine.ends[1]!();
   await Promise.all(others);

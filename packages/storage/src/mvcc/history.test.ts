@@ -49,7 +49,7 @@ async function present(store: ShardStore, collection: CollectionInfo): Promise<S
   return Object.fromEntries(rows.map((row) => [row.document()['_key'] as string, plain(row)]));
 }
 
-/** Random changes of four entities; what the state was after each. */
+/** Applies random changes to four entities, and returns the state after each change. */
 async function changeAtRandom(
   store: ShardStore,
   collection: CollectionInfo,

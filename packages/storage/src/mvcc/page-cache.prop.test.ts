@@ -4,9 +4,9 @@ import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { allOf, doc, idOf, withStore, write } from '../testing/test-store.ts';
 
-// Strategy: writers change a collection while readers of many ages scan it, in whole or in part; every
-// full scan must give what point reads of the same transaction give. A page served to a view it does not
-// fit shows up as a difference.
+// Writers modify a collection while readers with snapshots of various ages scan all or part of it. Every
+// full scan must match the point reads of the same transaction, which detects a page served to the wrong
+// snapshot.
 
 async function scanEqualsGets(
   t: Transaction,

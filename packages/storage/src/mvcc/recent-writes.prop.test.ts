@@ -3,7 +3,7 @@ import { Prng } from '@themisdb/base';
 import type { KeyText } from '../format/keys.ts';
 import { RecentWrites, type Written, type WrittenKeys } from './recent-writes.ts';
 
-// Strategy: commits, undone commits and forgetting against a plain list of all writes.
+// Compares commits, rollbacks and pruning with a model that keeps a plain list of all writes.
 test.each([1, 2, 3, 4, 5, 6])('agrees with a list of all writes, seed %i', (seed) => {
   const prng = new Prng(seed);
   const recent = new RecentWrites();

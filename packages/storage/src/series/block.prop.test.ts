@@ -8,7 +8,7 @@ function points(times: readonly number[], values: readonly number[]): Points {
   return { times: Float64Array.from(times), values: Float64Array.from(values) };
 }
 
-/** What came back, with the bytes a point. */
+/** Encodes and decodes the points, and returns the encoded bytes per point. */
 function bytesAPoint(given: Points): number {
   const block = encodeBlock(given);
   expect(decodeBlock(block)).toEqual(given);

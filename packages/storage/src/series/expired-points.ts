@@ -6,7 +6,7 @@ import { chunkKey, dayOf, freshKey } from './keys.ts';
 import { oldestKept } from './retention.ts';
 import type { Sealer } from './sealer.ts';
 
-/** Expired points are not read, so they only cost space until the next run. */
+/** Reads skip expired points, so until the next run they only waste space. */
 const everyMs = 3_600_000;
 const deletesMax = 2000;
 
@@ -59,7 +59,7 @@ export class ExpiredPoints {
     return false;
   }
 
-  /** Needs no validation: whatever is under these keys by then has expired as well. */
+  /** Skips validation, because any later write to these keys has expired as well. */
   async #delete(dead: readonly Uint8Array[]): Promise<void> {
     const sizeHint = 64 * dead.length;
     await this.#context.pipeline.submit({

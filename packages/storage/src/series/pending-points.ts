@@ -73,14 +73,14 @@ export class PendingPoints {
     }
   }
 
-  /** Call `encode` before. */
+  /** Requires a prior call to `encode`. */
   parts(): Iterable<PointWrites> {
     return [...this.#series.values()].map(({ recordKey, isCleared, blocks }) => {
       return { recordKey, isCleared, blocks };
     });
   }
 
-  /** Call `encode` before. */
+  /** Requires a prior call to `encode`. */
   write(command: CommandWriter, version: Timestamp, written: Written[]): void {
     for (const { recordKey, isCleared, blocks } of this.#series.values()) {
       if (isCleared) {

@@ -9,7 +9,7 @@ import { chunkKey, chunksEnd, freshKey, lastTimeOf, seriesPrefix } from './keys.
 import { merge, mergeAll, noPoints, positionAfter, present, slice } from './points.ts';
 
 const pointsPerChunk = 1024;
-/** Fresh points taken at once; the rest waits for the next command. */
+/** The most fresh points that one command seals. */
 const pointsAtOnce = 100_000;
 
 export interface Sealed {
@@ -92,7 +92,7 @@ async function readFresh(
   return { points: mergeAll(found), taken, isUnfinished: false };
 }
 
-/** The keys of the chunks that end at `first` or later; else of the last chunk there is. */
+/** Returns the keys of the chunks that end at or after `first`, or else the key of the last chunk. */
 async function chunksFrom(
   { engine }: ShardState,
   view: ReadView,
@@ -111,7 +111,7 @@ async function chunksFrom(
   return keys;
 }
 
-/** The points that go to each chunk, and at the end those after all of them. */
+/** Partitions the points by target chunk. The last part holds the points after all chunks. */
 function partsOf(points: Points, keys: readonly Uint8Array[]): Points[] {
   const parts: Points[] = [];
   let from = 0;

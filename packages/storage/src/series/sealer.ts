@@ -52,7 +52,7 @@ export class Sealer {
     if (isMuch(fresh) && this.#context.pipeline.isLeading) this.seal(recordKey);
   }
 
-  /** Seals a series soon, however little of it is fresh. */
+  /** Schedules a series for sealing, however few fresh points it has. */
   seal(recordKey: Uint8Array): void {
     const text = keyText(recordKey);
     this.#fresh.delete(text);

@@ -12,8 +12,8 @@ import { isFresh } from './keys.ts';
 import { addPoints, addTotals, emptyTotals } from './totals.ts';
 
 /**
- * A store against a map from series and time to value: commits in and out of order, of one point or of
- * thousands, removals, transactions that read their own writes, crashes, and everything sealed meanwhile.
+ * Compares a store with an in-memory model of series. Covers in-order and out-of-order commits of any size,
+ * removals, reads of uncommitted writes, crashes and concurrent sealing.
  */
 type Model = Map<string, Map<number, number>>;
 
@@ -39,7 +39,7 @@ async function readAll(
   return out;
 }
 
-/** What the points of a range add up to, with the number of pieces that were added up before. */
+/** Returns the totals of a range, and the number of precomputed summaries that were used. */
 async function readSums(
   transaction: Transaction,
   cpu: CollectionInfo,
@@ -110,7 +110,7 @@ async function write(
   model.set(host, points);
 }
 
-/** So that the test would notice if nothing was ever sealed. */
+/** Counts the chunks, so that the test fails if nothing was ever sealed. */
 async function chunksIn(engine: KvEngine, keys: KeySpace): Promise<number> {
   let count = 0;
   for await (const batch of engine.scan(rangeOf(keys.whole(space.series))))

@@ -16,7 +16,7 @@ const minute = 60_000;
 const lengths = [1, 5, 15, 60, 6 * 60, 24 * 60].map((minutes) => minutes * minute);
 const pointsTogether = 128;
 
-/** Undefined where it would not be much shorter than the points, or sums are too large for a number. */
+/** Returns undefined if a summary would save little space, or if the sums would overflow. */
 export function encodeSummary(points: Points): Uint8Array | undefined {
   const { length: count } = points.times;
   const [first, last] = [points.times[0]!, points.times[count - 1]!];
@@ -87,7 +87,7 @@ function addUp(points: Points, length: number): readonly PointTotals[] {
     const to = positionOf(points, (Math.floor(times[from]! / length) + 1) * length);
     const part = emptyTotals();
     addPoints(part, points, from, to);
-    // With fractions it would depend on the order in which they are added.
+    // With fractional values, the sum would depend on the order of addition.
     const rise = riseOver(values, [from, to], undefined);
     const isExact = Number.isSafeInteger(rise) && values.subarray(from, to).every(Number.isInteger);
     part.increase = isExact ? rise : NaN;

@@ -19,10 +19,10 @@ interface Group {
 export type WorkloadEvent = 'attempt' | 'acknowledge';
 
 /**
- * Workers that each write their own group of entities, all members in one transaction with one rising
- * number, and check what a crash left: nothing acknowledged is lost (the number found is at least the
- * last acknowledged one), nothing is half-applied (all members agree), nothing is invented (it is at
- * most the last attempted one), indexes, counts and change log agree with the records.
+ * A workload for crash tests. Each worker writes an increasing number to all entities of its group in one
+ * transaction. After a crash, the number must be the same in all entities (atomicity), at least the last
+ * acknowledged one (durability), and at most the last attempted one. Indexes, counts and the change log
+ * must match the records.
  */
 export class CrashWorkload {
   readonly #groups: Group[];
@@ -49,14 +49,14 @@ export class CrashWorkload {
     return this.#groups.reduce((sum, group) => sum + group.acknowledged, 0);
   }
 
-  /** What this workload did, or another one told. */
+  /** Records an attempt or acknowledgement, made by this workload or reported by another process. */
   learn(event: WorkloadEvent, group: number, n: number): void {
     const known = this.#groups[group]!;
     if (event === 'attempt') known.attempted = n;
     else known.acknowledged = n;
   }
 
-  /** Takes what is there for what is known. */
+  /** Initializes the expected state from the store's contents. */
   async resume(store: ShardStore): Promise<void> {
     const collection = this.#collection(store);
     const t = store.begin({ readOnly: true });
@@ -78,7 +78,7 @@ export class CrashWorkload {
     });
   }
 
-  /** Workers run until the store dies under them. */
+  /** Starts the workers, which run until the store fails. */
   start(store: ShardStore, env: Env): Promise<void>[] {
     return this.#groups.map((group, g) => this.#work(store, env, group, g));
   }
@@ -96,7 +96,8 @@ export class CrashWorkload {
       } catch (error) {
         if (hasCode(error, 'STORE_FAILED', 'UNKNOWN_OUTCOME', 'SHUTTING_DOWN')) return;
         if (!hasCode(error, 'DISK_FULL')) throw error;
-        // Refused for certain: the number must never be seen, so it is not counted as attempted.
+        // The commit was definitely rejected. Its number must never appear, so it does not count as
+        // attempted.
         group.attempted = n - 1;
         this.#failures++;
       }
@@ -123,7 +124,7 @@ export class CrashWorkload {
     }
   }
 
-  /** Reads go on while writes are refused, and show nothing of what was refused. */
+  /** Checks that reads still work while the disk is full, and do not see rejected writes. */
   async checkWhileFull(store: ShardStore): Promise<void> {
     const collection = this.#collection(store);
     const t = store.begin({ readOnly: true });
@@ -134,7 +135,7 @@ export class CrashWorkload {
     t.rollback();
   }
 
-  /** After a restart. What is found becomes what is known. */
+  /** Checks the invariants after a restart, and adopts the recovered state as the expected one. */
   async check(store: ShardStore): Promise<void> {
     const collection = this.#collection(store);
     expect((await verify(store)).faults).toEqual([]);
@@ -157,7 +158,7 @@ export class CrashWorkload {
     t.rollback();
   }
 
-  /** The last change of every entity tells its present state. */
+  /** Checks that each entity's last change matches its current state. */
   async #checkChanges(store: ShardStore, collection: CollectionInfo): Promise<void> {
     const changes: Change[] = [];
     let after: string | undefined;

@@ -1,6 +1,6 @@
 import type { Wal, WalRecord } from '@themisdb/wal';
 
-/** A log that holds `records` and takes no more. */
+/** Returns a read-only log that holds `records`. */
 export function logOf(records: readonly WalRecord[]): Wal {
   return {
     append: () => Promise.reject(new Error('the fixture is read only')),

@@ -2,7 +2,7 @@ import type { CommandLog, LogEntry, Proposed, StateMachine } from '../contract/c
 import { openMachine, type OpenMachineOptions } from '../open.ts';
 import type { ShardStore } from '../store.ts';
 
-/** A log in memory, for one replica, that commits as far as the test says. */
+/** An in-memory log for one replica, whose commit index is controlled by the test. */
 export class HeldLog implements CommandLog {
   readonly #machine: StateMachine;
   /** Proposed, and not yet committed. */
@@ -11,7 +11,7 @@ export class HeldLog implements CommandLog {
   isHeld = false;
   term = 1;
   nextIndex: number;
-  /** The last index that may go. */
+  /** The last index that may be truncated. */
   released = 0;
   failure: unknown;
 
@@ -50,7 +50,7 @@ export interface HeldStore {
   readonly log: HeldLog;
 }
 
-/** A store that leads, on a log that is held when told so. */
+/** Opens a leader's store on a `HeldLog`. */
 export async function openHeld(options: OpenMachineOptions): Promise<HeldStore> {
   const { store, machine } = await openMachine(options);
   const log = new HeldLog(machine);

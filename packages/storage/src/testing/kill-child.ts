@@ -25,7 +25,7 @@ for (const worker of workload.start(store, env)) void worker;
 // The timers of the Env keep no process alive.
 setInterval(() => {}, 60_000);
 
-/** Written at once: what was told must not die in a buffer. */
+/** Writes synchronously, so that the line is not lost in a buffer when the process is killed. */
 function say(event: string, group: number, n: number): void {
   for (const line = `${event} ${group} ${n}\n`; ;) {
     try {

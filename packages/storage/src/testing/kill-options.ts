@@ -2,6 +2,6 @@
 export const killOptions = {
   groups: 12,
   wal: { directory: 'log', segmentBytes: 262_144, firstSegmentBytes: 65_536 },
-  // Checkpoints often, so that some are under way at the kill.
+  // Checkpoint often, so that some kills interrupt a checkpoint.
   store: { checkpointBytes: 50_000 },
 } as const;

@@ -1,7 +1,7 @@
 import { compareValues, type Prng, type Value, type ValueObject } from '@themisdb/base';
 import { doc } from './test-store.ts';
 
-/** The dumbest store there is: a map of documents by key. */
+/** The reference model of a store: a map of documents by key. */
 export type Model = Map<string, ValueObject>;
 
 export interface ModelWorld {
@@ -28,7 +28,7 @@ const someValues: readonly unknown[] = [
   { x: 1 },
 ];
 
-/** A document of few values, so that indexes see duplicates. */
+/** Generates a document from a small set of values, so that indexes contain duplicates. */
 export function randomDocument({ prng }: ModelWorld, key?: string): ValueObject {
   const attributes: Record<string, unknown> = key === undefined ? {} : { _key: key };
   if (prng.chance(0.9)) attributes['a'] = prng.pick(someValues);

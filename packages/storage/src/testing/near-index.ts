@@ -7,7 +7,10 @@ import type { InMemoryIndex } from '../contract/in-memory-index.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { allOf } from './test-store.ts';
 
-/** A resident index in full: entities by how near a number is to the one asked for. */
+/**
+ * A complete example of an in-memory index, which ranks entities by the distance of a number from the
+ * query.
+ */
 export const nearIndex: IndexKind = {
   type: 'near',
   define: ({ fields }) => ({
@@ -28,7 +31,7 @@ export const nearIndex: IndexKind = {
         numbers.push(record.read(paths[0]!));
       },
       search: ({ query }, visible) => {
-        // Odd numbers are searched for with estimates, rounded to tens.
+        // Searches for odd numbers use approximate scores, rounded to tens.
         const unit = Number(query) % 2 === 1 ? 10 : 1;
         return {
           ...(unit > 1 && { error: unit / 2 }),
@@ -69,7 +72,7 @@ function sumOf(values: readonly Value[]): readonly number[] {
   return [numbers.length, numbers.reduce((sum, each) => sum + each, 0)];
 }
 
-/** Every search of a transaction gives what a scan of it gives. */
+/** Asserts that index searches in a transaction match a full scan. */
 export async function mustAgree(
   t: Transaction,
   collection: CollectionInfo,

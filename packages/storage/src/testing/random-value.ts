@@ -54,7 +54,7 @@ const numbers = [
 ];
 const lengths = [0, 1, 7, 8, 15, 16, 31, 32, 33, 48, 55, 56, 57, 100, 255, 256, 70_000];
 
-/** Any value the engine can hold, awkward ones often. */
+/** Generates any value that the engine can store, with a bias towards edge cases. */
 export function randomValue(prng: Prng, depth = 0): Value {
   const kind = prng.below(depth > 4 ? 5 : 7);
   if (kind === 0) return null;

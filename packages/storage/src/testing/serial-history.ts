@@ -5,22 +5,22 @@ import type { Store } from '../contract/store.ts';
 import type { Timestamp, Transaction } from '../contract/transaction.ts';
 import { allOf, doc, idOf } from './test-store.ts';
 
-// Transactions over few keys that write down what they read and wrote, and a check of what they wrote down.
-// Invariant: executed one after the other in the order of their commit timestamps, the committed transactions
-// would have read exactly what they did read (serializability, checked without search because the order is
-// known). Read-only ones are checked against the state at their read timestamp.
+// Runs transactions over a few keys, records their reads and writes, and checks serializability. Replayed
+// serially in commit timestamp order, the committed transactions must read the values that they recorded.
+// No search is needed, because the order is known. Read-only transactions are checked against the state at
+// their read timestamp.
 
 type Read =
   | { readonly kind: 'key'; readonly key: string; readonly seen: number | undefined }
   | { readonly kind: 'all' | 'index'; readonly seen: readonly string[] }
   | { readonly kind: 'count'; readonly seen: number };
 
-/** A transaction that got as far as its commit. */
+/** A transaction that reached its commit. */
 export interface Attempt {
   readonly name: string;
   readonly reads: readonly Read[];
   readonly writes: ReadonlyMap<string, number | undefined>;
-  /** What its client was told: the timestamp of the commit, or nothing for sure. */
+  /** The outcome that the client saw: the commit timestamp, a rejection, or an unknown outcome. */
   told: Timestamp | 'refused' | 'unknown';
 }
 
@@ -30,7 +30,7 @@ interface Committed extends Attempt {
 
 export interface Workplace {
   readonly collection: CollectionInfo;
-  /** Gets an entity for each transaction that writes: it shows afterwards whether and when that was committed. */
+  /** Each writing transaction inserts a marker here, which later shows whether and when it committed. */
   readonly marks: CollectionInfo;
 }
 
@@ -44,7 +44,10 @@ export async function makeWorkplace(store: Store, unique = false): Promise<Workp
   return { collection: store.catalog().byId(id)!, marks };
 }
 
-/** Runs one transaction, and notes it in `attempts` when it begins to commit: its node may die then. */
+/**
+ * Runs one transaction. It is added to `attempts` before the commit, because its node may crash during the
+ * commit.
+ */
 export async function attempt(
   store: Store,
   { collection, marks }: Workplace,
@@ -67,7 +70,7 @@ export async function attempt(
       await timers.sleep(prng.float());
       if (prng.chance(0.5)) {
         const read = await oneRead(t, collection, prng);
-        // What a transaction wrote itself is checked elsewhere; here it would only blur the picture.
+        // Reads of the transaction's own writes are tested elsewhere, so they are not recorded.
         if (writes.size === 0) reads.push(read);
       } else await oneWrite(t, collection, prng, writes);
     }
@@ -146,7 +149,8 @@ function replay(
   { uuidOf, unique }: { readonly uuidOf: (key: string) => string; readonly unique: boolean },
 ): void {
   const state = new Map<string, number>();
-  // A transaction without writes has the timestamp of the state it read: after its writer.
+  // A read-only transaction has the timestamp of the state that it read, and sorts after that state's
+  // writer.
   history.sort((x, y) => (x.at < y.at ? -1 : x.at > y.at ? 1 : y.writes.size - x.writes.size));
   for (const { name, reads, writes } of history) {
     for (const read of reads)

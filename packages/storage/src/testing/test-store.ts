@@ -75,7 +75,7 @@ export function idOf(collection: CollectionInfo, key: string): Uuid {
   return uuidOfKey(collection, key);
 }
 
-/** The user's part of a record: without system attributes but `_key`. */
+/** Returns a record's document without its system attributes, except for `_key`. */
 export function plain(record: StoredRecord | undefined): unknown {
   if (record === undefined) return undefined;
   const { _id, _rev, _urn, ...rest } = record.document() as Record<string, unknown>;

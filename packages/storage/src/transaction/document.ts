@@ -144,7 +144,7 @@ function mustEnd(document: ValueObject, name: '_from' | '_to'): string {
 
 const arenaBytes = 256 * 1024;
 
-/** Encodes documents into shared buffers; what it hands out is never changed again. */
+/** Encodes documents into shared buffers. Returned bytes are never modified. */
 export class BodyArena {
   readonly #limits: StoreLimits;
   #writer = new ByteWriter(0);
@@ -176,8 +176,8 @@ export class BodyArena {
         message: `the document has ${count} attributes with its key; ${this.#limits.attributesMax} are allowed`,
       });
     encodeMapHeader(this.#writer, count);
-    // Names that look like array indexes come first in an object whatever the order they were set in;
-    // the system attributes must come first in the encoding.
+    // JavaScript objects list integer-like names first, but the encoding must start with the system
+    // attributes.
     encodeString(this.#writer, '_key');
     encodeString(this.#writer, key);
     for (const name of names) {

@@ -78,7 +78,7 @@ test('an older transaction cannot read an index that became ready after it began
     t.rollback();
   }));
 
-// Writers insert, change and remove while indexes are built under them.
+// Writers insert, update and remove entities while indexes are being built.
 test.each([1, 2, 3, 4, 5, 6, 7, 8])('writes continue during a build, seed %i', (seed) =>
   withStore(seed, async ({ store, env }) => {
     const made = await store.createCollection('default', { name: 'c' });

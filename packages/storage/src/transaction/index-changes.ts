@@ -114,7 +114,7 @@ export function checkOwners(
   });
 }
 
-/** `isFresh`: nothing is pending for this entity yet, so no entry of its own can be either. */
+/** `isFresh` means that the entity has no buffered write yet, and therefore no buffered index entries. */
 export function bufferChanges(
   state: TransactionState,
   changes: readonly EntryChange[],

@@ -4,7 +4,7 @@ import type { Isolation, Transaction } from '../contract/transaction.ts';
 import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, withStore, write } from '../testing/test-store.ts';
 
-// The anomalies of Berenson et al., "A Critique of ANSI SQL Isolation Levels" (1995), each tried.
+// Tests for the anomalies of Berenson et al., "A Critique of ANSI SQL Isolation Levels" (1995).
 
 interface Bank {
   readonly store: ShardStore;
@@ -109,7 +109,10 @@ describe.each(['serializable', 'snapshot'] as const)('%s', (isolation) => {
     }));
 });
 
-/** Both may go below zero alone, but not the sum: each checks the sum, then takes from its own. */
+/**
+ * Either account may be negative, but their sum may not. Each transaction checks the sum and withdraws from
+ * its own account.
+ */
 async function writeSkew(bank: Bank, sum: (t: Transaction) => Promise<number>): Promise<unknown[]> {
   const [a, b] = [bank.begin(), bank.begin()];
   if ((await sum(a)) >= 100) await setAmount(a, bank, 'x', -50);
@@ -148,7 +151,7 @@ test('write skew is what snapshot isolation allows', () =>
     expect(await writeSkew(bank, sums['by keys']!(bank))).toEqual(['committed', 'committed']);
   }));
 
-/** Each looks whether there is one, and if not makes one: a phantom for the other. */
+/** Each transaction inserts a row if it finds none, which creates a phantom for the other. */
 async function phantom(bank: Bank, find: (t: Transaction) => Promise<number>): Promise<unknown[]> {
   const [a, b] = [bank.begin(), bank.begin()];
   for (const [t, key] of [

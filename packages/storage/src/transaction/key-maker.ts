@@ -15,7 +15,7 @@ export class KeyMaker {
 
   next(): Uuid {
     if (this.#at === this.#pool.length) {
-      // The source may hand out a buffer of its own; it is ours from here on.
+      // The random source does not reuse the returned buffer, so it is safe to modify.
       this.#pool = this.#random.bytes(poolBytes);
       this.#at = 0;
     }

@@ -5,7 +5,7 @@ import type { Transaction } from '../contract/transaction.ts';
 import { doc, idOf, withStore, write } from '../testing/test-store.ts';
 import { runTransaction } from './run.ts';
 
-/** Reads the stock, waits as a shop would, takes one and writes an order. */
+/** Reads the stock, waits briefly, decrements the stock and inserts an order. */
 async function buy(
   { products, orders }: { readonly products: CollectionInfo; readonly orders: CollectionInfo },
   t: Transaction,

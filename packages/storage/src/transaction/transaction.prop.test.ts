@@ -8,9 +8,9 @@ import { allOf, idOf, plain, withStore } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 import { mergePatch } from './document.ts';
 
-// Strategy: transactions of random reads and writes run against a map. Invariants: every read inside a
-// transaction gives what the map says; a rollback leaves no trace; a commit makes the map the state;
-// after every commit, records, index entries and counts agree (`verify`).
+// Runs transactions of random reads and writes against a map as the model. Every read must match the model,
+// a rollback must leave no trace, and after every commit the records, index entries and counts must be
+// consistent (`verify`).
 invariants.enabled = true;
 
 const indexSpecs: readonly IndexSpec[] = [
@@ -43,7 +43,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])('random transactions equal a map, seed %i', 
   });
 });
 
-/** A unique index may be refused by the data there is; then it must be gone. */
+/** Existing data may violate a unique index. In that case, the index must be removed. */
 async function tryIndex(
   store: ShardStore,
   collection: CollectionInfo,

@@ -161,7 +161,7 @@ export function removeSeries(
   state.points.clear(state.recordKey(collection, uuid));
 }
 
-/** Those of the given times, in rising order, at which the series has points. */
+/** Returns those of the given times at which the series has a point, in ascending order. */
 async function pointsAt(
   state: TransactionState,
   collection: CollectionInfo,

@@ -52,7 +52,7 @@ interface Draft {
   readonly changes: readonly EntryChange[];
   /** Whether this is an insert with a user-supplied key, which must not exist yet. */
   readonly mustBeNew: boolean;
-  /** This transaction read the key from its snapshot already, and it was free there. */
+  /** Whether this transaction has already read the key from its snapshot and found it absent. */
   readonly isKnown: boolean;
 }
 
@@ -64,9 +64,9 @@ interface Found {
 }
 
 interface DraftOptions extends InsertOptions {
-  /** Documents for a collection of time series are points, unless this says that they are series. */
+  /** In a time series collection, treat the documents as series records instead of points. */
   readonly isSeries?: boolean;
-  /** This transaction read the entity of that `_key` and found none: saves looking again. */
+  /** The transaction already knows that this `_key` is absent, which saves a lookup. */
   readonly isAbsent?: boolean;
 }
 

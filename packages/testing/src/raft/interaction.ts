@@ -12,7 +12,7 @@ import { ScriptOutput } from './output.ts';
 
 export interface Recipient {
   readonly id: number;
-  /** Lose its messages instead of delivering them. */
+  /** Drop the node's messages instead of delivering them. */
   readonly drop: boolean;
 }
 

@@ -176,7 +176,7 @@ export class SimConnection implements NetworkConnection {
   }
 
   #arrive(epoch: number): void {
-    // It was held up and has been sent again since; the later copy delivers it.
+    // The packet was delayed and has been retransmitted since. The later copy delivers it.
     if (epoch !== this.#holdEpoch) return;
     if (this.#held > 0 || this.#wire.isBlocked(this.host, this.remoteHost)) return this.#hold();
     const segment = this.#inTransit.shift()!;

@@ -4,7 +4,7 @@ import { makeSimEnv, type SimEnv } from './index.ts';
 
 const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
 
-/** What a crash left of `change`, made on a durable file of `before`, for many seeds. */
+/** Applies `change` to a durable file and crashes, for many seeds. Returns the contents that survived. */
 async function outcomes(change: (env: SimEnv) => Promise<unknown>, before: number[] = []) {
   const seen: (readonly number[] | undefined)[] = [];
   for (const seed of seeds) {

@@ -120,7 +120,7 @@ describe('SimNetwork faults', () => {
       expect(near.closes).toMatchObject([failed]);
       expect(far.closes).toEqual([]);
       network.heal();
-      // The other end learns of it when it writes.
+      // The peer detects this on its next write.
       far.connection.write(Uint8Array.of(2));
       await env.timers.sleep(100);
       expect(far.closes).toMatchObject([failed]);

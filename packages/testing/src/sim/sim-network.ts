@@ -175,7 +175,7 @@ export class SimNetwork {
         isSettled = true;
         timer.cancel();
         signal?.removeEventListener('abort', onAbort);
-        // Nothing reaches a process that has died.
+        // Drop anything addressed to a dead process.
         if (host.life === life) how();
       };
       const onAbort = (): void => settle(() => reject(signal!.reason));

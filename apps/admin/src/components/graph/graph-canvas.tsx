@@ -140,7 +140,8 @@ export function GraphCanvas({
     });
     const extent = places && mainExtent([...places.values()]);
     if (extent !== undefined) home.current = frameOf(renderer as unknown as Sigma, extent);
-    // Sigma spaces labels for the whole graph. The first view may be a part of it, where they would overlap.
+    // Sigma spaces labels for the whole graph, so they would overlap if the first view shows only a part of
+    // it.
     const scale = Math.max(0.1, home.current.ratio);
     renderer.setSetting('labelGridCellSize', 100 * scale);
     renderer.setSetting('labelDensity', 0.6 * scale ** 2);
@@ -186,7 +187,7 @@ function isNamed(near: ReadonlySet<string> | undefined, id: string): boolean {
   return near !== undefined && near.size <= 40 && near.has(id);
 }
 
-/** The state of the camera in which a part of the graph fills the canvas. */
+/** Returns the camera state in which the given extent fills the canvas. */
 function frameOf(renderer: Sigma, { x, y }: Extent): typeof whole {
   const from = renderer.graphToViewport({ x: x[0], y: y[0] });
   const to = renderer.graphToViewport({ x: x[1], y: y[1] });

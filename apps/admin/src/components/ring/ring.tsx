@@ -88,7 +88,7 @@ function middleOf(range: TokenRange): number {
   return (start + end) / 2;
 }
 
-/** The name of a shard, with a small ring that shows its part of the tokens. */
+/** A shard's name, with a small ring that shows its token ranges. */
 export function ShardChip({ id }: { readonly id: string }): ReactElement {
   const ranges = useTopology().data?.shards.find(({ shard_id }) => shard_id === id)?.ranges ?? [];
   return (

@@ -22,7 +22,7 @@ export interface ShownGraph {
   /** Vertex locations. Undefined if most vertices have no location. */
   readonly places: ReadonlyMap<string, Point> | undefined;
   readonly dots: readonly Point[] | undefined;
-  /** The attribute by which the edges were chosen. */
+  /** The edge attribute that was used as the weight. */
   readonly weight: string | undefined;
   /** Adds the edges of a vertex. */
   readonly expand: (id: string) => Promise<void>;

@@ -18,7 +18,7 @@ interface SeriesSideProps {
   readonly chosen: Chosen;
   readonly onChosen: (chosen: Chosen) => void;
   readonly namespace: string;
-  /** The query behind the curves, if there is one. */
+  /** The query that produced the chart, if any. */
   readonly asked: string | undefined;
 }
 

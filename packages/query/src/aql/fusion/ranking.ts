@@ -13,7 +13,7 @@ const distances: ReadonlySet<string> = new Set([
   'ST_DISTANCE',
 ]);
 
-/** Functions that give 0 where nothing matches. */
+/** Functions that return 0 if nothing matches. */
 const scores: ReadonlySet<string> = new Set(['BM25', 'FULLTEXT', 'TFIDF']);
 
 /** A FOR loop whose target is a plain variable. */

@@ -14,7 +14,7 @@ async function isInMemory(database: TestDatabase, transaction: Transaction): Pro
   return list !== undefined;
 }
 
-/** Two transactions on the same state. The one that may write reads the index on disk. */
+/** Begins two transactions on the same snapshot. The read-write one uses the on-disk index. */
 async function beginBoth({ store }: TestDatabase): Promise<readonly [Transaction, Transaction]> {
   await store.refresh();
   return [store.begin({ readOnly: true }), store.begin()];

@@ -210,7 +210,7 @@ function collectionOf(id: string): string {
   return id.slice(0, id.indexOf('/'));
 }
 
-/** Many times as fast as `flat()`. */
+/** Flattens the groups, many times faster than `flat()`. */
 function joined(groups: readonly (readonly Step[])[]): Step[] {
   const all: Step[] = [];
   for (const steps of groups) for (const step of steps) all.push(step);

@@ -13,7 +13,7 @@ import type { EdgePlan, KnownAttribute } from '../../plan/graph/graph-node.ts';
 import type { Run } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
 
-/** What opening a range costs, in units of work. */
+/** The cost of opening a range, in work units. */
 const rangeUnits = 500;
 
 /** Reads edges from adjacency lists in memory, or else from the indexes that begin with `_from` and `_to`. */

@@ -3,7 +3,7 @@ import { TestDatabase } from '../../testing/test-database.ts';
 
 const places = 300;
 
-/** Two collections whose edges have the same keys, taken in turn around a ring. */
+/** A ring whose edges alternate between two collections with the same keys. */
 async function withRing(body: (database: TestDatabase) => Promise<void>): Promise<void> {
   await TestDatabase.with(async (database) => {
     const keys = Array.from({ length: places }, (_, i) => i);
@@ -44,7 +44,8 @@ test('a path may return to a vertex by another edge, far from where it began', a
     await database.load('ferries', back, [], 'edge');
     const count = `FOR v IN 1..1000000 OUTBOUND "places/p0" roads, rails, ferries
       COLLECT WITH COUNT INTO rows RETURN rows`;
-    // Once around, and by ferry at p200 to p100, from where the way up to p200 is taken already.
+    // One path goes around the ring. The other takes the ferry from p200 to p100, and ends because it has
+    // already used the edges up to p200.
     expect(await database.query(count)).toEqual([places + 1]);
   });
 });

@@ -16,7 +16,9 @@ export interface PathEnds {
 
 type MayStep = ExpanderDeps['mayStep'];
 
-/** The last step of a path with the fewest edges, or with the least weight where edges have one. */
+/**
+ * Returns the last step of the path with the fewest edges, or with the lowest weight if edges are weighted.
+ */
 export function shortestPath(ends: PathEnds, mayStep?: MayStep): Promise<Step | undefined> {
   return ends.graph.weight.attribute === undefined
     ? fewestEdges(ends, mayStep)

@@ -8,7 +8,7 @@ import {
 } from '../../testing/random-graph.ts';
 import { TestDatabase } from '../../testing/test-database.ts';
 
-/** Searches between two vertices find what is shortest among all paths, listed by plain recursion. */
+/** Compares path searches with a reference that enumerates all paths recursively. */
 const graphsPerSeed = 6;
 const pairsPerGraph = 3;
 

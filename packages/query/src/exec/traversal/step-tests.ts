@@ -40,7 +40,7 @@ export class StepTests {
     });
   }
 
-  /** The passable steps at which a path may end. */
+  /** Returns the traversable steps at which a path may end. */
   async endings(steps: readonly Step[]): Promise<readonly Step[]> {
     if (this.#tests.length === 0) return steps;
     const whole = await this.#filter(steps, (step, context) =>

@@ -35,7 +35,7 @@ afterEach(async () => {
   expect((await server.send('GET', '/livez')).status).toBe(200);
 });
 
-/** Everything a caller could have changed. */
+/** Captures all state that a request could have modified. */
 async function state(): Promise<string> {
   const users = await server.aql('FOR u IN users SORT u._key RETURN u');
   const collections = await server.send('GET', '/collections');
@@ -380,7 +380,7 @@ describe('fields', () => {
     ['POST', '/transaction/commit', {}, 'INVALID_FIELD', 'X-Themis-Transaction'],
   ])('%s %s %j is %s', async (method, path, json, code, text) => {
     const response = await server.send(method, path, { json });
-    // What is understood but not served is the one refusal that is not the caller's fault.
+    // NOT_IMPLEMENTED is the only rejection that is not a client error.
     if (code === 'NOT_IMPLEMENTED') expect([response.status, response.code]).toEqual([501, code]);
     else expectRefusal(response, code);
     expect(response.json.detail).toContain(text);

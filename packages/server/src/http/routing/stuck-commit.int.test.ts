@@ -58,7 +58,7 @@ async function codesOf(asked: readonly Promise<TestResponse>[]): Promise<unknown
   return (await whileTimePasses(Promise.all(asked))).map(({ code }) => code);
 }
 
-/** A hundred seconds at most. */
+/** Advances the clock until `work` settles, by at most 100 seconds. */
 async function whileTimePasses<Result>(work: Promise<Result>): Promise<Result> {
   let isOver = false;
   const ended = work.finally(() => (isOver = true));
@@ -139,7 +139,7 @@ const committed = {
   details: { committed: { line: 8000, created: 8000 } },
 };
 
-/** An import whose client has sent enough for a first commit, which is done, and pauses. */
+/** Starts an import that sends enough data for one commit, waits for that commit, and then stalls. */
 async function pausedImport(more = {}): Promise<{
   readonly outgoing: ClientRequest;
   readonly response: Promise<TestResponse>;

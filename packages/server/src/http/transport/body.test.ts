@@ -3,7 +3,7 @@ import { connect, type AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { readBody, streamBody } from './body.ts';
 
-/** A request whose whole body has arrived, and whose client left before anybody read it. */
+/** Returns a fully received request whose client disconnected before the body was read. */
 async function leftRequest(): Promise<IncomingMessage> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -16,7 +16,7 @@ test('a rejected upgrade closes the connection, whatever the client does', async
   );
   expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 4\d\d Refused/);
   socket.on('error', () => undefined);
-  // Writing fails only when the server has let go of its end.
+  // Writes fail only after the server has closed its end of the socket.
   for (; !socket.destroyed; await sleep(50)) socket.write('x');
 });
 

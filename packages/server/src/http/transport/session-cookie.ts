@@ -11,8 +11,8 @@ export function sessionCookie(token: string, lifeMs: number): string {
 }
 
 /**
- * The token in the cookie of a request. What changes something must also say which page it comes from.
- * The cookie counts only for pages of this server, not for those of the setting `origins`.
+ * Returns the token in a request's session cookie. Requests that modify data must also send their origin.
+ * The cookie is accepted only from this server's own pages, not from those in the `origins` setting.
  */
 export function tokenOfSession({
   method,

@@ -92,7 +92,7 @@ test('a planned stop transfers leadership first, so writers on other nodes see n
 });
 
 test('a planned stop transfers leadership before in-flight requests finish', async () => {
-  // An import whose body does not come to its end.
+  // An import whose body never ends.
   const endless = request(`${leader.url}/collections/c/import`, {
     method: 'POST',
     headers: { 'content-type': 'application/x-ndjson' },

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 
-// A server with one shard and real RocksDB is started again with four, and spreads its data while others write.
+// Restarts a single-shard RocksDB server with four shards, and rebalances it under concurrent writes.
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-reshard-'));
 let server: TestServer;

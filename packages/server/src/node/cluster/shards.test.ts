@@ -21,7 +21,7 @@ const shards = 4;
 
 // Three nodes with a replica of each of four shards, in this process, without HTTP.
 let nodes: TestNode[];
-/** One address more than there are nodes at first. */
+/** Includes a spare address for a node that is added later. */
 let addresses: readonly NodeAddress[];
 beforeAll(async () => {
   addresses = await addressesFor(4);
@@ -107,7 +107,7 @@ test('a write on one node invalidates a cached result on another', async () => {
   });
   const request = { text: 'RETURN COUNT(votes)', namespace: 'default', options: { cache: true } };
   for (let count = 0; count < 4; count++) {
-    // A change of leader meanwhile costs a miss.
+    // A leader change in between causes a cache miss.
     for (let isHit = false; !isHit;) {
       const run = await reader.data.queries.execute(request);
       expect(await run.all()).toEqual([count]);
@@ -132,7 +132,7 @@ test('query fragments run on the shard leaders, and stop when the query is kille
   const work = profile!.nodes.flatMap((node) => node.shards ?? []);
   expect(work).toHaveLength(shards);
   expect(work.reduce((sum, { rows }) => sum + rows, 0)).toBe(40);
-  // It would take minutes.
+  // This query would run for minutes.
   const long = await ask(`FOR d IN before
     FILTER SUM((1..20000)[* RETURN SUM((1..20000)[* RETURN CURRENT])]) > 0 COLLECT WITH COUNT INTO c RETURN c`);
   const result = long.all().catch((error: unknown) => error);

@@ -21,7 +21,7 @@ test('a node that joined and is damaged asks the nodes of its configuration for 
     },
   } as unknown as RaftTransport;
   const member = { nodeId: 3, members: [], peers: [2], transport };
-  // Its log has to say that it was a member once.
+  // The log must record that the node was once a member.
   await (await openData(folder, { member: { ...member, members: [3] } })).close();
   writeFileSync(mark, '');
   await expect(openData(folder, { member })).rejects.toMatchObject({ code: 'STORE_FAILED' });

@@ -31,7 +31,7 @@ test('data keeps its original number of shards, and every shard keeps its catalo
     code: 'CONFIG_INVALID',
     message: expect.stringMatching(/has 4 shards, and 2 were asked for.*restore a backup/),
   });
-  // More are fine: they are empty at first.
+  // A higher shard count is accepted. The new shards start empty.
   const grown = await openData(folder, { shards: 8 });
   await grown.ranges!.refresh();
   expect(grown.shardMap.shards).toEqual([1, 2, 3, 4]);

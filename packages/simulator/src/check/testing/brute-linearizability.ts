@@ -2,8 +2,8 @@ import type { Operation } from '../history/history.ts';
 import type { Model } from '../model.ts';
 
 /**
- * Linearizability by definition, for histories of a few operations on one key: tries every order of
- * the completed operations with every choice of the pending ones.
+ * A brute-force linearizability check for short single-key histories. Tries every order of the completed
+ * operations with every subset of the pending ones.
  */
 export function isLinearizableByDefinition<State, Input, Output>(
   model: Pick<Model<State, Input, Output>, 'initial' | 'step'>,

@@ -4,8 +4,8 @@ import type { ListValue, Transaction } from '../list-append/transaction.ts';
 type Lists = ReadonlyMap<string, readonly ListValue[]>;
 
 /**
- * Isolation by definition, for histories of a few transactions: tries every serial order, or every
- * interleaving of snapshots and commits, with every choice of those of unknown outcome.
+ * A brute-force isolation check for short histories. Tries every serial order, or every interleaving of
+ * snapshots and commits, with every subset of the transactions whose outcome is unknown.
  */
 export function isIsolatedByDefinition(
   transactions: readonly Transaction[],

@@ -13,7 +13,7 @@ export interface ToyRegisterOptions {
   readonly failedChance?: number;
 }
 
-/** A fault of the system, at one operation. */
+/** A fault that is injected into one operation. */
 export type RegisterFault =
   /** An acknowledged write or compare-and-set that never took effect. */
   | 'lost-write'
@@ -140,7 +140,7 @@ function returnOfNextWrite(plans: readonly Plan[], { key, returned }: Plan): num
 
 interface Executed {
   output: RegisterOutput;
-  /** What the register held before, with the time it was written. */
+  /** The register's earlier values, with the times at which they were written. */
   readonly before: readonly { readonly value: Scalar; readonly at: number }[];
 }
 

@@ -13,7 +13,7 @@ export interface ToyTransactionOptions {
   readonly failedChance: number;
 }
 
-/** A fault of the system, at one transaction. */
+/** A fault that is injected into one transaction. */
 export type TransactionFault =
   /** It was acknowledged and has no effect. */
   | 'lost-commit'
@@ -23,7 +23,7 @@ export type TransactionFault =
   | 'leaked-abort'
   /** It took effect twice. */
   | 'double-commit'
-  /** It overwrote the latest append of another to a list. */
+  /** It overwrote another transaction's latest append to a list. */
   | 'lost-update'
   /** It read one list as it had been two versions earlier. */
   | 'stale-read';
@@ -144,7 +144,7 @@ class System {
   #readTime({ begin, commit, steps }: Plan): number {
     if (this.#level === 'snapshot') return begin;
     const isReadOnly = steps.every(({ type }) => type === 'read');
-    // A read-only transaction may read any past state, unless real time counts.
+    // A read-only transaction may read any past state, unless strict serializability is required.
     const isOld = this.#level === 'serializable' && isReadOnly && this.#prng.chance(0.3);
     return isOld ? commit - this.#prng.float() * 20 : commit;
   }

@@ -131,7 +131,7 @@ function readString(length: number): string {
   return decodeText(source, start, length);
 }
 
-/** From this length on a DataView pays for itself. */
+/** The minimum array length at which creating a DataView is worthwhile. */
 const floatsMin = 32;
 
 /** Reads a vector. With a function of its own, V8 keeps its numbers unboxed. */

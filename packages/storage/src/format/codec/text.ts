@@ -68,8 +68,8 @@ const slots = 4096;
 const names: (Name | undefined)[] = new Array<Name | undefined>(slots).fill(undefined);
 
 /**
- * Attribute names repeat from record to record: one string object per name makes objects of one
- * shape and saves decoding. A direct-mapped cache; a collision just replaces.
+ * Interns attribute names, which repeat across records. This saves decoding and lets objects share a hidden
+ * class. The cache is direct-mapped, so a collision evicts the old name.
  */
 export function cachedName(bytes: Uint8Array, start: number, length: number): string {
   if (length > 64) return decodeText(bytes, start, length);

@@ -6,7 +6,7 @@ import type { StoredRecord } from '../../contract/transaction.ts';
 import { tokenBytes } from '../../format/keys.ts';
 import { grown, type SlotTable } from './slot-table.ts';
 
-/** The edges of larger vertices are read from the index, a page at a time. */
+/** The edges of vertices with a higher degree are read from the on-disk index, one page at a time. */
 const degreeMax = 8192;
 /**
  * Once a response holds this many characters of targets, the remaining vertices are also read from the

@@ -118,7 +118,7 @@ export class Generation<Index extends SlotIndex = InMemoryIndex> {
     return this.index.search(request, few === undefined ? visible : narrowed(visible, few));
   }
 
-  /** The slots that the snapshot of a log index has for some record keys. */
+  /** Returns the slots of the given record keys in the snapshot at log index `at`. */
   slotsOf(keys: readonly Uint8Array[], at: number): number[] {
     return keys
       .map((key) => this.table.findAt(key, ownedPrefixBytes, at))

@@ -37,7 +37,7 @@ interface InMemory {
   bytesNeeded?: number;
 }
 
-/** Fewer dead slots are not worth a new generation. */
+/** The minimum number of dead slots that justifies building a new generation. */
 const deadMin = 1000;
 /** Adjacency lists are loaded once traversals have requested one vertex per this many edges. */
 const edgesPerVertexAsked = 1000;
@@ -51,7 +51,7 @@ const progressEveryMs = 5000;
 export class InMemoryIndexes implements MemoryHolder {
   readonly #deps: InMemoryDeps;
   readonly #byId = new Map<number, InMemory>();
-  /** By collection, the vertices asked for while it had no adjacency lists. */
+  /** For each collection, the number of vertices requested while it had no adjacency lists. */
   readonly #verticesAsked = new Map<number, number>();
   #catalog: CatalogView | undefined;
   #work: Promise<void> | undefined;

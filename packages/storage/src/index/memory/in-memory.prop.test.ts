@@ -55,7 +55,7 @@ test.each([1, 2, 3, 4, 5])(
       await write(store, async (t) => {
         for (let i = 0; i < 300; i++) await t.put(c, doc({ _key: String(i), n: i }));
       });
-      // Both indexes are loaded while others write.
+      // Both indexes are loaded under concurrent writes.
       const [index] = await Promise.all([store.createIndex(c, spec), writeMuch(store, c, prng)]);
       expect(index).toMatchObject({ type: 'near', state: 'ready' });
       await workOn(store, c, prng);
@@ -135,7 +135,7 @@ test.each([1, 2, 3])(
       for (let round = 0; round < 6; round++) {
         await writeMuch(leader.store, c, prng);
         if (round === 3) {
-          // It was away for too long: the log no longer has what it lacks.
+          // The replica was offline for so long that the entries it needs were truncated.
           sent.length = 0;
           const state = leader.machine.hold();
           await replica.machine.install(state.entries());

@@ -13,7 +13,7 @@ export class SlotTable {
   count = 0;
   dead = 0;
   #owners = new Uint8Array(64 * ownerBytes);
-  /** Seen by snapshots of a log index from `born` on and before `died`. */
+  /** A slot is visible to snapshots whose log index is in [`born`, `died`). */
   #born = new Float64Array(64);
   #died = new Float64Array(64);
   /** For each slot, the previous slot of the same entity, plus one. */
@@ -21,7 +21,7 @@ export class SlotTable {
   /** A hash table with linear probing, from each entity to its newest slot plus one. */
   #buckets = new Int32Array(128);
   #entities = 0;
-  /** The log index of the last birth or death: all later snapshots see the same. */
+  /** The log index of the last slot creation or deletion. All later snapshots see the same slots. */
   #changedLast = 0;
 
   get living(): number {
@@ -49,7 +49,7 @@ export class SlotTable {
     return slot;
   }
 
-  /** The slot that the snapshot of a log index has for an entity. */
+  /** Returns an entity's slot in the snapshot at a log index. */
   findAt(key: Uint8Array, at: number, index: number): number | undefined {
     let slot = this.#buckets[this.#bucketOf(key, at)]! - 1;
     while (slot >= 0 && this.#born[slot]! > index) slot = this.#previous[slot]! - 1;
@@ -78,7 +78,7 @@ export class SlotTable {
     this.dead++;
   }
 
-  /** Ends all living slots whose entity is in a range of owner bytes. */
+  /** Marks all live slots as dead whose owner bytes are in the range. */
   killRange(gte: Uint8Array, lt: Uint8Array | undefined, died: number): void {
     for (let slot = 0; slot < this.count; slot++) {
       if (this.#died[slot] !== Infinity || this.#compare(slot, gte) < 0) continue;

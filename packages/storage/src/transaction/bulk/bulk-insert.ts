@@ -205,7 +205,7 @@ export class BulkInsert implements BulkWrites {
   }
 }
 
-/** Puts as a command holds them. */
+/** A list of puts, encoded as in a command. */
 class PutList implements EntrySink {
   readonly #out: ByteWriter;
   #places: Uint32Array;

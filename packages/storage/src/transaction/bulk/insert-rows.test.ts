@@ -78,7 +78,7 @@ test.each([1, 2, 3, 4])('rows and documents come to the same, seed %i', (seed) =
       expect(codes).toEqual(
         results.map((each) => ('error' in each ? (each.error as { code: string }).code : 'ok')),
       );
-      // So that later rounds meet keys that were there once.
+      // Delete some rows, so that later rounds reuse previously existing keys.
       await write(store, async (u) => {
         for (const c of [byRows, byDocuments])
           if ((await u.get(c, idOf(c, 'k0'))) !== undefined) await u.remove(c, idOf(c, 'k0'));
@@ -189,8 +189,8 @@ describe('beside other transactions', () => {
     }));
 });
 
-// Strategy: batches of rows in simulated time; power is cut at a random moment, the store is opened
-// again. Batches acknowledged are there, the others whole or not at all.
+// Inserts batches of rows, cuts the power at a random time and reopens the store. Acknowledged batches must
+// be present, and all others must be atomic.
 test.each([1, 2, 3, 4, 5, 6, 7, 8])('power cuts leave whole batches, seed %i', async (seed) => {
   const env = makeSimEnv(seed);
   const rowsEach = 20;

@@ -15,8 +15,8 @@ import type { RowEncoder } from '../../contract/transaction.ts';
 import { randomText, randomValue } from '../../testing/random-value.ts';
 import { withStore } from '../../testing/test-store.ts';
 
-// Strategy: texts of random documents, written in many ways and damaged now and then, are encoded by the
-// fast writer and by parser and encoder: where the fast one takes a text, the bytes are equal.
+// Generates random documents in various JSON spellings, and corrupts some of them. Whenever the fast writer
+// accepts a text, its output must equal that of the parser and the encoder.
 
 const rounds = 1500;
 const wanted = ['a', 'b', '_key', 'n1'];
@@ -110,7 +110,7 @@ function parse(bytes: Uint8Array): NdjsonLine | undefined {
   ][0];
 }
 
-/** Equal but for keys that were made. */
+/** Compares two batches, ignoring generated keys. */
 function compare(fast: RowBatch, slow: RowBatch, text: string): void {
   expect([fast.count, slow.count]).toEqual([1, 1]);
   const isMade = fast.isMade[0] === 1;
@@ -132,7 +132,7 @@ function compare(fast: RowBatch, slow: RowBatch, text: string): void {
   });
 }
 
-/** Mostly of one shape, as rows of a load are. */
+/** Most documents have the same shape, as in a real bulk load. */
 function randomDocument(prng: Prng): ValueObject {
   const out = makeObject();
   const put = (name: string): void => {

@@ -40,7 +40,7 @@ export class JsonRowWriter {
   #end = 0;
   /** The offset in `out` at which the encoded row starts. */
   #start = 0;
-  /** Bytes of the header the last document had: mostly the right guess for the next. */
+  /** The header size of the previous document, which usually predicts that of the next. */
   #header = 1;
   #target: Uint8Array = new Uint8Array(0);
   #to = 0;
@@ -64,8 +64,8 @@ export class JsonRowWriter {
   }
 
   /**
-   * Appends the document at `source[start, end)` to the output. Where it has no `_key`, room is left
-   * behind it for `insertKey`, and `keyStart` is -1. False: nothing was appended.
+   * Encodes the document at `source[start, end)` and appends it to the output. If it has no `_key`, space
+   * is reserved for `insertKey` and `keyStart` is -1. Returns false if nothing was appended.
    */
   write(source: Uint8Array, start: number, end: number): boolean {
     const out = this.#out;
@@ -128,7 +128,7 @@ export class JsonRowWriter {
     this.#to += guessed;
     let count = this.#attributes(this.#top, 1);
     if (count < 0) return false;
-    // One more when a key is going to be made.
+    // Count the `_key` that will be generated.
     if (this.#keyAttribute < 0) count++;
     const header = count < 16 ? 1 : 3;
     if (header !== guessed) this.#moveAll(header - guessed);

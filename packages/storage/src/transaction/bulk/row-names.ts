@@ -19,7 +19,7 @@ export interface RowName {
   readonly slot: number;
   readonly parent: RowName | undefined;
   readonly children: RowName[];
-  /** The child seen last here. */
+  /** The most recently used child. */
   likely: RowName | undefined;
 }
 
@@ -66,10 +66,10 @@ export class RowNames {
     if (this.#count >= namesMax || parent.children.length >= childrenMax) return undefined;
     if (name.length > nameBytesMax || name.some((byte) => byte < 0x20 || byte === 0x5c))
       return undefined;
-    // Names that look like array indexes come first in an object, whatever the text says.
+    // JavaScript objects list integer-like names first, regardless of their order in the text.
     if (name.length > 0 && name[0]! >= 0x30 && name[0]! <= 0x39) return undefined;
     const text = tryDecode(name);
-    // The importer has to look at `_id` and `_urn`, because what they say would get lost here.
+    // Leave `_id` and `_urn` to the importer, because their values would be lost here.
     if (text === undefined || (this.#isTop && (text === '_id' || text === '_urn')))
       return undefined;
     const quoted = new Uint8Array(name.length + 1);

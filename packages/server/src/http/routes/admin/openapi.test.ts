@@ -61,7 +61,7 @@ describe.each(routes.map((route) => [`${route.method} ${route.path}`, route] as 
     test('is served', async () => {
       const path = route.path.replaceAll(/\{\w+\}/g, 'x');
       const message = await server.open(route.method, path);
-      // A stream without end is not waited for.
+      // Do not wait for the end of an endless stream.
       if (message.headers['content-type'] === 'text/event-stream') return void message.destroy();
       const { code } = await readResponse(message);
       expect(code).not.toBe('ROUTE_NOT_FOUND');

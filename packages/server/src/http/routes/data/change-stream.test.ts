@@ -32,7 +32,7 @@ interface Event {
   readonly remark?: string;
 }
 
-/** Reads a stream block by block, as WHATWG HTML 9.2.6 has it. */
+/** Parses server-sent events as specified in WHATWG HTML 9.2.6. */
 class Follower {
   readonly message: IncomingMessage;
   readonly #blocks: AsyncIterator<Event>;
@@ -72,7 +72,7 @@ async function* blocksOf(message: IncomingMessage): AsyncGenerator<Event> {
       for (const block of blocks) yield eventOf(block);
     }
   } catch {
-    // Cut off by this test itself.
+    // The test closed the connection itself.
   }
 }
 

@@ -1,7 +1,6 @@
 // `npm run pack [-- --out FOLDER] [--built]`: creates themisdb-VERSION.tgz, the package that users
-// install. It
-// bundles the workspace packages in its own node_modules; third-party libraries come from the registry.
-// `--built` uses the existing build output instead of rebuilding.
+// install. It bundles the workspace packages in its own node_modules; third-party libraries come from the
+// registry. `--built` uses the existing build output instead of rebuilding.
 import {
   cpSync,
   existsSync,

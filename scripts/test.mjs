@@ -1,6 +1,5 @@
 // `npm test`: runs the type check, the linter and every test that a laptop can run. Arguments go to
-// vitest. The
-// build already type-checks the sources, so only the tests need a separate check.
+// vitest. The build already type-checks the sources, so only the tests need a separate check.
 import { join } from 'node:path';
 import { build, buildConsole, checkNode, install, root, run } from './lib/prepare.mjs';
 

@@ -9,10 +9,8 @@ import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 
 // Runs each page of docs/tutorial from top to bottom against its own server: `sh` blocks through bash and
 // curl, and `aql` blocks through the client. A `json` block is the expected result of the preceding
-// block and
-// must match, except for values that vary between runs. `text` blocks (plans) are regenerated but not
-// compared.
-// UPDATE_DOCS=1 rewrites the expected results.
+// block and must match, except for values that vary between runs. `text` blocks (plans) are regenerated
+// but not compared. UPDATE_DOCS=1 rewrites the expected results.
 
 const pages = [
   'first-database.md',

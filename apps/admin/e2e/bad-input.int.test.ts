@@ -93,7 +93,7 @@ describe.skipIf(chromium === undefined)('bad input', () => {
       'v100000',
     ],
   ])(
-    'a result of %s scrolls to its end, and only what is in sight is drawn',
+    'a result of %s scrolls to its end, and only the visible rows are rendered',
     async (_, query, count, last) => {
       const page = await run(query);
       await see(page, count);

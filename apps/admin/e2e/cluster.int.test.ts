@@ -167,7 +167,7 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
       ['access', '/access', 'nightly import 🌙 <b>'],
       ['audit', '/audit', 'is intact'],
       ['backups', '/backups', 'Last backup from this node'],
-    ])('the page %s suits all', async (name, path, ready) => {
+    ])('the page %s is accessible and has no clipped text', async (name, path, ready) => {
       const page = await open(path);
       await see(page, ready);
       await inspect(page, name);

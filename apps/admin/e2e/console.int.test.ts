@@ -311,7 +311,7 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
   });
 
   test.each(Object.entries(pages))(
-    'the page %s suits all, English and German, light and dark, wide and narrow',
+    'the page %s is accessible and has no clipped text, in every language, theme and width',
     async (name, [path, ready]) => {
       const page = await it.open(path);
       await page.locator(ready).first().waitFor();

@@ -72,7 +72,7 @@ test('a token must have the claims in oidc.require', async () => {
 test.each([
   ['other', /names the issuer/],
   ['moved', /redirect/],
-])('an issuer that leads to another one gives no keys: %s', async (path, reason) => {
+])('an issuer that refers to another issuer provides no keys: %s', async (path, reason) => {
   const provider = await startTestIssuer();
   onTestFinished(provider.close);
   const issuer = `${provider.issuer}/${path}`;

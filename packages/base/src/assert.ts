@@ -1,7 +1,7 @@
 /**
  * A bug in the code, as opposed to bad input. Code must not recover from an `InvariantError`: it
- * propagates to the
- * top of the process, which logs it and exits, because crashing is safer than corrupting data.
+ * propagates to the top of the process, which logs it and exits, because crashing is safer than
+ * corrupting data.
  */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';

@@ -23,8 +23,8 @@ let slabUsed = 0;
 
 /**
  * Allocates zeroed bytes from a shared pool, because a separate buffer costs a microsecond. The result
- * keeps up to
- * 16 KiB alive, so copy it before storing it for long, and never transfer its buffer to another thread.
+ * keeps up to 16 KiB alive, so copy it before storing it for long, and never transfer its buffer to
+ * another thread.
  */
 export function pooledBytes(length: number): Uint8Array {
   if (length > slabBytes / 4) return new Uint8Array(length);

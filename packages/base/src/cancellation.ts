@@ -14,8 +14,7 @@ export function throwIfAborted(signal: Abortable | undefined): void {
 
 /**
  * Combines several causes of cancellation: other signals, a timeout, and direct calls of `abort`. The
- * first reason
- * wins. Call `end` when the work is finished, to release all listeners and timers.
+ * first reason wins. Call `end` when the work is finished, to release all listeners and timers.
  */
 export class Cancellation implements Abortable {
   #controller: AbortController | undefined;

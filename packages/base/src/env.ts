@@ -1,13 +1,10 @@
 /**
  * All access to the outside world. The packages from `base` to `cluster` use clocks, timers, random
- * numbers, disk
- * and logging only through these interfaces. `server` provides the real implementations and `testing`
- * the simulated
- * ones, which lets a whole node run deterministically from a seed.
+ * numbers, disk and logging only through these interfaces. `server` provides the real implementations and
+ * `testing` the simulated ones, which lets a whole node run deterministically from a seed.
  *
  * In every implementation, callbacks are never invoked synchronously, promises settle asynchronously,
- * and all calls
- * on a handle reject after `close()`.
+ * and all calls on a handle reject after `close()`.
  */
 export interface Env {
   readonly clock: Clock;
@@ -50,19 +47,15 @@ export interface Random {
 
 /**
  * The files under one root folder. Paths are relative to the root, use forward slashes and never contain
- * `..`. The
- * empty path is the root itself.
+ * `..`. The empty path is the root itself.
  *
  * Durability: data survives a power failure only if a completed `datasync()` of its file covers it, and
- * a completed
- * `syncDirectory()` of the folder covers the creation, rename or removal of that file. Anything else may
- * be lost,
- * wholly or in part, in any order.
+ * a completed `syncDirectory()` of the folder covers the creation, rename or removal of that file.
+ * Anything else may be lost, wholly or in part, in any order.
  *
  * Failures reject with a ThemisError of kind `exhausted` (`DISK_FULL`), `corruption` or `internal`
- * (`DISK_IO`). After
- * a failed `datasync`, the state of the unsynced data is unknown, so callers treat it as fatal and never
- * retry.
+ * (`DISK_IO`). After a failed `datasync`, the state of the unsynced data is unknown, so callers treat it
+ * as fatal and never retry.
  */
 export interface Disk {
   open(path: string, options: OpenOptions): Promise<DiskFile>;

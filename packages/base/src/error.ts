@@ -1,9 +1,7 @@
 /**
  * The category of an operational error: one that can occur in a correct program, such as bad input, a
- * conflict or a
- * full disk. The catalog of codes is in `@themisdb/protocol`. This file defines only the error type, so
- * that even the
- * lowest packages can throw and recognize it.
+ * conflict or a full disk. The catalog of codes is in `@themisdb/protocol`. This file defines only the
+ * error type, so that even the lowest packages can throw and recognize it.
  */
 export type ErrorKind =
   | 'invalid'

@@ -33,8 +33,7 @@ export function isInt64(value: bigint): boolean {
 
 /**
  * Parses an integer literal, exactly up to 64 bits. A larger literal becomes a double if it is either
- * the exact
- * value or the shortest representation of that double, which is how programs print doubles.
+ * the exact value or the shortest representation of that double, which is how programs print doubles.
  *
  * @param text Decimal digits without leading zeros, or another form that BigInt() accepts.
  * @returns Undefined if digits would be lost or the literal exceeds the range of a double.

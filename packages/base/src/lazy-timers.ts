@@ -21,8 +21,7 @@ class LazyTimer implements TimerHandle {
 
 /**
  * Timers optimized for timeouts, nearly all of which are cancelled shortly after they are set. New
- * timers wait in a
- * list that is swept after 10 ms, and only the survivors get a system timer.
+ * timers wait in a list that is swept after 10 ms, and only the survivors get a system timer.
  */
 export function lazyTimers(
   clock: Pick<Clock, 'monotonicMs'>,

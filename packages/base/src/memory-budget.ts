@@ -6,10 +6,8 @@ export interface MemoryHolder {
 /**
  * A memory limit shared by several holders, such as the caches of all shards on a node. Each holder may use
  * the memory that the others leave free, and always at least an equal share. A holder that is over its
- * allowance
- * evicts the next time it grows. The total therefore stays below twice the limit, and a busy holder
- * among idle ones
- * gets the whole limit.
+ * allowance evicts the next time it grows. The total therefore stays below twice the limit, and a busy
+ * holder among idle ones gets the whole limit.
  */
 export class MemoryBudget {
   readonly bytesMax: number;

@@ -2,8 +2,7 @@ import type { ThemisError } from './error.ts';
 
 /**
  * Byte streams between processes: TCP, TLS or a simulated network. It is separate from `Env` and is
- * passed only
- * to the components that need it.
+ * passed only to the components that need it.
  *
  * - **Addresses** have the form `host:port`, with an IPv6 host in brackets. Port 0 in `listen` selects a
  * free

@@ -7,11 +7,9 @@ interface Cell<Item> {
  * strings.
  *
  * V8 rebuilds the table of a `Map` every few deletions, and the discarded tables of an old map keep
- * their items
- * alive until the next full garbage collection. Every request would therefore be promoted to the old
- * generation, with
- * everything it references. This map stores items in cells that are cleared on deletion, so old tables
- * retain nothing else.
+ * their items alive until the next full garbage collection. Every request would therefore be promoted to
+ * the old generation, with everything it references. This map stores items in cells that are cleared on
+ * deletion, so old tables retain nothing else.
  */
 export class ShortLivedMap<Key, Item> {
   readonly #cells = new Map<Key, Cell<Item>>();

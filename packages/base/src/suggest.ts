@@ -1,9 +1,7 @@
 /**
  * Finds the closest candidate for a "did you mean" hint, or `undefined` if none is close enough. It uses
- * the
- * case-insensitive Damerau-Levenshtein distance (optimal string alignment) and allows one edit per three
- * characters,
- * at least 1 and at most 3. An exact match wins, and ties go to the earlier candidate.
+ * the case-insensitive Damerau-Levenshtein distance (optimal string alignment) and allows one edit per
+ * three characters, at least 1 and at most 3. An exact match wins, and ties go to the earlier candidate.
  */
 export function suggest(given: string, candidates: Iterable<string>): string | undefined {
   if (given.length === 0 || given.length > lengthMax) return undefined;

@@ -2,13 +2,10 @@ import type { Numeric } from './integer.ts';
 
 /**
  * The engine's representation of AQL and JSON values. Engine objects have an empty prototype, so
- * `__proto__`,
- * `constructor` and the like are ordinary attribute names. Create them with `makeObject()`, and read
- * objects from
- * other sources with `attribute()`. Numbers are finite doubles or 64-bit integers, in the canonical
- * representation that
- * `integer.ts` defines. Strings are well-formed Unicode. A value must not be modified once it has been
- * shared.
+ * `__proto__`, `constructor` and the like are ordinary attribute names. Create them with `makeObject()`,
+ * and read objects from other sources with `attribute()`. Numbers are finite doubles or 64-bit integers,
+ * in the canonical representation that `integer.ts` defines. Strings are well-formed Unicode. A value
+ * must not be modified once it has been shared.
  */
 export type Value = null | boolean | Numeric | string | readonly Value[] | ValueObject;
 export interface ValueObject {
@@ -79,8 +76,8 @@ export function typeRank(value: Value): number {
  * Compares in AQL's total order ("Type and value order" in the AQL manual), which is also the order of
  * index keys.
  * Strings compare by code point (bytewise UTF-8), without collation. Arrays compare element by element,
- * and objects
- * by the sorted union of their attribute names. Missing elements and attributes count as null.
+ * and objects by the sorted union of their attribute names. Missing elements and attributes count as
+ * null.
  */
 export function compareValues(a: Value, b: Value): number {
   if (a === b) return 0;

@@ -34,9 +34,8 @@ export interface ShardChannel {
   call(operation: string, body: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
   /**
    * Makes a request whose response is a stream of chunks. The request is sent on the first read, and the
-   * stream can be
-   * read once. The peer sends at most `windowBytes` plus one chunk ahead of the reader. Leaving the loop
-   * cancels the request.
+   * stream can be read once. The peer sends at most `windowBytes` plus one chunk ahead of the reader.
+   * Leaving the loop cancels the request.
    */
   stream(operation: string, body: Uint8Array, options?: CallOptions): AsyncIterable<Uint8Array>;
   /**

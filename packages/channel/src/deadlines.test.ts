@@ -32,7 +32,7 @@ test('each fires once, at its time or a little later, unless it was removed', as
   expect(Math.max(...late)).toBeLessThanOrEqual(8);
 });
 
-test('one set while others fire counts too, and none fires after clear', async () => {
+test('a deadline added while others fire also fires, and none fires after clear', async () => {
   const env = makeSimEnv(1);
   const deadlines = new Deadlines(env);
   const seen: string[] = [];

@@ -21,7 +21,7 @@ function written(...frame: Parameters<FrameWriter['send']>): string {
   return out.join('');
 }
 
-test('the page of frames names every type and reason with its number', () => {
+test('the frames page lists every frame type and goodbye reason with its number', () => {
   for (const [name, number] of Object.entries(frameTypes)) {
     expect(page).toContain(`| 0x${number.toString(16).padStart(2, '0')} | \`${name}\` |`);
   }

@@ -30,7 +30,7 @@ test('all digits of large integers are sent, whether bigint or number', () => {
   expect(stringifyJson([...ordinary, 1n])).toBe(JSON.stringify([...ordinary, 1]));
 });
 
-test('an object that contains itself is an error as ever', () => {
+test('a circular object is an error, as with JSON.stringify', () => {
   const loop: Record<string, unknown> = {};
   loop['self'] = loop;
   expect(() => stringifyJson(loop)).toThrow(/circular/i);

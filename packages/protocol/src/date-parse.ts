@@ -15,8 +15,7 @@ const dateText =
 
 /**
  * Parses an ISO 8601 date to milliseconds since 1970, or returns undefined. As in ArangoDB, February
- * 31st is
- * accepted and means March 2nd or 3rd.
+ * 31st is accepted and means March 2nd or 3rd.
  */
 export function tryParseDate(text: string): number | undefined {
   const match = dateText.exec(text);

@@ -1,7 +1,6 @@
 /**
  * An encrypted value is stored as an object that holds the ciphertext and one search token for each
- * supported kind
- * of index search. Null is not encrypted.
+ * supported kind of index search. Null is not encrypted.
  */
 export const ciphertextName = '$encrypted';
 export const tokenNames = { equality: '$eq', prefix: '$prefix', range: '$range' } as const;

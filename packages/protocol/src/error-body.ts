@@ -36,8 +36,7 @@ export function atItem(error: unknown, index: number): unknown {
 
 /**
  * Converts the JSON form back to a typed error. A code that this version does not know is preserved, and
- * its kind
- * is derived from the HTTP status.
+ * its kind is derived from the HTTP status.
  */
 export function errorFromBody(body: ErrorBody, status = 400): ThemisError {
   return errorFromProblem({ error: body }, status);

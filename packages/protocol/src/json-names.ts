@@ -1,9 +1,7 @@
 /**
  * A node in a trie of attribute name sequences. Documents of one collection mostly have the same names
- * in the same
- * order, so the parser predicts the next name and compares it in place. That avoids slicing, interning
- * and the
- * duplicate check, since no path through the trie contains a name twice.
+ * in the same order, so the parser predicts the next name and compares it in place. That avoids slicing,
+ * interning and the duplicate check, since no path through the trie contains a name twice.
  */
 export interface NameNode {
   readonly name: string;
@@ -43,8 +41,7 @@ export class NameTrie {
 
   /**
    * Adds `name`, which must not occur on the path to `node`. Returns undefined if the name has escapes
-   * or is too long,
-   * or if the trie is full. The rest of the object then bypasses the trie.
+   * or is too long, or if the trie is full. The rest of the object then bypasses the trie.
    */
   grow(node: NameNode | undefined, name: string): NameNode | undefined {
     if (node === undefined || this.#nodes >= nodesMax) return undefined;

@@ -1,8 +1,8 @@
 import { fromDouble } from '@themisdb/base';
 
 // JSON.stringify is fastest, but throws on a bigint, and the exception costs more than serializing.
-// Values with large
-// integers tend to come in runs, so after one such value, this many skip JSON.stringify.
+// Values with large integers tend to come in runs, so after one such value, this many skip
+// JSON.stringify.
 const rememberedValues = 100;
 let expected = 0;
 

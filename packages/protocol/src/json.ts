@@ -26,15 +26,14 @@ const depthCeiling = 1000;
 
 /**
  * Parses strict JSON (RFC 8259) into engine values in one pass. Unlike JSON.parse, it rejects input that
- * would silently
- * lose information. `__proto__` is an ordinary name. Errors report a position but never quote the
- * surrounding text.
+ * would silently lose information. `__proto__` is an ordinary name. Errors report a position but never
+ * quote the surrounding text.
  *
  * @throws BAD_JSON for a syntax error.
  * @throws BAD_UTF8 for ill-formed bytes or a lone surrogate, even an escaped one.
  * @throws NUMBER_OUT_OF_RANGE for a number outside the range of a double (1e400, or 1e-400, which would
- * become 0), or an
- * integer beyond 64 bits that would lose digits. Decimal fractions are rounded to the nearest double.
+ * become 0), or an integer beyond 64 bits that would lose digits. Decimal fractions are rounded to the
+ * nearest double.
  * @throws DUPLICATE_ATTRIBUTE if an object has the same name twice.
  * @throws LIMIT_EXCEEDED if the nesting depth or the number of attributes exceeds `limits`.
  * @example
@@ -151,8 +150,8 @@ export class JsonParser {
 
   /**
    * Parses a whole text incrementally. The parser must not be used for anything else until it finishes.
-   * Open arrays and
-   * objects are kept on an explicit stack, so that parsing can pause between any two values.
+   * Open arrays and objects are kept on an explicit stack, so that parsing can pause between any two
+   * values.
    */
   *parseInSteps(text: string): Generator<void, Value, void> {
     this.#text = text;

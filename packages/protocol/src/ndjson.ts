@@ -16,13 +16,11 @@ export interface NdjsonSink {
 
 /**
  * Parses newline-delimited JSON from arbitrarily split chunks. `push` returns the lines that a chunk
- * completes, and
- * `finish` returns any line after the last newline. Line numbers start at 1.
+ * completes, and `finish` returns any line after the last newline. Line numbers start at 1.
  *
  * An invalid line is reported and skipped, with an error position relative to the start of the line. So
- * is a line that
- * is still incomplete after `lineBytesMax` bytes (LIMIT_EXCEEDED). The reader may hold on to a chunk
- * until its last line is complete.
+ * is a line that is still incomplete after `lineBytesMax` bytes (LIMIT_EXCEEDED). The reader may hold on
+ * to a chunk until its last line is complete.
  */
 export class NdjsonReader {
   readonly #parser: JsonParser;

@@ -2,8 +2,7 @@ import { ByteReader, ByteWriter, pooledBytes, ShortBytes } from '@themisdb/base'
 import { themisError } from './errors.ts';
 
 // Encodes HTTP requests and responses for the frame protocol between clients and servers. The layout is
-// specified in
-// docs/internals/frames.md. Frames use the same routes as HTTP.
+// specified in docs/internals/frames.md. Frames use the same routes as HTTP.
 
 /** The protocol name that a client sends in `Upgrade`. */
 export const framesProtocol = 'themis-frames';

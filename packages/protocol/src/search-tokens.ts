@@ -2,12 +2,9 @@ import { utf8Encode, type Value } from '@themisdb/base';
 
 /**
  * Search tokens for prefix and range queries on encrypted values. A value is encoded as a string of
- * symbols, and its
- * token concatenates a truncated MAC of each prefix of that string. Two tokens therefore share a prefix
- * as far as their
- * symbol strings do, but their sort order reveals nothing. All values with a given prefix form one
- * contiguous index
- * range, so each entity needs only one index entry.
+ * symbols, and its token concatenates a truncated MAC of each prefix of that string. Two tokens therefore
+ * share a prefix as far as their symbol strings do, but their sort order reveals nothing. All values with
+ * a given prefix form one contiguous index range, so each entity needs only one index entry.
  *
  * Symbol strings and MACs are truncated, so an index scan returns false positives. The query rechecks
  * its filter on each hit.

@@ -15,8 +15,7 @@ export function sha1(message: Uint8Array): Uint8Array {
 
 /**
  * Hashes the first `length` bytes of `message` and writes the first 16 bytes of the hash to `target`.
- * The message
- * is padded in place, so it needs 72 spare bytes.
+ * The message is padded in place, so it needs 72 spare bytes.
  */
 export function sha1InPlace(
   message: Uint8Array,

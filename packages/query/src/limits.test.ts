@@ -270,7 +270,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
   });
 });
 
-describe('long lists in a query are no trouble', () => {
+describe('long lists in a query are accepted', () => {
   const many = 130_000;
   const repeated = (part: string): string => Array.from({ length: many }, () => part).join();
 

@@ -27,7 +27,7 @@ function append(to: Member, fields: Partial<Message>): void {
 
 const typesOf = (messages: readonly Message[]): MessageType[] => messages.map(({ type }) => type);
 
-describe('what a node orders', () => {
+describe('storage messages', () => {
   test('a write carries entries, hard state and the responses that wait for it', () => {
     const member = follower();
     append(member, { from: 1, term: 1, entries: entriesFrom(1, 1), commit: 1 });
@@ -92,7 +92,7 @@ describe('what a node orders', () => {
     expect(member.outbox[0]).toMatchObject({ type: MessageType.VoteResp, reject: false });
   });
 
-  test('an order without news about the hard state names none', () => {
+  test('a storage message omits an unchanged hard state', () => {
     const member = follower();
     append(member, { from: 1, term: 1, entries: entriesFrom(1, 1) });
     member.finishWrite();
@@ -109,7 +109,7 @@ describe('what a node orders', () => {
     expect(indexesOf(member.applied)).toEqual([1, 2]);
   });
 
-  test('what is to be applied names no term: it is committed in any', () => {
+  test('an apply message has no term, because committed entries are valid in any term', () => {
     const member = follower();
     member.holdsApplying = true;
     append(member, { from: 1, term: 1, entries: entriesFrom(1, 1), commit: 1 });
@@ -174,7 +174,7 @@ describe('several writes in flight', () => {
 });
 
 describe('the limit on what is applied', () => {
-  test('counts what the application has not finished, across orders', () => {
+  test('counts unapplied bytes across apply messages', () => {
     const member = new Member(1, snapshotAt(0, 0, { voters: [1] }), {
       ...ASYNC,
       applyingBytesMax: 2048,
@@ -271,7 +271,7 @@ describe('a group with asynchronous storage', () => {
     expect(network.at(3).texts.at(-1)).toBe('e');
   });
 
-  test('commits with a majority of disks, the leader’s own not among them', () => {
+  test('commits once a majority has synced, even without the leader', () => {
     const network = new Network(3, ASYNC);
     const leader = network.elect(1);
     leader.holdsWrites = true;

@@ -73,7 +73,7 @@ describe('a leader that checks its quorum', () => {
     expect(network.at(1).role).toBe('leader');
   });
 
-  test('a new voter counts as heard of until the check after next', () => {
+  test('a new voter counts as active until the second quorum check', () => {
     const network = new Network({ voters: [1] }, QUORUM);
     network.elect(1);
     network.tick(1, ELECTION_TICKS - 1);
@@ -231,7 +231,7 @@ describe('with pre-votes as well', () => {
     expect(network.at(3).role).toBe('follower');
   });
 
-  test('the remaining members elect one when a majority has given the leader up', () => {
+  test('the remaining members elect a leader once a majority has timed out', () => {
     const network = new Network(3, BOTH);
     network.elect(1);
     network.isolate(1);
@@ -272,7 +272,7 @@ describe('with pre-votes as well', () => {
     expect([network.at(3).lead, network.at(3).term]).toEqual([1, 3]);
   });
 
-  test('a refused pre-vote tells the term of who refused', () => {
+  test('a rejected pre-vote carries the term of the rejecting node', () => {
     const core = makeCore({ ...BOTH, hardState: { term: 5 } });
     step(core, MessageType.PreVote, { from: 2, term: 3, index: 9, logTerm: 2 });
     expect(takeOne(core)).toMatchObject({ type: MessageType.PreVoteResp, term: 5, reject: true });

@@ -19,7 +19,7 @@ const LEAST: RaftConfig = {
   inflightMessagesMax: 4,
 };
 
-test('what is not said has a default', () => {
+test('omitted settings have defaults', () => {
   expect(resolveConfig(LEAST)).toEqual({
     id: 7,
     electionTicks: 10,
@@ -42,7 +42,7 @@ test('what is not said has a default', () => {
   });
 });
 
-test('what is said holds', () => {
+test('explicit settings are kept', () => {
   const said = {
     applied: 5,
     asyncStorageWrites: true,
@@ -91,7 +91,7 @@ test.each<[string, Partial<RaftConfig>]>([
   expect(() => resolveConfig({ ...LEAST, ...wrong })).toThrow(InvariantError);
 });
 
-test('the limits of what is allowed are allowed', () => {
+test('boundary values are accepted', () => {
   const edge = { id: 1, heartbeatTicks: 1, electionTicks: 2, inflightMessagesMax: 1 };
   expect(resolveConfig({ ...LEAST, ...edge, inflightBytesMax: 500 })).toMatchObject(edge);
 });

@@ -80,7 +80,7 @@ describe.each(MODES)('an election %s', (_, preVote) => {
     for (const member of network.members.values()) expect(member.logTerms).toEqual([1, 3]);
   });
 
-  test('a leader that campaigns stays what it is', () => {
+  test('a leader ignores a request to campaign', () => {
     const network = new Network(1, { preVote });
     const leader = network.elect(1);
     expect(leader.node.campaign()).toBe('ok');
@@ -160,7 +160,7 @@ describe('requests for votes', () => {
     expect(takeOne(core)).toMatchObject({ to: 3, reject: true });
   });
 
-  test('giving a vote puts off one’s own election, refusing one does not', () => {
+  test('granting a vote resets the election timer, and rejecting one does not', () => {
     const core = makeCore({ terms: [1], hardState: { term: 1 } });
     for (let tick = 0; tick < 9; tick++) core.tick();
     step(core, MessageType.Vote, { from: 2, term: 1, index: 0, logTerm: 0 });
@@ -175,7 +175,7 @@ describe('requests for votes', () => {
     expect(takeOne(core)).toMatchObject({ type: MessageType.VoteResp, reject: false });
   });
 
-  test('the promise of a vote waits for the disk, the vote request does not', () => {
+  test('a vote response waits for the disk, but a vote request does not', () => {
     const core = makeCore();
     step(core, MessageType.Vote, { from: 2, term: 1 });
     expect([core.messages.length, core.messagesAfterAppend.length]).toEqual([0, 1]);
@@ -426,7 +426,7 @@ describe('time', () => {
     ['follower', 0],
     ['candidate', 0],
     ['leader', 2],
-  ])('a %s told to beat sends %i heartbeats', (role, count) => {
+  ])('a %s that receives Beat sends %i heartbeats', (role, count) => {
     const core = enterRole(makeCore({ terms: [1, 1], hardState: { term: 1 } }), role);
     takeMessages(core);
     step(core, MessageType.Beat, { from: 1 });
@@ -436,7 +436,7 @@ describe('time', () => {
     );
   });
 
-  test('a leader beats by its own clock, not by the election clock', () => {
+  test('heartbeats follow the heartbeat timer, not the election timer', () => {
     const leader = makeLeader({ electionTicks: 10, heartbeatTicks: 4 });
     takeMessages(leader);
     const ticks: number[] = [];
@@ -478,7 +478,7 @@ describe('changes of role', () => {
     ['follower', 'leader'],
     ['leader', 'pre-candidate'],
     ['leader', 'candidate'],
-  ])('%s to %s is a mistake', (from, to) => {
+  ])('%s to %s fails an assertion', (from, to) => {
     const core = enterRole(makeCore(), from);
     expect(() => moves[to](core)).toThrow(InvariantError);
   });

@@ -77,7 +77,7 @@ describe('probing', () => {
     expect(progressOf(leader, 2)).toMatchObject({ state: 'probe', next: 1 });
   });
 
-  test('a probe that hits opens the pipeline', () => {
+  test('a successful probe starts pipelining', () => {
     const leader = makeLeader(TWO);
     const probe = takeOne(leader);
     propose(leader);
@@ -157,7 +157,7 @@ describe('replicating', () => {
     }
   });
 
-  test('if everything in the window is lost, the empty append gets things going again', () => {
+  test('an empty append resumes replication after the whole window was lost', () => {
     const network = new Network(2, { inflightMessagesMax: 3 });
     network.elect(1);
     network.ignore(MessageType.App);

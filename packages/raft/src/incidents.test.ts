@@ -246,7 +246,7 @@ describe('stuck joint after step-down', () => {
     changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: 2 }],
   };
 
-  test('a leader that loses its office while it applies the change leaves it when re-elected', () => {
+  test('a leader that is deposed while applying the change leaves the joint state when re-elected', () => {
     const storage = new MemoryStorage();
     storage.applySnapshot(snapshotAt(0, 0, { voters: [1] }));
     const node = new RawNode({ ...DEFAULTS, id: 1, storage });
@@ -389,7 +389,7 @@ describe('acknowledged but unstable single-voter entry', () => {
 });
 
 describe('ABA in asynchronous append', () => {
-  test('the write of an entry does not vouch for the same entry written again later', () => {
+  test('the completed write of an entry does not mark a later rewrite of it as stable', () => {
     const member = new Member(2, snapshotAt(0, 0, THREE), { asyncStorageWrites: true });
     member.holdsWrites = true;
     const receive = (from: number, term: number, entryTerm: number, commit = 0): void => {
@@ -442,7 +442,7 @@ describe('byte counter leak', () => {
     }
   });
 
-  test('a long life with losses leaves no bytes counted that are not there', () => {
+  test('in-flight bytes do not leak over many lost messages', () => {
     const network = new Network(3, {
       messageBytesMax: 64,
       inflightBytesMax: 128,
@@ -599,7 +599,7 @@ describe('snapshot with pending entries', () => {
     expect(indexesOf(member.applied)).toEqual([6, 7, 8, 9, 10, 11, 12, 13]);
   });
 
-  test('a campaign is out of the question until it is installed', () => {
+  test('the node cannot campaign until it is installed', () => {
     const core = makeCore({ id: 2 });
     step(core, MessageType.Snap, { from: 1, term: 1, snapshot: snapshotAt(5, 1, THREE) });
     step(core, MessageType.Hup, { from: 2 });

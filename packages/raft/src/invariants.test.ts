@@ -56,7 +56,7 @@ describe('after a step', () => {
     checkStep(core, { ...before, term: 4, vote: 0 });
   });
 
-  test.each([true, false])('they are looked for if they are to be: %s', (isEnabled) => {
+  test.each([true, false])('violations are detected only if checks are enabled: %s', (isEnabled) => {
     const core = follower();
     core.lead = 1;
     invariants.enabled = isEnabled;

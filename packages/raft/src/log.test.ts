@@ -80,7 +80,7 @@ describe('reading', () => {
     }
   });
 
-  test('nothing is asked of the storage where nothing is wanted', () => {
+  test('an empty range does not read from storage', () => {
     const storage = new MemoryStorage();
     storage.append(entries(1, 1, 1, 1));
     storage.entries = () => {
@@ -89,7 +89,7 @@ describe('reading', () => {
     expect(new RaftLog(storage, NO_LIMIT).slice(2, 2, NO_LIMIT)).toEqual([]);
   });
 
-  test('what is compacted is said to be', () => {
+  test('compacted entries are reported as compacted', () => {
     const storage = new MemoryStorage();
     storage.append(entries(1, 1, 1, 2, 2));
     storage.compact(2);
@@ -120,7 +120,7 @@ describe('matching (paper section 5.3)', () => {
     expect([log.lastIndex, log.term(3)]).toEqual([3, 2]);
   });
 
-  test('commits only what the append vouches for', () => {
+  test('commits only up to the last entry of the append', () => {
     const log = makeLog([1, 1, 1], 3);
     log.maybeAppend({ previous: { index: 1, term: 1 }, entries: entries(2, 1) }, 3);
     expect(log.committed).toBe(2);
@@ -371,7 +371,7 @@ describe('positions of applying, in a log after entry 3 with entry 4 stable and 
     expect(log.hasNextCommitted(true)).toBe(!isPaused);
   });
 
-  test('applying past the commit index, or going back, is a mistake', () => {
+  test('applying past the commit index, or backwards, fails an assertion', () => {
     const log = makeMidway(4, 5, true);
     expect(() => log.appliedTo(3, 0)).toThrow(InvariantError);
     expect(() => log.appliedTo(6, 0)).toThrow(InvariantError);
@@ -603,7 +603,7 @@ test.each<[number[], number, number[], number]>([
   expect(log.unstable.offset).toBe(offset);
 });
 
-test('appending over committed entries is a mistake', () => {
+test('appending over committed entries fails an assertion', () => {
   const log = makeLog([1, 1, 1], 3);
   log.commitTo(2);
   expect(() => log.append(entries(2, 2))).toThrow(InvariantError);

@@ -166,7 +166,7 @@ describe('applying a change', () => {
     expect(applyConfChange(core, { changes: [learn(2)] }).learners).toEqual([2]);
   });
 
-  test('removing a stranger changes nothing', () => {
+  test('removing a non-member changes nothing', () => {
     const core = makeCore();
     expect(applyConfChange(core, { changes: [remove(9)] }).voters).toEqual([1, 2, 3]);
   });
@@ -328,7 +328,7 @@ describe('one change at a time', () => {
     expect(leader.pendingConfIndex).toBe(4);
   });
 
-  test('bytes that are no change are the proposer’s mistake', () => {
+  test('proposing a malformed change fails an assertion', () => {
     const leader = makeLeader();
     const entry = { ...proposed(), type: EntryType.ConfChangeV2, data: Uint8Array.of(255) };
     expect(() => step(leader, MessageType.Prop, { from: 1, entries: [entry] })).toThrow(
@@ -430,7 +430,7 @@ describe('a group that grows and shrinks', () => {
     expect(network.at(4).confState.voters).toEqual([1, 2, 4]);
   });
 
-  test('a change that no quorum has does not count for anything', () => {
+  test('a change without a quorum has no effect', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(1);
@@ -534,7 +534,7 @@ function isLeaving(type: EntryType | undefined, data: Uint8Array | undefined): b
   return type === EntryType.ConfChangeV2 && (data === undefined || data.length === 0);
 }
 
-describe('a leader that takes itself out', () => {
+describe('a leader that removes itself', () => {
   test.each<[string, AnyConfChange]>([
     ['removed', remove(1)],
     ['demoted', learn(1)],
@@ -569,7 +569,7 @@ describe('a leader that takes itself out', () => {
   });
 });
 
-test('what a smaller group has committed by the change itself is told to it at once', () => {
+test('a commit that results from shrinking the group is broadcast immediately', () => {
   const leader = makeLeader({ members: { voters: [1, 2], learners: [3] } });
   takeMessages(leader);
   for (const id of [2, 3]) acknowledge(leader, id, 1);

@@ -107,7 +107,7 @@ test.each<[number, number, number, number[] | string]>([
   expect(typeof found === 'string' ? found : found.map(({ index }) => index)).toEqual(expected);
 });
 
-test('entries past the end are a mistake of who asks', () => {
+test('requesting entries past the end fails an assertion', () => {
   expect(() => makeAfter3().entries(4, 8, NO_LIMIT)).toThrow(InvariantError);
 });
 

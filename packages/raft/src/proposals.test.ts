@@ -43,7 +43,7 @@ describe('a proposal', () => {
     expect(network.at(2).texts).toEqual(['a', 'b', 'c']);
   });
 
-  test('of no entries is a mistake', () => {
+  test('of no entries fails an assertion', () => {
     expect(() => proposeTo(makeLeader())).toThrow(InvariantError);
   });
 

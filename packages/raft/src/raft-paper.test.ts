@@ -117,7 +117,7 @@ describe('section 5.2: leader election', () => {
     expect(roleOf(makeCore({ hardState: { term: 7, vote: 1 } }).state)).toBe('follower');
   });
 
-  test('a leader sends empty heartbeats to everybody, every heartbeat interval', () => {
+  test('a leader sends empty heartbeats to all followers at every heartbeat interval', () => {
     const leader = settledLeader({ heartbeatTicks: 3 });
     for (let tick = 1; tick <= 2; tick++) leader.tick();
     expect(takeMessages(leader)).toEqual([]);
@@ -141,7 +141,7 @@ describe('section 5.2: leader election', () => {
   });
 
   test.each(['follower', 'candidate'] as const)(
-    'a %s without a leader raises its term, votes for itself and asks everybody',
+    'a %s without a leader increments its term, votes for itself and requests votes',
     (role) => {
       const core = enterRole(makeCore(), role);
       takeMessages(core);
@@ -585,7 +585,7 @@ describe('section 5.5: crashes and repeated requests', () => {
 });
 
 describe('section 7: log compaction', () => {
-  test('a snapshot stands for the entries a slow follower would need', () => {
+  test('a snapshot replaces the entries that a slow follower would need', () => {
     const network = new Network(3);
     network.elect(1);
     network.isolate(3);

@@ -20,8 +20,7 @@ import {
 
 /**
  * The Raft consensus algorithm (Ongaro and Ousterhout, 2014) as a pure state machine. `step` dispatches
- * messages and
- * `tick` advances time. The rules themselves are in the imported files.
+ * messages and `tick` advances time. The rules themselves are in the imported files.
  *
  * 1. Election (`election.ts`): a follower that times out requests votes, and wins its term with a
  * quorum. Nodes vote

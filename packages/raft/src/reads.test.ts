@@ -48,7 +48,7 @@ describe.each([
     }
   });
 
-  test('come back only to who asked, with the context it gave', () => {
+  test('are returned only to the requester, with its context', () => {
     const network = new Network(3, options);
     network.elect(1);
     network.read(2, 'mine');
@@ -107,7 +107,7 @@ describe('a single voter', () => {
     expect(readsAt(network, 2)).toEqual([['r', 1]]);
   });
 
-  test('asks for confirmation again once it has company', () => {
+  test('requires confirmation again once another voter joins', () => {
     const network = new Network({ voters: [1] });
     network.join(2);
     network.elect(1);
@@ -210,7 +210,7 @@ describe('safe reads', () => {
     expect(leader.readStates).toEqual([]);
   });
 
-  test('tell the commit index of when they were asked, not of when they are confirmed', () => {
+  test('return the commit index at the time of the request, not of the confirmation', () => {
     const network = new Network(3);
     network.elect(1);
     network.ignore(MessageType.HeartbeatResp);
@@ -221,7 +221,7 @@ describe('safe reads', () => {
     expect(readsAt(network, 1)).toEqual([['before', 1]]);
   });
 
-  test('need a majority of voters: learners and strangers confirm nothing', () => {
+  test('need a majority of voters: learners and non-members do not count', () => {
     const network = new Network({ voters: [1, 2, 3], learners: [4, 5] });
     network.elect(1);
     network.isolate(2);
@@ -327,7 +327,7 @@ describe('lease-based reads', () => {
 });
 
 describe('a request passed on', () => {
-  test('names who asked and no term, so that the leader of any term may take it', () => {
+  test('names the requester but no term, so that the leader of any term may serve it', () => {
     const core = enterRole(makeCore({ id: 2 }), 'follower', 1);
     step(core, MessageType.ReadIndex, { entries: [proposed('r')] });
     expect(takeMessages(core)).toEqual([
@@ -391,7 +391,7 @@ describe('a request passed on', () => {
 });
 
 describe('forgetting the leader', () => {
-  test('is nothing to the leader, and not worth a word', () => {
+  test('is silently ignored by the leader', () => {
     const lines: string[] = [];
     const logger = { log: (_level: string, text: string) => void lines.push(text) };
     const leader = makeLeader({ logger });

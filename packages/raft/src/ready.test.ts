@@ -51,7 +51,7 @@ function aloneLeading(options: MemberOptions = {}): Member {
   return member;
 }
 
-describe('the Readys of a life', () => {
+describe('the sequence of Readys', () => {
   test('vote, empty entry, its application; then a proposal in two', () => {
     const member = alone();
     expect(member.node.hasReady()).toBe(false);

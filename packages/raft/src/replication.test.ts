@@ -113,7 +113,7 @@ describe('a group', () => {
     expect(network.at(1).progress(2)).toMatchObject({ match: 2, isLearner: true });
   });
 
-  test('messages repeated and turned around do no harm', () => {
+  test('duplicated and reordered messages do no harm', () => {
     const network = new Network(3);
     network.elect(1);
     network.propose(1, 'a');
@@ -185,7 +185,7 @@ describe('commit rules', () => {
     expect([leader.log.committed, progressOf(leader, 2).match]).toEqual([2, 2]);
   });
 
-  test('an acknowledgement past the end of the log is a mistake', () => {
+  test('an acknowledgement past the end of the log fails an assertion', () => {
     const leader = leaderOfTwo();
     expect(() => acknowledge(leader, 2, 9)).toThrow(InvariantError);
   });
@@ -484,7 +484,7 @@ describe('the leader’s own log', () => {
     expect(allEntries(leader)).toEqual(before);
   });
 
-  test('its promises to itself are not sent', () => {
+  test('its acknowledgements to itself are not sent over the network', () => {
     const leader = makeLeader({ members: { voters: [1] } });
     propose(leader);
     keepPromises(leader);

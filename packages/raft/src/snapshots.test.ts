@@ -77,7 +77,7 @@ describe('a leader whose log does not reach back far enough', () => {
     expect(takeMessages(leader)).toEqual([]);
   });
 
-  test('does not bother a follower that has not been heard of', () => {
+  test('sends no snapshot to an inactive follower', () => {
     const leader = leaderAfterSnapshot();
     const progress = progressOf(leader, 2);
     progress.next = leader.log.firstIndex - 1;
@@ -120,7 +120,7 @@ describe('a leader whose log does not reach back far enough', () => {
     expect(takeOne(leader).type).toBe(MessageType.Snap);
   });
 
-  test('failing to have one at all is a mistake of the host', () => {
+  test('a host without any snapshot fails an assertion', () => {
     const storage = new MemoryStorage();
     storage.applySnapshot(AT_11);
     storage.snapshot = () => snapshotAt(0, 0, { voters: [1, 2] });
@@ -135,7 +135,7 @@ describe('a leader whose log does not reach back far enough', () => {
   });
 });
 
-describe('what becomes of a snapshot on its way', () => {
+describe('the outcome of a snapshot in flight', () => {
   test('failed: probing starts where the follower was, after a heartbeat', () => {
     const leader = leaderAfterSnapshot();
     progressOf(leader, 2).becomeSnapshot(11);
@@ -331,7 +331,7 @@ describe('taking a snapshot', () => {
     expect(() => restoreSnapshot(core, snapshot)).toThrow(InvariantError);
   });
 
-  test('as leader would be a mistake', () => {
+  test('as leader fails an assertion', () => {
     const leader = makeLeader();
     expect(() => restoreSnapshot(leader, snapshotAt(11, 11, { voters: [1, 2, 3] }))).toThrow(
       InvariantError,

@@ -23,11 +23,11 @@ const NO_WORK: StorageWork = {
 const AT_0 = snapshotAt(0, 0, { voters: [1, 2, 3] });
 const AT_1 = snapshotAt(1, 1, { voters: [1, 2, 3] });
 
-test('a snapshot with index 0 is none', () => {
+test('a snapshot with index 0 is empty', () => {
   expect([undefined, AT_0, AT_1].map(holdsSnapshot)).toEqual([false, false, true]);
 });
 
-describe('an order to write', () => {
+describe('a storage append message', () => {
   test.each<[string, Partial<StorageWork>, number]>([
     ['nothing', {}, 0],
     ['one entry', { entries: entriesFrom(1, 1) }, 1],
@@ -48,14 +48,14 @@ describe('an order to write', () => {
   });
 });
 
-describe('an event means what its type says, whatever else it carries', () => {
+describe('only the type of an event determines its effect', () => {
   const leaderWith = (): Raft => {
     const core = makeLeader({ members: { voters: [1] } });
     keepPromises(core);
     return core;
   };
 
-  test('a note of the disk applies nothing', () => {
+  test('an append response applies nothing', () => {
     const storage = new MemoryStorage();
     const core = makeLeader({ members: { voters: [1] }, storage });
     keepPromises(core);
@@ -71,13 +71,13 @@ describe('an event means what its type says, whatever else it carries', () => {
     expect([core.log.applied, core.log.unstable.offset]).toEqual([0, 2]);
   });
 
-  test('a wish to campaign notes nothing as written', () => {
+  test('a request to campaign marks nothing as stable', () => {
     const core = leaderWith();
     step(core, MessageType.Hup, { index: 1, logTerm: 1 });
     expect([core.log.unstable.offset, core.log.unstable.length]).toEqual([1, 1]);
   });
 
-  test('a note of the application casts no vote', () => {
+  test('an apply response casts no vote', () => {
     const core = leaderWith();
     const from = LOCAL_APPLY_THREAD;
     step(core, MessageType.StorageApplyResp, { from, entries: entriesFrom(1, 1) });
@@ -90,7 +90,7 @@ test.each([
   [0, []],
   [1, [expect.stringContaining('ignored entry appends')]],
 ])(
-  'a note of the disk from an earlier term, about entries up to %i, is told: %j',
+  'an append response from an earlier term, for entries up to %i, is logged: %j',
   (index, told) => {
     const lines: string[] = [];
     const logger = { log: (_level: string, text: string) => void lines.push(text) };
@@ -101,7 +101,7 @@ test.each([
   },
 );
 
-test.each([0, 1, 2])('an order to apply %i entries', (count) => {
+test.each([0, 1, 2])('an apply message with %i entries', (count) => {
   const committedEntries = entriesFrom(1, ...Array.from({ length: count }, () => 1));
   const core = makeCore();
   expect(storageApply(core, { ...NO_WORK, committedEntries })).toHaveLength(count > 0 ? 1 : 0);

@@ -9,14 +9,14 @@ test.each([
   ['an older one', 4, false, 5],
   ['our own', 5, true, 5],
   ['a newer one', 6, true, 6],
-])('a message of %s is let in, or not, and we follow it', (_, term, isLetIn, after) => {
+])('a message of %s is admitted or rejected, and its term adopted', (_, term, isLetIn, after) => {
   const core = makeCore({ hardState: { term: 5 } });
   const message = makeMessage(MessageType.App, { from: 2, to: 1, term });
   expect(admitsTerm(core, message)).toBe(isLetIn);
   expect(core.term).toBe(after);
 });
 
-test('a candidate within the lease of another leader is not let in', () => {
+test('a candidate is rejected within the lease of another leader', () => {
   const core = makeCore({ checkQuorum: true, hardState: { term: 5 } });
   core.lead = 3;
   const message = makeMessage(MessageType.Vote, { from: 2, to: 1, term: 6 });

@@ -286,7 +286,7 @@ describe('while a transfer is in progress', () => {
     expect(leader.leadTransferee).toBe(3);
   });
 
-  test('the order to campaign is given once; lost, the transfer may be asked for again', () => {
+  test('TimeoutNow is sent once; if it is lost, the transfer can be requested again', () => {
     const { network, leader } = withTransferUnderWay();
     network.heal();
     const { match } = leader.progress(3);
@@ -311,7 +311,7 @@ describe('while a transfer is in progress', () => {
   });
 });
 
-describe('the order to campaign', () => {
+describe('TimeoutNow', () => {
   test('makes a follower campaign at once in the next term, lease or not', () => {
     const core = makeCore({ id: 2, checkQuorum: true, preVote: true });
     step(core, MessageType.Heartbeat, { from: 1, term: 1 });
@@ -326,7 +326,7 @@ describe('the order to campaign', () => {
     for (const { context } of requests) expect(context).toBeDefined();
   });
 
-  test.each(['pre-candidate', 'candidate'] as const)('means nothing to a %s', (role) => {
+  test.each(['pre-candidate', 'candidate'] as const)('is ignored by a %s', (role) => {
     const core = makeCore({ preVote: role === 'pre-candidate' });
     step(core, MessageType.Hup, { from: 1 });
     takeMessages(core);
@@ -335,14 +335,14 @@ describe('the order to campaign', () => {
     expect([roleOf(core.state), core.term, takeMessages(core)]).toEqual([role, term, []]);
   });
 
-  test('means nothing to a leader', () => {
+  test('is ignored by a leader', () => {
     const leader = makeLeader();
     takeMessages(leader);
     step(leader, MessageType.TimeoutNow, { from: 2, term: 1 });
     expect([roleOf(leader.state), takeMessages(leader)]).toEqual(['leader', []]);
   });
 
-  test('of an older term means nothing', () => {
+  test('of an older term is ignored', () => {
     const core = makeCore({ id: 2, hardState: { term: 3 } });
     step(core, MessageType.TimeoutNow, { from: 1, term: 2 });
     expect([roleOf(core.state), core.term]).toEqual(['follower', 3]);

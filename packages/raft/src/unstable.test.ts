@@ -224,7 +224,7 @@ describe('what is in progress', () => {
     expect(unstable.nextSnapshot()?.metadata).toMatchObject({ index: 6, term: 2 });
   });
 
-  test('a slice outside is a mistake', () => {
+  test('a slice out of bounds fails an assertion', () => {
     const unstable = inProgress(0, 1, 1);
     expect(() => unstable.slice(4, 6)).toThrow(InvariantError);
     expect(() => unstable.slice(5, 8)).toThrow(InvariantError);

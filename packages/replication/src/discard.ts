@@ -8,9 +8,8 @@ import type { ReplicaLog } from './replica-log.ts';
 
 /**
  * Deletes the state and log of a replica that its group has removed. It leaves an empty membership
- * rather than the
- * initial one, because removed replicas that believed they were initial voters could elect a leader
- * among themselves.
+ * rather than the initial one, because removed replicas that believed they were initial voters could
+ * elect a leader among themselves.
  *
  * The deletion installs an empty snapshot, so it resumes at the next start after a crash.
  */

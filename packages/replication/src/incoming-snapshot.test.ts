@@ -27,7 +27,7 @@ test.each([
   { operation: 'write', code: 'DISK_FULL', nth: 4 },
   { operation: 'write', code: 'DISK_IO', nth: 2 },
   { operation: 'datasync', code: 'DISK_IO', nth: 1 },
-] as const)('a fetch that met $code at $operation leaves nothing out later', async (fault) => {
+] as const)('a fetch that failed with $code at $operation resumes without gaps', async (fault) => {
   const env = makeSimEnv(1);
   await env.run(async () => {
     const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' });
@@ -59,7 +59,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
 );
 
 test.each([3, 5])(
-  'a snapshot of four entries that says it has %i is not taken for whole',
+  'a snapshot of four entries that claims to have %i is incomplete',
   (count) => {
     const env = makeSimEnv(2);
     const lying: Pick<RaftTransport, 'fetchSnapshot'> = {

@@ -27,7 +27,7 @@ function isReady(group: SimGroup, { nodeId }: Replica): boolean {
 }
 
 test.each([91, 92, 93])(
-  'a leader whose loop stood still hands over to who is furthest, seed %i',
+  'a leader whose event loop stalled hands over to the most advanced follower, seed %i',
   (seed) =>
     withGroup(seed, async (group, leader) => {
       const { nodeId } = leader;

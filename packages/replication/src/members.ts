@@ -22,11 +22,9 @@ const pollMs = 20;
 
 /**
  * Membership changes (Raft thesis, chapter 4), one at a time. A new member is added as a learner,
- * catches up, and is
- * then promoted. A replacement promotes and removes in one joint-consensus step. Each step is a log
- * entry and takes
- * effect when it is applied, so a leader crash between steps leaves at most an extra learner, which a
- * retry reuses.
+ * catches up, and is then promoted. A replacement promotes and removes in one joint-consensus step. Each
+ * step is a log entry and takes effect when it is applied, so a leader crash between steps leaves at most
+ * an extra learner, which a retry reuses.
  */
 export class Members {
   readonly #context: MembersContext;

@@ -57,6 +57,6 @@ test.each([
   { bytes: '', code: 'DATA_CORRUPT' },
   { bytes: '0203', code: 'DATA_CORRUPT' },
   { bytes: '09', code: 'FORMAT_UNKNOWN' },
-])('bytes that are no membership are refused: $bytes', ({ bytes, code }) => {
+])('invalid membership bytes are rejected: $bytes', ({ bytes, code }) => {
   expect(() => decodeMembership(bytesOf(bytes))).toThrow(expect.objectContaining({ code }));
 });

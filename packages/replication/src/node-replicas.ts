@@ -18,8 +18,7 @@ const mebibyte: number = 1024 * 1024;
 
 /**
  * All replicas of a node. They share the node's engine, WAL, transport and tick timer, so the heartbeats
- * of all
- * groups are sent in the same event loop iteration and the channel combines them into one write.
+ * of all groups are sent in the same event loop iteration and the channel combines them into one write.
  *
  * @example
  * const node = new NodeReplicas({ env, engine, wal, nodeId: 1, transport });

@@ -3,15 +3,12 @@ import type { RaftBatch } from './contract.ts';
 
 /**
  * Detects peers that have lost their disk. The first incarnation seen for each replica id is stored
- * durably. A peer
- * that returns with the same id but another incarnation has forgotten its votes and acknowledgements and
- * could help
- * to elect a leader that lacks committed entries, so it is ignored. Its node must rejoin under a new
- * replica id.
+ * durably. A peer that returns with the same id but another incarnation has forgotten its votes and
+ * acknowledgements and could help to elect a leader that lacks committed entries, so it is ignored. Its
+ * node must rejoin under a new replica id.
  *
  * Members that have not met yet exchange empty batches. Otherwise a follower known only to its leader
- * could return
- * with an empty disk and be accepted by another follower.
+ * could return with an empty disk and be accepted by another follower.
  */
 export class Peers {
   readonly #context: Pick<ReplicaContext, 'log' | 'env' | 'group' | 'fail'>;

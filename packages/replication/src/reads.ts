@@ -28,10 +28,9 @@ const roundsMax = 4;
  * 3. The reads proceed once this replica has applied the read index.
  *
  * A round without a response within an election timeout is retried under a new context. Nothing is
- * persisted, so a
- * crash only fails the waiting reads. A successful round also refreshes the staleness bound for
- * `bounded` reads and,
- * on a leader, extends the lease during which strong reads skip steps 1 and 2. Invariants:
+ * persisted, so a crash only fails the waiting reads. A successful round also refreshes the staleness
+ * bound for `bounded` reads and, on a leader, extends the lease during which strong reads skip steps 1
+ * and 2. Invariants:
  *
  * 1. A read is served only by a round that started after the read arrived.
  * 2. No read proceeds before its read index is applied.

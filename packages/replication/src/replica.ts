@@ -64,13 +64,10 @@ const idUntilAdded: number = 2 ** 50;
  * One Raft replica of one shard. This class wires the components together, and starts and stops them.
  *
  * A write is proposed (`Proposals`), appended to the WAL and sent to the followers (`CoreLoop`), and
- * applied to the
- * store (`Applier`). Its commit point is when a quorum has synced the entry in the leader's term. If the
- * leader crashes
- * before that, the next leader may keep or discard the entry, so the outcome is unknown to the client.
- * After the commit
- * point every future leader has the entry, and a restarted replica replays it from the engine's applied
- * index.
+ * applied to the store (`Applier`). Its commit point is when a quorum has synced the entry in the
+ * leader's term. If the leader crashes before that, the next leader may keep or discard the entry, so the
+ * outcome is unknown to the client. After the commit point every future leader has the entry, and a
+ * restarted replica replays it from the engine's applied index.
  *
  * Invariants, which the tests cite by number:
  * 1. No acknowledgement or vote is sent before it is durable.

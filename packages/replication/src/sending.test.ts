@@ -44,7 +44,7 @@ test('commits of one turn travel in one message', () =>
   }));
 
 test.each([131, 132, 133, 134])(
-  'who is told that its connection to the leader broke elects at once, seed %i',
+  'a follower that loses its connection to the leader campaigns immediately, seed %i',
   (seed) =>
     withTrio(seed, async (group, leader) => {
       const { nodeId } = leader;

@@ -23,7 +23,7 @@ async function withFetch(
     readonly told: readonly number[];
     /** Announces the snapshot at `index`. */
     readonly announce: (index: number) => void;
-    /** Makes the next fetch fail after its entry. */
+    /** Makes fetches fail after their entry. */
     readonly breakNext: () => void;
   }) => Promise<void>,
 ): Promise<void> {

@@ -147,7 +147,7 @@ test('a replica whose engine is lost gets its state from a peer and keeps its lo
     await expectEqual(group, [1, 2, 3]);
   }));
 
-test('the only copy is not rebuilt from nothing', async () => {
+test('the only replica is not rebuilt as empty', async () => {
   const group = new SimGroup(52);
   await group.run(async () => {
     await group.open(1, [1]);

@@ -54,7 +54,7 @@ test.each<[string, string, string, object]>([
   ['one of a batch', 'POST', '/batch/put', { items: [{ ref: 'c/y', entity: {} }] }],
   ['all of a batch', 'POST', '/batch/put', { items: [{ ref: 'c/y', entity: {} }], atomic: true }],
   ['a query', 'POST', '/query/aql', { query: 'INSERT {} INTO c' }],
-])('written as %s it is no answer to the item, and the starter hears of it', async (...given) => {
+])('written as %s, it is not reported as an item error, and reaches the bug handler', async (...given) => {
   const [, method, path, json] = given;
   const met: InvariantError[] = [];
   const server = await startServer(makeConfig({ port: 0, engine: 'memory' }), {

@@ -28,8 +28,7 @@ export interface OwnedRange extends TokenRange {
 
 /**
  * Maps ring tokens to shards. The ranges are sorted, and every token is in exactly one of them. A map is
- * immutable:
- * a change creates a new map with a higher version.
+ * immutable: a change creates a new map with a higher version.
  *
  * @example
  * const hash = await loadTokenHash();

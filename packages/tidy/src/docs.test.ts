@@ -62,7 +62,7 @@ test('the index of the documentation leads to every page', () => {
   expect(lost).toEqual([]);
 });
 
-test('commands to copy run our package: "themis" on npm is somebody else\'s', () => {
+test('documented commands run our package, not the unrelated "themis" on npm', () => {
   const texts = ['docs', 'packages', 'apps', 'examples', 'clients'].flatMap((folder) =>
     files(folder, (name) => /\.(md|ts|tsx|mjs)$/.test(name)),
   );

@@ -48,7 +48,7 @@ test('links between documents lead somewhere', () => {
   expect(broken).toEqual([]);
 });
 
-test('nothing is left to do in the text of the code', () => {
+test('the code has no to-do markers', () => {
   const marker = new RegExp(
     `\\b(${['FIX', 'ME'].join('')}|${['TO', 'DO'].join('')}|${['XX', 'X'].join('')})\\b`,
   );

@@ -64,8 +64,8 @@ export interface QueueEvents {
  * 4. The index is updated and the appends are acknowledged.
  *
  * A crash before step 3 completes leaves a torn tail, of which recovery keeps a prefix of whole records
- * (see
- * `recovery.ts`). A crash after it preserves the batch, even if it was never acknowledged. Invariants:
+ * (see `recovery.ts`). A crash after it preserves the batch, even if it was never acknowledged.
+ * Invariants:
  *
  * 1. A batch is written only after the previous one is durable.
  * 2. No append is acknowledged before it is durable.

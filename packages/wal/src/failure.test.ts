@@ -258,7 +258,7 @@ describe('a failed sync', () => {
 
   // Regression from the simulator: the kernel marks pages as clean after a failed sync.
   test.each([1, 2, 3, 4, 5, 6])(
-    'and what is found after it, in a process started again, is as durable as it looks (seed %i)',
+    'and data recovered after a restart is really durable (seed %i)',
     (seed) => {
       const env = makeSimEnv(seed);
       return env.run(async () => {

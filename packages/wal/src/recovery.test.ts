@@ -44,7 +44,7 @@ describe('the end of the log', () => {
   test.each([
     ['the last record', nth(5), 5],
     ['the first record of the last batch', nth(4), 4],
-  ])('damage in %s is a torn tail: cut off and told', async (_what, offset, kept) => {
+  ])('damage in %s is a torn tail, which is truncated and logged', async (_what, offset, kept) => {
     await onNode(async (env) => {
       await threeBatches(env);
       env.disk.flipBit(path(1), offset + 50, 2);

@@ -33,12 +33,10 @@ export interface LogLocation {
  * Crash recovery: verifies every frame of every segment, rebuilds the index, and truncates a torn tail.
  *
  * A batch is written only after the previous one is durable, and unwritten space is zero. Invalid data
- * at offset P of
- * the last used segment is therefore a torn write unless a later batch was started. It is corruption if
- * an intact frame
- * of a batch that starts after P follows, or if a later segment was started. The first frame of each
- * segment records
- * where the previous segment ended, so a lost segment end is detected as corruption too.
+ * at offset P of the last used segment is therefore a torn write unless a later batch was started. It is
+ * corruption if an intact frame of a batch that starts after P follows, or if a later segment was
+ * started. The first frame of each segment records where the previous segment ended, so a lost segment
+ * end is detected as corruption too.
  */
 export async function recover(env: Env, place: LogLocation): Promise<Recovered> {
   await makeFolder(env.disk, place.folder);

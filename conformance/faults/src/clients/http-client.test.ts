@@ -56,7 +56,7 @@ test.each<[string, RequestListener, number?]>([
   expect(await send(await serve(listener), timeoutMs)).toEqual({ type: 'lost' });
 });
 
-test('the client stays on one node until it is told to switch', async () => {
+test('the client stays on one node until `switch` is requested', async () => {
   const first = await serve((_, response) => response.writeHead(503).end('{}'));
   const second = await serve((_, response) => response.end('{}'));
   const http = new HttpClient({ endpoints: [first, second], first: 2, timeoutMs: 30_000 });

@@ -51,7 +51,7 @@ test('flips are counted by what the logs say of them, from the flip on', () => {
   );
 });
 
-test('a table that was found damaged is mended once the state was fetched', () => {
+test('a corrupt table counts as repaired once a snapshot was fetched', () => {
   const ledger = new DamageLedger();
   mkdirSync(join(folder, 'state'));
   ledger.add(flipIn('state/000009.sst'), logPath);
@@ -93,7 +93,7 @@ test('the final scan finds a flip in an unread record', async () => {
   );
 });
 
-test('a flip is latent where it stands until it is noticed, or its file is gone', () => {
+test('a bit flip stays latent until it is detected or its file is removed', () => {
   const ledger = new DamageLedger();
   const [found, gone] = ['g.wal', 'h.wal'].map((name) => ledger.add(flipIn(name), logPath));
   expect(ledger.isLatentAt(join(folder, 'other.log'))).toBe(false);

@@ -122,7 +122,7 @@ test('a close does not pass through a cut', async () => {
   await until(() => end.isClosed);
 });
 
-test('a connection opened through a cut, one way or both, comes about when it heals', async () => {
+test('a connection opened during a partition is established when the partition heals', async () => {
   const { nodes, network } = await makeNetwork(3);
   network.cutIncoming(0);
   const end = await dial(network, 0, 1);
@@ -170,7 +170,7 @@ test('delayed bytes pass when their time has come, in order, also those sent aft
   await until(() => nodes[1]!.received === 'ab');
 });
 
-test('a node that is replaced is reached at new ports, under the rules of its place', async () => {
+test('a replacement node is reached at new ports, and inherits the fault rules of the old one', async () => {
   const { nodes, network } = await makeNetwork(3);
   const comes = await makeNode();
   const before = await dial(network, 0, 2);

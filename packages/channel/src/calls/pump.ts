@@ -2,8 +2,7 @@ import type { SendWindow } from './send-window.ts';
 
 /**
  * Sends the chunks as fast as the window allows. Resolves after the last chunk or when the window
- * closes, and
- * rejects if `chunks` or `send` throws. Closes the iterator if it has not finished.
+ * closes, and rejects if `chunks` or `send` throws. Closes the iterator if it has not finished.
  */
 export async function pump(
   chunks: AsyncIterable<Uint8Array>,

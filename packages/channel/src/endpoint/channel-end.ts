@@ -34,8 +34,7 @@ const deadlineMaxMs = 0xffff_ffff;
 
 /**
  * One end of a channel. It multiplexes the calls of both directions over one link, with credit-based
- * flow control for
- * streams. docs/internals/frames.md specifies the frames.
+ * flow control for streams. docs/internals/frames.md specifies the frames.
  *
  * A call proceeds as follows:
  *
@@ -46,8 +45,7 @@ const deadlineMaxMs = 0xffff_ffff;
  * `cancel`.
  *
  * If the link fails before step 1, the call rejects with `details.sent` false and had no effect. After
- * that, the outcome
- * is unknown to the caller. The channel never retries.
+ * that, the outcome is unknown to the caller. The channel never retries.
  *
  * Invariants:
  *
@@ -56,8 +54,7 @@ const deadlineMaxMs = 0xffff_ffff;
  * 3. A sender exceeds the receiver's window by at most one chunk.
  *
  * A peer that violates them causes a `FrameFault`, which closes the connection. These checks are not
- * assertions,
- * because a faulty peer must not crash this node.
+ * assertions, because a faulty peer must not crash this node.
  */
 export class ChannelEnd implements ShardChannel, FrameSink {
   readonly peer: PeerIdentity;

@@ -47,7 +47,7 @@ const count = (states: readonly [string, number][], wanted: string): number =>
   states.filter(([state]) => state === wanted).length;
 
 describe('a peer', () => {
-  test('connects, carries calls and messages, and is one for one address', () =>
+  test('connects, carries calls and messages, and is shared per address', () =>
     simulate(async ({ env, serve, peers }) => {
       const seen = await serve();
       const all = peers();
@@ -168,7 +168,7 @@ describe('a peer', () => {
   test.each([
     ['another cluster', 'wrong-cluster', 'other', 2],
     ['another node', 'wrong-node', 'c', 3],
-  ])('%s is refused, and said so on both sides', (_, reason, clusterId, nodeId) =>
+  ])('%s is refused, and both sides report it', (_, reason, clusterId, nodeId) =>
     simulate(async ({ env, serve, peers }) => {
       await serve({}, clusterId);
       const peer = peers().peer('b:1', { nodeId });

@@ -141,8 +141,7 @@ export class ByteLink implements FrameLink {
 
   /**
    * Replies to a ping, unless much data is already queued. That data also proves that this side is
-   * alive, and a
-   * peer that pings without reading must not be able to exhaust this side's memory.
+   * alive, and a peer that pings without reading must not be able to exhaust this side's memory.
    */
   #pong(): void {
     if (this.#writer.bufferedBytes > pongsBytesMax) return;

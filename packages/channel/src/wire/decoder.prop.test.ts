@@ -56,7 +56,7 @@ describe('FrameDecoder', () => {
   });
 
   test.each(seeds)(
-    'meets random bytes with frames within the limit or a fault, seed %i',
+    'random bytes yield frames within the limit or a fault, seed %i',
     (seed) => {
       const prng = new Prng(seed);
       const bodies: number[] = [];

@@ -30,7 +30,7 @@ test.each<[string, unknown]>([
   ['NaN', 'NaN'],
   ['Infinity', 'Infinity'],
   ['True', 'True'],
-])('%j becomes %j, and nothing else than its own text', (text, value) => {
+])('%j becomes %j, and converts back to the same text', (text, value) => {
   expect(JSON.parse(cellJson(text, false, rules()))).toBe(value);
   if (value !== null) expect(String(value)).toBe(text);
 });

@@ -27,7 +27,7 @@ function randomCell(random: Prng): string {
   return mustQuote || random.below(4) === 0 ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-test.each([1, 2, 3, 4])('reads what a library reads, seed %i', (seed) => {
+test.each([1, 2, 3, 4])('parses like a reference CSV library, seed %i', (seed) => {
   const random = new Prng(seed);
   for (let round = 0; round < 300; round++) {
     const end = random.below(2) === 0 ? '\n' : '\r\n';

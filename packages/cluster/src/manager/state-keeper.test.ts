@@ -87,7 +87,7 @@ test('the state follows the setting to another kind of store, and back', async (
 });
 
 test.each([{ leaving: [2] }, { leaving: [2], version: 99 }, { leaving: [2], mac: undefined }])(
-  'no manager follows a state in which somebody else has set %o',
+  'a manager rejects a state in which %o was set without authorization',
   async (change) => {
     await keeper().read();
     await overwrite(
@@ -98,7 +98,7 @@ test.each([{ leaving: [2] }, { leaving: [2], version: 99 }, { leaving: [2], mac:
   },
 );
 
-test('a state from before there were codes gets one', async () => {
+test('a state from an older version gets an authentication code', async () => {
   await overwrite(JSON.stringify(await keeper().read()));
   await keeper().read();
   expect((await usual.store.get(key))!.value).toContain('"mac"');

@@ -7,7 +7,7 @@ test('the time of a step counts towards the rate limit', () => {
   expect(pace.pauseMs(100_000, 300)).toBe(0);
 });
 
-test('it gives way while users are slow, never stops, and comes back', () => {
+test('the throttle slows down under client latency, never stops, and recovers', () => {
   const pace = new Throttle(100_000_000, 50);
   const full = pace.stepBytes;
   for (let n = 0; n < 20; n++) pace.observe(80);

@@ -31,7 +31,7 @@ function settled(placement: Placement): Placement {
 }
 
 test.each([1, 2, 3])(
-  'every shard gets its replicas, spread evenly, and who leaves keeps none; seed %i',
+  'replicas are complete and evenly spread, and a leaving node keeps none; seed %i',
   (seed) => {
     const random = new Prng(seed);
     for (let round = 0; round < 60; round++) {

@@ -100,7 +100,7 @@ describe('a request that another node leads', () => {
     expect(await write([unknown, undefined], spent)).toEqual(once);
   });
 
-  test('stays unknown when the repetition has no time, or meets a stop', async () => {
+  test('stays unknown if the retry times out or meets a shutdown', async () => {
     const late = themisError('REQUEST_TIMEOUT', { message: 'm' });
     for (const word of [late, stopped]) {
       const outcome = await write([unknown, word], keyed);
@@ -110,13 +110,13 @@ describe('a request that another node leads', () => {
     expect(await write([unknown, full], keyed)).toEqual({ outcome: 'DISK_FULL', asked: 2 });
   });
 
-  test('is refused, not passed on, when another node passed it on', async () => {
+  test('is not forwarded a second time', async () => {
     const request = requestOf({ forwardedBy: 3 });
     expect(await outcomeOf(routerOf(2).atLeader(request))).toBe('NOT_LEADER');
   });
 });
 
-describe('a request whose way to another node this node cuts off by stopping', () => {
+describe('a forwarded request that is interrupted by this node’s shutdown', () => {
   const owned = (commits: boolean): Owned<TestResponse> => ({
     of: 'transaction',
     id: 'n2-BBBBx',

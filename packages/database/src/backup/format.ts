@@ -9,8 +9,7 @@ import type { AnalyzerInfo, CollectionSpec, GraphSpec, IndexSpec } from '@themis
  *   as in a full backup, `{"$end": …}`.
  *
  * A time series collection has `{"$points": BackedUpPoints}` lines instead of documents. Points are not
- * in the change
- * log, so every part contains all of them.
+ * in the change log, so every part contains all of them.
  *
  * A part without the `$end` line is truncated.
  */

@@ -44,7 +44,7 @@ test.each([
   ['one value in many rows', 'LET v0 = [1] FOR i IN 1..1000000 RETURN [v0, v0, v0]'],
   ['a large literal', `LET v0 = 1 RETURN [${Array(5000).fill('v0').join(', ')}]`],
   ['a literal of constants', `LET v0 = [${Array(50_000).fill('1').join(', ')}] RETURN [v0, v0]`],
-])('%s are no concern', (_, text) => {
+])('%s are accepted', (_, text) => {
   check(text);
 });
 

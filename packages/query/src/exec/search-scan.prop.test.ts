@@ -36,7 +36,7 @@ test.each([
   { seed: 1, shards: 1 },
   { seed: 2, shards: 1 },
   { seed: 3, shards: 5 },
-])('a vector index changes no answer (seed $seed, $shards shards)', async ({ seed, shards }) => {
+])('a vector index does not change results (seed $seed, $shards shards)', async ({ seed, shards }) => {
   const prng = new Prng(seed);
   const documents = Array.from({ length: documentCount }, (_, i) => ({
     _key: `v${i}`,

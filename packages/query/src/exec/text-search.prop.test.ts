@@ -17,7 +17,7 @@ test.each([
   { seed: 2, shards: 1 },
   { seed: 3, shards: 5 },
   { seed: 4, shards: 5 },
-])('a text index changes no answer (seed $seed, $shards shards)', async ({ seed, shards }) => {
+])('a text index does not change results (seed $seed, $shards shards)', async ({ seed, shards }) => {
   const prng = new Prng(seed);
   const body = async (database: TestDatabase): Promise<void> => {
     await loadTexts(database, prng);

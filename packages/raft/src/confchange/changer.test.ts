@@ -102,7 +102,7 @@ describe('a simple change', () => {
 });
 
 describe('a joint change', () => {
-  test('a demoted voter votes on in the old half and learns afterwards', () => {
+  test('a demoted voter keeps voting in the outgoing configuration, and then becomes a learner', () => {
     const group = groupOfThree();
     expect(group.enterJoint('v4 l3')).toBe('voters=(1 2 4)&&(1 2 3) learners_next=(3)');
     expect(group.tracker.progress.get(3)!.isLearner).toBe(false);

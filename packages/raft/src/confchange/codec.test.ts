@@ -51,7 +51,7 @@ const entryOf = (type: EntryType | undefined, data: number[]): Entry => ({
 });
 
 test.each(CASES)(
-  'change %# has the bytes the library gives it, and comes back',
+  'change %# is encoded as in etcd, and round-trips',
   (change, type, bytes) => {
     const encoded = encodeConfChange(change);
     expect(encoded.type).toBe(type);
@@ -78,18 +78,18 @@ test.each([
   [[8, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1]],
   [[8, 9]],
   [[18, 2, 8, 77]],
-])('bytes %j are no change', (bytes) => {
+])('bytes %j are not a valid change', (bytes) => {
   expect(decodeConfChange(entryOf(EntryType.ConfChangeV2, bytes))).toBeUndefined();
 });
 
 test.each([[[255]], [[8]], [[34, 5, 1]], [[13, 0, 0, 0, 0]], [[16, 77]], [[16, 77, 24, 1]]])(
-  'bytes %j are no change of one member',
+  'bytes %j are not a valid single-member change',
   (bytes) => {
     expect(decodeConfChange(entryOf(EntryType.ConfChange, bytes))).toBeUndefined();
   },
 );
 
-test('one change of several that cannot be read spoils all', () => {
+test('one unreadable step invalidates the whole change', () => {
   const good = [18, 4, 8, 1, 16, 2];
   for (const bad of [
     [18, 1, 255],

@@ -55,7 +55,7 @@ test(`every membership that changes lead to can be stored and restored, seed ${S
   expect(joint).toBeGreaterThan(50);
 });
 
-test('a stored membership that is none is refused with the reason', () => {
+test('an invalid stored membership is rejected with the reason', () => {
   const tracker = new ProgressTracker(LIMITS);
   const none = {
     voters: [],

@@ -14,7 +14,7 @@ test.each([
   2 ** 49,
   2 ** 50 + 3,
   Number.MAX_SAFE_INTEGER,
-])('number %d comes back', (value) => {
+])('number %d round-trips', (value) => {
   const writer = new WireWriter();
   writer.varintField(3, value);
   expect(new WireReader(writer.finish()).fields()?.number(3)).toBe(value);
@@ -86,7 +86,7 @@ test('a change whose type was left out adds a voter', () => {
   });
 });
 
-test('a change of node 128 comes back', () => {
+test('a change of node 128 round-trips', () => {
   const { type, data } = encodeConfChange({ type: ConfChangeType.RemoveNode, nodeId: 128 });
   expect(decodeConfChange({ term: 1, index: 1, type, data })).toMatchObject({ nodeId: 128 });
 });

@@ -1,13 +1,11 @@
 /**
  * The data types of the Raft core. All values are plain, immutable data: a receiver may keep a message,
- * entry or `Ready`
- * indefinitely but must never modify it, because the log, the messages and the application share the
- * same objects.
- * "The library" in this package means etcd's Raft library, whose behaviour the core reproduces.
+ * entry or `Ready` indefinitely but must never modify it, because the log, the messages and the
+ * application share the same objects. "The library" in this package means etcd's Raft library, whose
+ * behaviour the core reproduces.
  *
  * Terms, log indexes and node ids are integers below 2^53 (`NUMBER_MAX`), which `RawNode` asserts on
- * input. At a
- * million entries per second, 2^53 lasts 285 years.
+ * input. At a million entries per second, 2^53 lasts 285 years.
  */
 export const NUMBER_MAX: number = Number.MAX_SAFE_INTEGER;
 
@@ -32,9 +30,8 @@ export type EntryType = (typeof EntryType)[keyof typeof EntryType];
  * A log entry. An absent `type` means `Normal`, and absent `data` means an empty payload.
  *
  * Absent fields differ from default values, because limits count encoded bytes (`size.ts`) and a present
- * field takes
- * space even if it holds the default. The core sets `Normal` explicitly only when it replaces a rejected
- * configuration change.
+ * field takes space even if it holds the default. The core sets `Normal` explicitly only when it replaces
+ * a rejected configuration change.
  */
 export interface Entry {
   readonly term: number;
@@ -197,12 +194,9 @@ export interface ReadState {
  * 4. Call `RawNode.advance`.
  *
  * With asynchronous storage writes, `messages` holds all the work: `StorageAppend` for
- * `LOCAL_APPEND_THREAD`,
- * `StorageApply` for `LOCAL_APPLY_THREAD`, and messages to peers. The latter may be sent immediately,
- * except that
- * `Vote` must wait until the batch's hard state is durable. The other fields are informational, and
- * `advance`
- * is not called.
+ * `LOCAL_APPEND_THREAD`, `StorageApply` for `LOCAL_APPLY_THREAD`, and messages to peers. The latter may
+ * be sent immediately, except that `Vote` must wait until the batch's hard state is durable. The other
+ * fields are informational, and `advance` is not called.
  */
 export interface Ready {
   readonly softState: SoftState | undefined;
@@ -234,12 +228,10 @@ export type Unavailable = 'unavailable';
 
 /**
  * Read access to the part of the log that the host has persisted. All reads are synchronous. The core
- * never writes
- * through this interface and never modifies the returned values.
+ * never writes through this interface and never modifies the returned values.
  *
  * On corruption or an I/O failure the storage must throw. The exception propagates through the core,
- * which must not be
- * used afterwards.
+ * which must not be used afterwards.
  */
 export interface Storage {
   /**

@@ -95,7 +95,7 @@ describe('a joint configuration', () => {
   });
 });
 
-test('the picture of acknowledgements shows who is behind whom', () => {
+test('the acknowledgement chart shows which voters lag', () => {
   const indexes = new Map([
     [1, 100],
     [2, 101],

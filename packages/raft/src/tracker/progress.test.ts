@@ -97,8 +97,8 @@ describe('waiting for a snapshot', () => {
   });
 });
 
-describe('the commit index told to a follower', () => {
-  test('is told again only if it could move the follower', () => {
+describe('the commit index sent to a follower', () => {
+  test('is resent only if it could advance the follower', () => {
     const progress = replicating(9);
     progress.sentCommit(5);
     expect(progress.canBumpCommit(5)).toBe(false);
@@ -109,12 +109,12 @@ describe('the commit index told to a follower', () => {
     expect(progress.canBumpCommit(20)).toBe(true);
   });
 
-  test('is untold, however low, to a follower that was sent nothing yet', () => {
+  test('counts as unsent, however low, until the follower has been sent an append', () => {
     expect(makeProgress(0, 5).canBumpCommit(1)).toBe(true);
     expect(makeProgress(0, 5).canBumpCommit(0)).toBe(false);
   });
 
-  test('counts as untold where the append that told it may be lost', () => {
+  test('counts as unsent if the append that carried it may be lost', () => {
     const progress = replicating(5);
     progress.sentEntries(4, 4);
     progress.sentCommit(9);
@@ -123,7 +123,7 @@ describe('the commit index told to a follower', () => {
     expect(progress.canBumpCommit(9)).toBe(true);
   });
 
-  test('counts as untold from the first entry on that is sent again', () => {
+  test('counts as unsent from the first retransmitted entry on', () => {
     const progress = replicating(5);
     progress.sentEntries(4, 4);
     progress.sentCommit(9);

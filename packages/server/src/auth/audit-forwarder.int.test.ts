@@ -93,7 +93,7 @@ test('a collector receives the whole log, across its own outage and a server res
 });
 
 test.each(['http://logs.example.com', 'https://a:b@logs.example.com', 'logs'])(
-  '%s is no address for the audit log',
+  '%s is not a valid audit log address',
   (url) => {
     expect(() => makeConfig({ 'audit-url': url })).toThrow(/must be an https address/);
   },

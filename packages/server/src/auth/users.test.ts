@@ -292,7 +292,7 @@ test('password guessing is throttled, only for the guessing client', async () =>
   expect((await server.send('GET', '/entity/c/a', { headers: admin })).status).toBe(200);
 });
 
-test('a blocked guesser cannot tell the right password, even if its user has just sent it', async () => {
+test('a throttled client cannot detect the right password, even if its owner has just used it', async () => {
   const json = {
     name: 'greta',
     password: 'the right one',

@@ -45,7 +45,7 @@ test('the result is inconclusive when the step budget runs out', () => {
   expect(checkLinearizability(registerModel, hardHistory('x', 3)).type).toBe('violation');
 });
 
-test('a violation of one key counts more than no verdict on another', () => {
+test('a violation on one key outweighs an inconclusive result on another', () => {
   const stale = parseRegisterOperations('a [0, 1] write y 1\nb [2, 3] read y -> null');
   const both = [...hardHistory('x', 10), ...stale];
   const found = checkLinearizability(registerModel, both, { stepsMax: 5000 });

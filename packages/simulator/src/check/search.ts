@@ -10,10 +10,8 @@ import { Timeline } from './timeline.ts';
  * respects real time.
  *
  * This is Wing and Gong's algorithm, as refined by Lowe, by Horn and Kroening, and in Porcupine. It
- * places any operation
- * called before the first unplaced return, and backtracks when none is possible. It skips configurations
- * (placed
- * operations and state) that it has already visited.
+ * places any operation called before the first unplaced return, and backtracks when none is possible. It
+ * skips configurations (placed operations and state) that it has already visited.
  *
  * Three further prunings are safe, because an equivalent order always remains:
  * 1. A read-only operation that is possible now is placed immediately, without trying alternatives.
@@ -25,8 +23,7 @@ import { Timeline } from './timeline.ts';
  *    (`SeenConfigurations`).
  *
  * The worst case is exponential in the number of concurrent operations, but linearizable histories take
- * nearly linear
- * time. The search uses an explicit stack, because it is as deep as the history is long.
+ * nearly linear time. The search uses an explicit stack, because it is as deep as the history is long.
  */
 export type SearchResult<Input, Output> =
   | { readonly type: 'found' }

@@ -4,9 +4,8 @@ type Interval = Pick<Operation<unknown, unknown>, 'call' | 'returned'>;
 
 /**
  * The calls and returns of unplaced operations, as a linked list in time order (Wing and Gong). An
- * operation's two events
- * can be removed and restored in constant time. At equal times calls come first, so operations that
- * touch overlap.
+ * operation's two events can be removed and restored in constant time. At equal times calls come first,
+ * so operations that touch overlap.
  *
  * Completed and pending operations are numbered separately, from 0 in call order. Pending ones have no
  * events in the list.

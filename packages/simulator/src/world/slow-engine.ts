@@ -30,13 +30,11 @@ const longFactor = 4;
 
 /**
  * The memory engine with simulated disk latency. Each write takes effect at some point between its call
- * and its
- * completion, in call order. A flush covers all writes that have taken effect at such a point, and does
- * not block writes.
+ * and its completion, in call order. A flush covers all writes that have taken effect at such a point,
+ * and does not block writes.
  *
  * After a crash a prefix of the batches survives, which may include the first of the writes in progress.
- * Those writes
- * and all later ones never settle, because their caller has died.
+ * Those writes and all later ones never settle, because their caller has died.
  */
 export class SlowEngine implements KvEngine {
   readonly #parts: SlowEngineDeps;

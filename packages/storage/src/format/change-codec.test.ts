@@ -29,7 +29,7 @@ const extras: (ChangeExtras | undefined)[] = [
 ];
 
 test.each(lists.flatMap((changes) => extras.map((each) => ({ changes, extras: each }))))(
-  'changes come back as they were, case %#',
+  'changes round-trip, case %#',
   ({ changes, extras }) => {
     const bytes = encodeChanges(77n, changes, extras);
     expect(changeCount(bytes)).toBe(changes.length);

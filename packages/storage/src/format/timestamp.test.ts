@@ -29,13 +29,13 @@ test('more than 65536 in one millisecond run into the next', () => {
   expect(msOfTimestamp(stamps[69_999]!)).toBe(6);
 });
 
-test('what was observed is never given again', () => {
+test('an observed timestamp is never issued again', () => {
   const clock = clockAt([1000]);
   clock.observe(timestampOfMs(5000) + 3n);
   expect(clock.next()).toBe(timestampOfMs(5000) + 4n);
 });
 
-test('as text they sort and come back', () => {
+test('their text form sorts correctly and round-trips', () => {
   const stamps = [0n, 1n, timestampOfMs(1_700_000_000_000), 2n ** 64n - 1n];
   expect(stamps.map(formatTimestamp).sort()).toEqual(stamps.map(formatTimestamp));
   for (const prepareTimestamp of stamps)

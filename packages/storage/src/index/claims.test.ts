@@ -63,7 +63,7 @@ test('claims of dropped indexes and collections are removed, others stay', () =>
     await insert(store, 'twin', 3);
   }));
 
-test('a value may change hands within one transaction', () =>
+test('a unique value may move to another entity within one transaction', () =>
   withUnique(async ({ store }) => {
     const c = store.catalog().find('default', 'c')!;
     await write(store, async (t) => {

@@ -32,7 +32,7 @@ function slowEngine(env: SimEnv): { readonly engine: KvEngine; slow(): void } {
   return { engine, slow: () => void (delayMs = 50) };
 }
 
-test('a store whose engine has no space closes; what its log has is there at the next start', async () => {
+test('a store closes although its engine is full, and replays its log at the next start', async () => {
   const env = makeSimEnv(1);
   const { engine, fail } = failingEngine();
   await env.run(async () => {
@@ -54,7 +54,7 @@ test('a store whose engine has no space closes; what its log has is there at the
   });
 });
 
-test('a store that gives up lets go of all that waits behind', async () => {
+test('a store that gives up rejects all queued commits', async () => {
   const env = makeSimEnv(2);
   const { engine, fail } = failingEngine();
   await env.run(async () => {
@@ -88,7 +88,7 @@ test('a store that gives up lets go of all that waits behind', async () => {
   });
 });
 
-test('a follower without space for what it is given closes', async () => {
+test('a follower closes although it has no space for received entries', async () => {
   const env = makeSimEnv(3);
   const { engine, fail } = failingEngine();
   await env.run(async () => {
@@ -122,7 +122,7 @@ test('closing waits for the commits that are being applied', async () => {
   });
 });
 
-test('what a log gives while its store closes is applied', async () => {
+test('entries that arrive while the store closes are applied', async () => {
   const env = makeSimEnv(5);
   const { engine, slow } = slowEngine(env);
   await env.run(async () => {

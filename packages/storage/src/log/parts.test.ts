@@ -54,7 +54,7 @@ test('a leader deposed between the parts of its own command has it when the next
   });
 });
 
-test('parts of an own command that ends are not taken for the beginning of another', async () => {
+test('parts of an aborted local command are not mistaken for the start of another', async () => {
   const env = makeSimEnv(2);
   await env.run(async () => {
     const held = await openHeld({ env, engine: makeMemoryEngine(), partBytesMax });

@@ -41,7 +41,7 @@ test('commits that wait for a sync go with the next one', () =>
     expect(wal.stats().syncs - syncs).toBeLessThan((32 * 20) / 5);
   }));
 
-test('an engine without space makes commits wait that are in the log, and refuses others', async () => {
+test('while the engine is full, logged commits wait and new ones are rejected', async () => {
   const env = makeSimEnv(3);
   const { engine, fail } = failingEngine();
   await env.run(async () => {
@@ -101,7 +101,7 @@ test('an engine that fails stops the store; the log has what was acknowledged, a
   });
 });
 
-test('a failure outside leaves the outcome of what is in the log open, and refuses what is not', async () => {
+test('an external failure makes logged commits unknown, and rejects the others', async () => {
   const env = makeSimEnv(10);
   await env.run(async () => {
     const { store, machine, log } = await openHeld({ env, engine: makeMemoryEngine() });
@@ -126,7 +126,7 @@ test('a failure outside leaves the outcome of what is in the log open, and refus
   });
 });
 
-test('an entry that cannot be read leaves no commit beside it without an end', async () => {
+test('an unreadable entry leaves no other commit hanging', async () => {
   const env = makeSimEnv(11);
   await env.run(async () => {
     const { store, machine, log } = await openHeld({ env, engine: makeMemoryEngine() });

@@ -135,7 +135,7 @@ test('the start of history survives a restart', async () => {
   });
 });
 
-test('the future and what a truncation took cannot be read', async () => {
+test('future and truncated states cannot be read', async () => {
   await withStore(5, async ({ store }) => {
     const collection = await store.createCollection('default', { name: 'c' });
     await write(store, (t) => t.insert(collection, doc({ _key: 'a' })));

@@ -7,7 +7,7 @@ import { KeyFilter, KeyFilters } from './key-filter.ts';
 
 const keys = new KeySpace(1);
 
-test('what was added is known, what was not mostly is not, across all layers', () => {
+test('has no false negatives and few false positives, across all layers', () => {
   const prng = new Prng(1);
   const key = (): Uint8Array =>
     keys.record(1, BigInt(prng.u32()) << 20n, uuidFromBytes(prng.bytes(16)));

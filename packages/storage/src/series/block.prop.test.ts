@@ -26,7 +26,7 @@ function regular(count: number, value: (i: number) => number): Points {
 }
 
 describe.each([1, 2, 3, 4, 5])('seed %i', (seed) => {
-  test('points come back as they were, whatever they are', () => {
+  test('any points round-trip', () => {
     const prng = new Prng(seed);
     const makers: readonly (() => number)[] = [
       () => prng.below(100),
@@ -78,7 +78,7 @@ describe.each([1, 2, 3, 4, 5])('seed %i', (seed) => {
   });
 });
 
-test('sizes on data as it comes', () => {
+test('encoded sizes of realistic data', () => {
   const prng = new Prng(7);
   let level = 50;
   const walk = (step: number): number => (level += prng.below(2 * step + 1) - step);
@@ -90,7 +90,7 @@ test('sizes on data as it comes', () => {
   expect(bytesAPoint(regular(1024, () => Math.fround(prng.float())))).toBeLessThan(6);
 });
 
-test('a chunk knows what its points add up to, at little cost', () => {
+test('a chunk stores its totals with little overhead', () => {
   const prng = new Prng(8);
   let level = 500;
   const gauge = regular(1024, () => (level += prng.below(21) - 10) / 10);
@@ -120,7 +120,7 @@ test('a chunk knows what its points add up to, at little cost', () => {
 test.each([
   ['block', encodeBlock],
   ['chunk', encodeChunk],
-])('a damaged %s is told from a sound one', (_, encode) => {
+])('a corrupt %s is detected', (_, encode) => {
   const block = encode(regular(1000, (i) => i / 3));
   for (let at = 0; at < block.length; at += 7) {
     const damaged = block.slice();

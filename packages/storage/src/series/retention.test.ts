@@ -24,7 +24,7 @@ async function blocksIn({ context }: ShardStore): Promise<number> {
   return count;
 }
 
-test('points are gone when their time is over, and their space some time later', async () => {
+test('points expire after the retention period, and their space is reclaimed later', async () => {
   await withStore(1, async ({ store, env }) => {
     const spec = { name: 'cpu', model: 'timeseries', retention: 'P3D' } as const;
     const cpu = await store.createCollection('default', spec);

@@ -199,7 +199,7 @@ test.each(Object.keys(finds))('phantom in %s: refused when serializable', (kind)
   }),
 );
 
-test('what a scan did not look at does not conflict', () =>
+test('keys that a scan did not reach do not conflict', () =>
   withBank('serializable', async (bank) => {
     const t = bank.begin();
     const first = await t
@@ -211,7 +211,7 @@ test('what a scan did not look at does not conflict', () =>
     await t.commit();
   }));
 
-test('a scan that is still open counts as far as it came', () =>
+test('an unfinished scan conflicts only on the range that it has read', () =>
   withBank('serializable', async (bank) => {
     const t = bank.begin();
     const scan = t.scanIndex(bank.accounts, bank.byOwner, { equal: [] }, { batchRows: 1 });

@@ -55,7 +55,7 @@ test('a version that is asked for must be there', () =>
     t.rollback();
   }));
 
-test('a check sees what is there, before anything else refuses the write', () =>
+test('a precondition sees the current version, and runs before other checks', () =>
   withEntity(async ({ store, c }) => {
     const refusal = themisError('PRECONDITION_FAILED', { message: 'not like this' });
     const seen: unknown[] = [];
@@ -77,7 +77,7 @@ test('a check sees what is there, before anything else refuses the write', () =>
     t.rollback();
   }));
 
-test('of two that create the same entity the second changes it when it runs again', () =>
+test('when two transactions create the same entity, the retry of the second updates it', () =>
   withEntity(async ({ store, c }) => {
     const results = await Promise.all(
       [1, 2].map((n) =>

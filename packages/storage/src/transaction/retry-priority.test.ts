@@ -51,7 +51,7 @@ describe('with retry priority after a conflict', () => {
       expect(attempts).toBeLessThan(60 * 3);
     }));
 
-  test('a change of a whole collection ends although others insert all the while', () =>
+  test('an update of a whole collection completes despite continuous inserts', () =>
     withStore(2, async ({ store, env }) => {
       const orders = await store.createCollection('default', { name: 'orders' });
       await write(store, (t) =>
@@ -84,7 +84,7 @@ describe('with retry priority after a conflict', () => {
       expect(await numberOf(store, orders)).toBe(500 + inserted);
     }));
 
-  test('those that touch each other in a circle do not wait for each other for ever', () =>
+  test('a cycle of conflicting transactions does not deadlock', () =>
     withStore(3, async ({ store, env }) => {
       const c = await store.createCollection('default', { name: 'c' });
       const keys = ['a', 'b', 'c', 'd'];

@@ -23,14 +23,12 @@ export interface RunLimits {
 
 /**
  * A discrete-event scheduler on virtual time. Events run in time order, and ties in creation order.
- * Virtual time stands
- * still while code runs, and jumps to the next event when nothing is runnable.
+ * Virtual time stands still while code runs, and jumps to the next event when nothing is runnable.
  *
  * All pending microtasks run between two events, as they do between event loop callbacks in Node.js.
- * JavaScript cannot
- * observe the microtask queue, so the scheduler waits for one `setImmediate`, which runs only once that
- * queue is empty.
- * This carries no time or data, so the simulation stays deterministic.
+ * JavaScript cannot observe the microtask queue, so the scheduler waits for one `setImmediate`, which
+ * runs only once that queue is empty. This carries no time or data, so the simulation stays
+ * deterministic.
  */
 export class SimScheduler {
   #nowMs = 0;

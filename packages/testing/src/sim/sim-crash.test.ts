@@ -78,7 +78,7 @@ describe('SimDisk at a crash', () => {
     expect(new Set(seen.map(text))).toEqual(new Set(['[]', '[9]', '[0]']));
   });
 
-  test('after a failed sync the bytes stay doubtful, although the next sync succeeds', async () => {
+  test('after a failed sync the bytes may still be lost, although the next sync succeeds', async () => {
     const seen = await outcomes(async (env) => {
       const file = await env.disk.open('d/f', {});
       await file.write(0, Uint8Array.of(9));
@@ -131,7 +131,7 @@ describe('SimDisk at a crash', () => {
     expect(await env.run(() => env.disk.list(''))).toEqual([]);
   });
 
-  test('a killed process leaves what it wrote, as unsafe as it was', async () => {
+  test('a killed process keeps its writes, which remain unsynced', async () => {
     const after = async (cut: boolean): Promise<Set<string>> => {
       const seen = new Set<string>();
       for (const seed of seeds) {

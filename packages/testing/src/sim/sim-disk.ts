@@ -22,12 +22,11 @@ export interface SimDiskOptions {
 
 /**
  * An in-memory disk on virtual time, with the weakest crash semantics that the `Disk` contract allows:
- * unsynced data may
- * be lost, kept or partly kept (`SimInode`, `SimTree`).
+ * unsynced data may be lost, kept or partly kept (`SimInode`, `SimTree`).
  *
  * A change takes effect when it is called, so a crash before its promise settles may preserve any part
- * of it. Reads and
- * syncs complete after their latency, but cover only the data that existed when they started.
+ * of it. Reads and syncs complete after their latency, but cover only the data that existed when they
+ * started.
  */
 export class SimDisk implements Disk, Performer {
   readonly #scheduler: SimScheduler;

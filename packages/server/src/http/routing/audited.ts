@@ -15,8 +15,7 @@ const auditedFields =
 
 /**
  * Runs a change to permissions, keys or the cluster after its audit entry is durable. If the change
- * fails, a second
- * entry records the failure.
+ * fails, a second entry records the failure.
  */
 export async function audited(
   ctx: RequestContext,

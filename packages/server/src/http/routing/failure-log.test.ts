@@ -32,7 +32,7 @@ test('a bug is logged with the request id that the client received', async () =>
 test.each([
   ['LIVE FOR i IN [1] RETURN i', 'NOT_IMPLEMENTED'],
   ['RETRN 1', 'AQL_PARSE'],
-])('%s is the caller’s affair and is not', async (query, code) => {
+])('%s is a client error and is not', async (query, code) => {
   expect((await client.aql(query)).code).toBe(code);
   expect(lines).toEqual([]);
 });

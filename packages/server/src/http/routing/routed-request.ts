@@ -6,8 +6,7 @@ import type { RequestContext } from './request-context.ts';
 
 /**
  * Adapts a `RequestContext` to the cluster's request routing. It is a class because V8 retains the
- * getters of an object
- * literal, and with them the whole request, until the next full garbage collection.
+ * getters of an object literal, and with them the whole request, until the next full garbage collection.
  */
 export class RoutedRequest implements ClusterRequest<HttpResponse> {
   readonly forwardedBy: number | undefined;

@@ -187,7 +187,7 @@ test('an import with a stuck commit reports what was committed before', async ()
   expect((await response).json.error).toMatchObject(committed);
 });
 
-test('a transaction whose commit does not end is unknown until it does', async () => {
+test('a transaction’s state is unknown until its commit completes', async () => {
   const { json } = await server.send('POST', '/transaction/begin');
   const inIt = { 'x-themis-transaction': json.id as string };
   const post = (what: string, more = {}): Promise<TestResponse> =>

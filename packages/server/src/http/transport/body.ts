@@ -33,8 +33,7 @@ const drainFactor = 4;
  * Reads the whole body.
  *
  * @throws BODY_TOO_LARGE if the body exceeds the limit. The rest is drained first, up to four times the
- * limit, so that
- * the client can read the response and reuse the connection.
+ * limit, so that the client can read the response and reuse the connection.
  */
 export function readBody(request: IncomingMessage, options: BodyOptions): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {

@@ -11,8 +11,8 @@ const onlyTls = ['strict-transport-security', 'max-age=31536000; includeSubDomai
 
 /**
  * Security and CORS headers for browsers. Pages whose origin is listed in the setting `origins` may read
- * responses,
- * using an access token but never cookies. The host guard rejects requests from all other origins.
+ * responses, using an access token but never cookies. The host guard rejects requests from all other
+ * origins.
  */
 export class BrowserPolicy {
   readonly #origins: ReadonlySet<string>;

@@ -4,9 +4,8 @@ import type { CertificateFolder } from '../../env/certificate-folder.ts';
 
 /**
  * Maps a client certificate to its operator or user. Returns undefined for a node certificate, which is
- * not valid
- * on the client port, and for a certificate that is revoked or was issued by the wrong certificate
- * authority.
+ * not valid on the client port, and for a certificate that is revoked or was issued by the wrong
+ * certificate authority.
  */
 export function principalOf(
   certificate: X509Certificate,

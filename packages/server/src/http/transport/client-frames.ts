@@ -28,8 +28,8 @@ const handshakeHeaders = ['connection', 'upgrade', 'content-length', 'transfer-e
 
 /**
  * Manages client connections that use the binary frame protocol instead of HTTP. A client opts in with
- * `Upgrade:
- * themis-frames`. Its requests are then dispatched, authenticated and authorized like HTTP requests.
+ * `Upgrade: themis-frames`. Its requests are then dispatched, authenticated and authorized like HTTP
+ * requests.
  */
 export class ClientFrames {
   readonly #options: ClientFramesOptions;
@@ -141,8 +141,8 @@ const switching = `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nup
 
 /**
  * Re-serializes a request without its upgrade headers, which a server may ignore (RFC 9110, section
- * 7.8). Node
- * detaches the socket of every upgrade request, so the request has to be fed to the HTTP parser again.
+ * 7.8). Node detaches the socket of every upgrade request, so the request has to be fed to the HTTP
+ * parser again.
  */
 function withoutUpgrade({ method, url, rawHeaders }: IncomingMessage, rest: Buffer): Buffer {
   const lines = [`${method} ${url} HTTP/1.1`];

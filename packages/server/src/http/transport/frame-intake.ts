@@ -4,9 +4,8 @@ export const requestsPerTurn = 24;
 
 /**
  * Starts the requests of one connection in order, a limited number per event loop iteration. If all
- * started at once,
- * they would move through each stage in lockstep, and client, server and disk would take turns instead
- * of overlapping.
+ * started at once, they would move through each stage in lockstep, and client, server and disk would take
+ * turns instead of overlapping.
  */
 export class FrameIntake {
   readonly #timers: Pick<Timers, 'yield'>;

@@ -171,8 +171,7 @@ function bind(server: Server, config: ServerConfig): Promise<void> {
 
 /**
  * Closes a socket that has been idle for `idleMs` while the server waits for the client, either to send
- * the rest
- * of a request or to read a response. Clients that are waiting for the server are not affected.
+ * the rest of a request or to read a response. Clients that are waiting for the server are not affected.
  */
 function dropStalled(server: Server, idleMs: number): void {
   server.setTimeout(idleMs, (socket: Socket) => {

@@ -22,8 +22,7 @@ export function refuseMalformed(
 
 /**
  * Sends a status line and closes the connection. Input is drained for a short time, because closing a
- * socket
- * with unread data resets the connection and the client would lose the response.
+ * socket with unread data resets the connection and the client would lose the response.
  */
 export function refuseConnection(
   socket: Socket,

@@ -10,8 +10,8 @@ interface Entry {
 
 /**
  * Orders pipelined HTTP requests. Node emits them all at once and orders only the responses, so a read
- * could miss
- * the write before it. This class lets only safe requests run concurrently (RFC 9112, section 9.3.2).
+ * could miss the write before it. This class lets only safe requests run concurrently (RFC 9112, section
+ * 9.3.2).
  */
 export class Pipelines {
   readonly #last = new WeakMap<Socket, Entry>();

@@ -39,7 +39,7 @@ describe('every code in the catalog', () => {
     });
   });
 
-  test.each(codes)('%s is the fault of the caller exactly when its kind says so', (code) => {
+  test.each(codes)('%s is a client error exactly if its kind says so', (code) => {
     const { kind, status } = errorCatalog[code];
     const ofCaller = ['invalid', 'denied', 'not-found', 'conflict', 'timeout'].includes(kind);
     if (ofCaller) expect(status).toBeLessThan(500);

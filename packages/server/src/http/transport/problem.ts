@@ -17,8 +17,8 @@ export interface ProblemResponse {
 
 /**
  * Builds the problem document for an error (RFC 9457). Any error other than a ThemisError is a bug. It
- * is reported
- * as INTERNAL with the request id, and its message is withheld because it may contain private data.
+ * is reported as INTERNAL with the request id, and its message is withheld because it may contain private
+ * data.
  *
  * @param origin The origin at which the client reaches this server, for the documentation link.
  */

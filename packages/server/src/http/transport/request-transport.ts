@@ -58,8 +58,8 @@ export interface RequestTransport {
   abort(): void;
   /**
    * Called when the shutdown grace period ends: a pending body read rejects with `error`, and an
-   * unfinished response
-   * is aborted. HTTP does not need it, because closing the socket has the same effect.
+   * unfinished response is aborted. HTTP does not need it, because closing the socket has the same
+   * effect.
    */
   interrupt?(error: Error): void;
 }

@@ -19,8 +19,7 @@ export interface HttpResponse extends ClusterResponse {
 
 /**
  * Builds a JSON response. `undefined` attributes are omitted, as in JSON.stringify. The trailing newline
- * keeps
- * a shell prompt off the last line.
+ * keeps a shell prompt off the last line.
  */
 export function json(
   status: number,

@@ -9,7 +9,7 @@ const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
 const statusOf = (role: string): ReplicaStatus => ({ role, failure: 'why' }) as ReplicaStatus;
 
 test.each([true, false])(
-  'a replica that stops is told once, also when it did before anyone listened: %s',
+  'a stopped replica is reported once, even if it stopped before the listener was added: %s',
   async (stoppedBefore) => {
     let status = statusOf(stoppedBefore ? 'failed' : 'follower');
     const listeners: ((status: ReplicaStatus) => void)[] = [];

@@ -2,12 +2,9 @@
  * An operation as observed by a client. The checkers take histories of these as input.
  *
  * All times lie on one axis: `call` is the invocation and `returned` is the arrival of the response.
- * Only their order
- * matters, so they may be virtual milliseconds, real ones or line numbers. An operation precedes another
- * if it returned
- * strictly before the other was called, and equal times count as overlapping. A coarse clock therefore
- * weakens the check
- * but never causes a false alarm.
+ * Only their order matters, so they may be virtual milliseconds, real ones or line numbers. An operation
+ * precedes another if it returned strictly before the other was called, and equal times count as
+ * overlapping. A coarse clock therefore weakens the check but never causes a false alarm.
  *
  * The outcome is one of:
  * - `ok`: the operation took effect once, between `call` and `returned`, and produced `output`.

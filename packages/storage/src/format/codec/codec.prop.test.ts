@@ -27,7 +27,7 @@ function same(a: Value, b: Value): boolean {
 const seeds = [1, 2, 3, 4, 5];
 
 describe.each(seeds)('seed %i', (seed) => {
-  test('values come back as they were', () => {
+  test('values round-trip', () => {
     const prng = new Prng(seed);
     for (let i = 0; i < 400; i++) {
       const value = randomValue(prng);
@@ -114,7 +114,7 @@ test('depth and number of attributes are limited', () => {
   expect(() => encode(wide(10_001))).toThrow(/10000 are allowed/);
 });
 
-test('bytes that no encoder made are damage', () => {
+test('invalid encodings are reported as corruption', () => {
   for (const start of [decodeValue, skipValue] as ((bytes: Uint8Array, at: number) => unknown)[]) {
     expect(() => start(new Uint8Array([0xc1]), 0)).toThrow(
       expect.objectContaining({ code: 'DATA_CORRUPT' }),

@@ -63,7 +63,7 @@ async function contentOf(store: ShardStore, c: CollectionInfo): Promise<unknown>
   return { records: records.sort(byKey), entries: entries.sort(byKey), count };
 }
 
-test.each([1, 2, 3, 4])('rows and documents come to the same, seed %i', (seed) =>
+test.each([1, 2, 3, 4])('bulk rows and single documents give the same state, seed %i', (seed) =>
   withStore(seed, async ({ store, env }) => {
     const world = makeWorld(env.prng, 80);
     const [byRows, byDocuments] = [await makeCollection(store), await makeCollection(store, 'd')];
@@ -178,7 +178,7 @@ describe('beside other transactions', () => {
       expect(await conflictOf(u.commit())).toBe(false);
     }));
 
-  test('a key found absent before rows brought it conflicts', () =>
+  test('a read of an absent key conflicts with a bulk insert of that key', () =>
     withStore(1, async ({ store }) => {
       const c = await makeCollection(store);
       const t = store.begin();

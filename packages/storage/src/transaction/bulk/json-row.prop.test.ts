@@ -21,7 +21,7 @@ import { withStore } from '../../testing/test-store.ts';
 const rounds = 1500;
 const wanted = ['a', 'b', '_key', 'n1'];
 
-test.each([1, 2, 3, 4])('encodes what it takes as the slow way does, seed %i', (seed) =>
+test.each([1, 2, 3, 4])('encodes accepted rows exactly like the general encoder, seed %i', (seed) =>
   withStore(seed, async ({ store, env }) => {
     const { prng } = env;
     const made = await store.createCollection('default', { name: 'c' });

@@ -64,7 +64,7 @@ test.each([
 });
 
 test.each(['" REMOVE doc IN movies //', 'a` REMOVE doc IN movies //', 'a\\', 'علي 🐪', 'FILTER'])(
-  '%s stays a name or a value, there and back',
+  '%s survives a round trip as a name or a value',
   (typed) => {
     const conditions = [{ field: typed, comparison: '==', value: typed }] as const;
     const text = writeQuery({ ...movies, conditions, columns: [{ field: typed }] });

@@ -30,15 +30,15 @@ const words = {
     ],
   },
   de: {
-    title: 'Tasten',
+    title: 'Tastenkürzel',
     close: 'Schließen',
     go: 'Gehen zu',
     everywhere: 'Überall',
     list: [
       ['Ctrl K', 'suchen oder ausführen'],
       ['?', 'diese Liste'],
-      ['[', 'Navigation falten'],
-      ['Esc', 'das Innerste schließen'],
+      ['[', 'Navigation einklappen'],
+      ['Esc', 'Dialog oder Bereich schließen'],
     ],
     lists: 'Listen und Formulare',
     listKeys: [

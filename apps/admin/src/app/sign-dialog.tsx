@@ -22,12 +22,12 @@ const words = {
   de: {
     sign: 'Signieren und senden',
     needs: (capabilities: string) =>
-      `Diesen Auftrag muss ein Operator signieren, dessen Zertifikat ${capabilities} erlaubt:`,
+      `Diese Anfrage muss ein Operator signieren, dessen Zertifikat ${capabilities} erlaubt:`,
     files: 'Zertifikat und Schlüssel: client.crt und client.key zusammen wählen',
     private:
       'Der Schlüssel wird nirgendwohin gesendet. Er lässt sich aus diesem Tab nicht auslesen und verschwindet mit ihm.',
-    loaded: 'Der Schlüssel des letzten Auftrags ist geladen',
-    forget: 'Schlüssel vergessen',
+    loaded: 'Der Schlüssel der letzten Anfrage ist noch geladen',
+    forget: 'Schlüssel verwerfen',
     terminal: 'Oder im Terminal signieren',
   },
 };

@@ -30,7 +30,7 @@ const words = {
     password: 'Passwort',
     wrong: 'Der Name oder das Passwort ist falsch.',
     certificate: 'Haben Sie ein Zertifikat?',
-    certificateHow: 'Das öffnet die Konsole angemeldet, einmal, binnen einer Minute:',
+    certificateHow: 'Dieser Befehl erzeugt einen Anmeldelink, der einmal und eine Minute lang gilt:',
   },
 };
 

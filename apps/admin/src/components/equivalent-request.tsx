@@ -6,7 +6,7 @@ import { AqlText } from './aql-text.tsx';
 
 const words = {
   en: { asked: 'As AQL', open: 'Open in Query' },
-  de: { asked: 'Gefragt als', open: 'In Abfrage öffnen' },
+  de: { asked: 'Als Abfrage', open: 'In Abfrage öffnen' },
 };
 
 interface EquivalentRequestProps {

@@ -4,7 +4,7 @@ import { useWords } from '../i18n/language.ts';
 
 const words = {
   en: { others: 'This page is per node. Other nodes:', node: 'node' },
-  de: { others: 'Jeder Knoten zeichnet für sich auf:', node: 'Knoten' },
+  de: { others: 'Jeder Knoten führt eigene Aufzeichnungen:', node: 'Knoten' },
 };
 
 /** Links to this page on the other nodes, for data that each node records separately. */

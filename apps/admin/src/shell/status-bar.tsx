@@ -25,7 +25,7 @@ const words = {
   },
   de: {
     offline: 'Dieser Knoten antwortet nicht. Alle paar Sekunden ein neuer Versuch.',
-    asking: 'wird gefragt …',
+    asking: 'verbindet …',
     alone: '1 Knoten, schreibbar',
     up: (up: number, all: number) => `${up} von ${all} Knoten erreichbar`,
     leads: (id: number) => `Knoten ${id} ist Leader`,

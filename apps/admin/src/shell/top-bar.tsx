@@ -13,8 +13,8 @@ const words = {
   },
   de: {
     find: 'Suchen oder ausführen',
-    toDark: 'Dunkel anzeigen',
-    toLight: 'Hell anzeigen',
+    toDark: 'Dunkles Design',
+    toLight: 'Helles Design',
   },
 };
 

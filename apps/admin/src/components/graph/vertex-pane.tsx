@@ -17,8 +17,8 @@ const words = {
     graphSize: (vertices: string, edges: string) => `${vertices} Knoten, ${edges} Kanten`,
     openDocument: 'Öffnen',
     allVertices: 'Alle Knoten',
-    leadsTo: 'Führt zu',
-    leadsNowhere: 'Führt in diesem Graphen nirgendwohin',
+    leadsTo: 'Ausgehende Kanten',
+    leadsNowhere: 'Keine ausgehenden Kanten in diesem Graphen',
   },
 };
 

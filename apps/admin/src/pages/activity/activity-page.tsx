@@ -36,7 +36,7 @@ const words = {
     actions: 'Aktionen',
     running: 'Laufende Abfragen',
     none: 'Gerade läuft keine Abfrage',
-    noneWhy: 'Was länger dauert als einen Augenblick, erscheint hier und kann angehalten werden.',
+    noneWhy: 'Länger laufende Abfragen erscheinen hier und lassen sich abbrechen.',
     query: 'Abfrage',
     namespace: 'Namespace',
     since: 'Seit',

@@ -36,7 +36,7 @@ const words = {
     verify: 'To verify the logs of all nodes from your own machine, run:',
   },
   de: {
-    title: 'Protokoll',
+    title: 'Audit-Log',
     intact: (node: number) => `Das Protokoll von Knoten ${node} ist unverändert.`,
     changed: (node: number) => `Das Protokoll von Knoten ${node} wurde verändert.`,
     checked: (count: string) => `Geprüfte Einträge, jeder gegen den Hash des vorigen: ${count}.`,

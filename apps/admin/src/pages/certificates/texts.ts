@@ -60,7 +60,7 @@ export const words = {
     all: 'Alle Zertifikate',
     row: 'Zertifikat',
     name: 'Name',
-    may: 'Darf',
+    may: 'Berechtigungen',
     serial: 'Nummer',
     expires: 'Läuft ab',
     state: 'Zustand',

@@ -53,7 +53,7 @@ function failed({ id }: NodeBody, failure: string): Finding {
     state: 'broken',
     title: {
       en: `Node ${id} has stopped its replica`,
-      de: `Knoten ${id} hat seine Kopie angehalten`,
+      de: `Das Replikat auf Knoten ${id} ist gestoppt`,
     },
     meaning: { en: failure, de: failure },
   };
@@ -92,7 +92,7 @@ function behind({ id, lag_ms = 0 }: NodeBody): Finding {
     },
     meaning: {
       en: 'It will catch up automatically. Reads that need the latest data wait for it or go to another node.',
-      de: 'Er holt von selbst auf. Wer dort den neuesten Stand lesen will, wartet so lange.',
+      de: 'Er holt automatisch auf. Konsistente Lesezugriffe auf diesem Knoten warten so lange.',
     },
   };
 }

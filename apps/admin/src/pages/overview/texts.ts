@@ -87,7 +87,7 @@ export const words = {
     noDemo: 'Diese Installation kam ohne Demodaten.',
     load: 'Demodaten laden',
     loading: (done: number, all: number) => `Wird geladen, ${done} von ${all}`,
-    loaded: 'Die Demodaten sind da und warten auf Fragen.',
+    loaded: 'Die Demodaten sind geladen und können abgefragt werden.',
     remove: 'Demodaten entfernen',
     removeWhy:
       'Ihre Collections im Namespace demo verschwinden, mit allem, was darin geändert wurde. Sie lassen sich wieder laden.',
@@ -108,15 +108,15 @@ export const words = {
     waiting: 'Wartet auf die erste Collection …',
     first: 'Eine erste Abfrage schreiben',
     firstWhy: 'Sie braucht keine Daten.',
-    keys: 'Alle Tasten sehen',
+    keys: 'Tastenkürzel anzeigen',
     keysWhy: 'Alles hier geht auch ohne Maus.',
     api: 'Die API lesen',
     apiWhy: 'Jede Route, als OpenAPI 3.1.',
     fine: 'Alles läuft.',
     needs: (count: number) =>
       count === 1
-        ? 'Eine Sache braucht Aufmerksamkeit.'
-        : `${count} Dinge brauchen Aufmerksamkeit.`,
+        ? 'Ein Problem erfordert Aufmerksamkeit.'
+        : `${count} Probleme erfordern Aufmerksamkeit.`,
     broken: 'Nicht alles läuft.',
     offline: 'Dieser Knoten antwortet nicht.',
     offlineWhy: 'Zu sehen ist sein letzter Stand. Alle paar Sekunden folgt ein neuer Versuch.',
@@ -130,7 +130,7 @@ export const words = {
     writesP99: 'Schreiben, p99',
     queriesP99: 'Abfragen, p99',
     memory: 'Speicher',
-    behind: 'Replikate zurück',
+    behind: 'Replikationsverzug',
     ofAll: 'Lesen, Schreiben, Abfragen',
     reads: 'Lesen',
     writes: 'Schreiben',
@@ -144,7 +144,7 @@ export const words = {
     nothing: 'Nichts zu tun.',
     nodes: 'Knoten',
     openNodes: 'Alle Knoten',
-    ask: 'Fragen stellen',
+    ask: 'Beispielabfragen',
     running: 'Gerade läuft',
     activity: 'Aktivität',
     noneRunning: 'Gerade läuft keine Abfrage.',

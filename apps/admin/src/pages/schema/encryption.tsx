@@ -37,13 +37,13 @@ const words = {
     others: 'alle anderen Felder',
     search: 'Suche per Index',
     noSearch: 'keine: Filter lesen jedes Dokument',
-    leak: 'Was eine gestohlene Platte verrät',
+    leak: 'Ohne Schlüssel erkennbar',
     length: 'die Länge jedes Werts',
     none: 'Kein Feld ist verschlüsselt',
     noneWhy:
       'Verschlüsselte Felder sind auf der Platte, in Sicherungen und zwischen Knoten nicht lesbar. Sie werden beim Anlegen einer Collection gewählt, auf einem Server mit --encryption-keys.',
     keepKey: 'Keine Sicherung enthält den Schlüssel. Ohne ihn sind diese Felder verloren.',
-    searches: { equality: 'gleiche Werte', prefix: 'Anfänge', range: 'Bereiche' },
+    searches: { equality: 'gleiche Werte', prefix: 'Präfixe', range: 'Bereiche' },
     leaks: {
       equality: 'welche Dokumente denselben Wert haben',
       prefix: 'welche Werte gleich beginnen',

@@ -36,7 +36,7 @@ export const words = {
     make: 'Index anlegen',
     facts: (dimension: string, metric: string) =>
       `je ${dimension} Zahlen, verglichen nach ${metric}`,
-    metrics: { cosine: 'Winkel', l2: 'Abstand', innerProduct: 'Skalarprodukt' },
+    metrics: { cosine: 'Kosinus', l2: 'Abstand', innerProduct: 'Skalarprodukt' },
     view: 'Anzeigen als',
     map: 'Karte',
     table: 'Tabelle',

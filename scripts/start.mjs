@@ -17,5 +17,15 @@ const child = spawn(
   ],
   { stdio: 'inherit', env: { UV_THREADPOOL_SIZE: '8', ...process.env } },
 );
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal));
+// npm forwards SIGTERM only to the shell between itself and this script, so watch for that shell's exit.
+const parent = process.ppid;
+const watch = setInterval(() => {
+  if (process.env.npm_lifecycle_event === 'start' && process.ppid !== parent) forward('SIGTERM');
+}, 250);
+function forward(signal) {
+  clearInterval(watch);
+  // A terminal sends Ctrl-C to the server too, and a second signal would abort its graceful shutdown.
+  if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal);
+}
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => forward(signal));
 child.on('exit', (code, signal) => process.exit(code ?? (signal === null ? 1 : 128)));

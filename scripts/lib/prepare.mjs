@@ -15,8 +15,16 @@ export function checkNode() {
   process.exit(1);
 }
 
+/** Like `spawnSync`, but also runs npm and Maven on Windows, where they are batch files that need a shell. */
+export function spawnTool(command, args, options) {
+  if (process.platform !== 'win32' || !['npm', 'mvn'].includes(command))
+    return spawnSync(command, args, options);
+  const line = [command, ...args.map((arg) => `"${arg}"`)].join(' ');
+  return spawnSync(line, { ...options, shell: true });
+}
+
 export function run(command, args, options = {}) {
-  const result = spawnSync(command, args, { cwd: root, stdio: 'inherit', ...options });
+  const result = spawnTool(command, args, { cwd: root, stdio: 'inherit', ...options });
   if (result.error) throw result.error;
   return result.status ?? 1;
 }
@@ -46,7 +54,7 @@ function isInstalled() {
 export function install() {
   if (isInstalled()) return;
   console.error('Installing dependencies (once) …');
-  mustRun('npm ci', process.platform === 'win32' ? 'npm.cmd' : 'npm', [
+  mustRun('npm ci', 'npm', [
     'ci',
     '--no-audit',
     '--no-fund',

@@ -2,14 +2,14 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { root, run } from './prepare.mjs';
+import { root, run, spawnTool } from './prepare.mjs';
 
 /** Downloaded tools are cached here. Git ignores the folder. */
 export const toolsFolder = join(root, '.check');
 
 /** Whether the command is installed and exits with status 0. */
 export function isAvailable(command, ...args) {
-  return spawnSync(command, args, { stdio: 'ignore' }).status === 0;
+  return spawnTool(command, args, { stdio: 'ignore' }).status === 0;
 }
 
 /** Runs a command in a folder relative to the repository root. Throws if the command fails. */

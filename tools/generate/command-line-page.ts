@@ -50,8 +50,9 @@ ${after}`;
 function meaning(option: Option): string {
   const { description, argChoices, defaultValue } = option;
   const choices = argChoices === undefined ? '' : ` One of: ${argChoices.join(', ')}.`;
-  const isTold = defaultValue !== undefined && defaultValue !== false && defaultValue !== '';
-  const preset = isTold ? ` Default: ${String(defaultValue)}.` : '';
+  const hasDefault =
+    defaultValue !== undefined && defaultValue !== false && String(defaultValue) !== '';
+  const preset = hasDefault ? ` Default: ${String(defaultValue)}.` : '';
   return `${sentence(description)}${choices}${preset}`;
 }
 

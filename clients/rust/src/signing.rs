@@ -63,8 +63,8 @@ impl RequestSigner {
         signed.headers.extend(fields.into_iter().filter(|(name, _)| !name.starts_with('@')));
         signed.headers.extend([
             ("themis-operator-certificate", format!(":{}:", BASE64.encode(&self.certificate))),
-            ("signature-input", format!("order={parameters}")),
-            ("signature", format!("order=:{}:", BASE64.encode(signature))),
+            ("signature-input", format!("operator={parameters}")),
+            ("signature", format!("operator=:{}:", BASE64.encode(signature))),
         ]);
         Ok(signed)
     }

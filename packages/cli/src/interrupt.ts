@@ -1,3 +1,8 @@
+import type { Terminal } from './terminal.ts';
+
+/** Read at startup, because the parent may exit while a server is still opening its data. */
+const initialParent = process.ppid;
+
 /**
  * Calls `ask` on the first Ctrl-C or SIGTERM, so that work can stop at a safe point. A second signal
  * terminates the process as usual. Returns a function that removes the handlers.
@@ -14,4 +19,18 @@ export function onInterrupt(ask: () => void): () => void {
   process.on('SIGINT', once);
   process.on('SIGTERM', once);
   return release;
+}
+
+/**
+ * Calls `stop` once if the `npx` that started this command is terminated. npx forwards SIGTERM only to the
+ * shell between itself and the command, so the command notices nothing but a new parent process.
+ */
+export function onNpxExit(variables: Terminal['variables'], stop: () => void): void {
+  const { npm_lifecycle_event: event, npm_lifecycle_script: command = '' } = variables;
+  if (event !== 'npx' || !command.includes('themis')) return;
+  const timer = setInterval(() => {
+    if (process.ppid === initialParent) return;
+    clearInterval(timer);
+    stop();
+  }, 250).unref();
 }

@@ -60,8 +60,8 @@ export async function makeRequestSigner(operator: OperatorKey): Promise<RequestS
       'content-digest': contentDigest,
       'themis-cluster': cluster,
       [operatorCertificateHeader]: `:${toBase64(certificate)}:`,
-      'signature-input': `order=${input}`,
-      signature: `order=:${toBase64(await sign(encoder.encode(base)))}:`,
+      'signature-input': `operator=${input}`,
+      signature: `operator=:${toBase64(await sign(encoder.encode(base)))}:`,
     };
   };
 }

@@ -248,9 +248,9 @@ describe('the border', () => {
   test('local messages and responses from non-members are rejected', () => {
     const { node } = new Host(1, [1, 2]);
     const hup = makeMessage(MessageType.Hup, { from: 2, to: 1 });
-    const stranger = makeMessage(MessageType.AppResp, { from: 9, to: 1, term: 1 });
+    const outsider = makeMessage(MessageType.AppResp, { from: 9, to: 1, term: 1 });
     expect(node.step(hup)).toBe('local-message');
-    expect(node.step(stranger)).toBe('peer-not-found');
+    expect(node.step(outsider)).toBe('peer-not-found');
   });
 
   test('numbers past 2^53 are refused', () => {

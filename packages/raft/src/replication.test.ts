@@ -357,7 +357,7 @@ describe('a leader that hears of a follower', () => {
   test.each<[string, number, boolean, number, number, number, number]>([
     ['a stale rejection: nothing', 3, true, 0, 3, 0, 0],
     ['a rejection: probes one further back', 2, true, 0, 2, 1, 0],
-    ['an acceptance: commits and tells everybody', 2, false, 2, 4, 2, 2],
+    ['an acceptance: commits and broadcasts', 2, false, 2, 4, 2, 2],
     ['an acceptance of nothing: the probe hit', 0, false, 0, 4, 1, 0],
   ])('%s', (_, index, reject, match, next, count, committed) => {
     const leader = makeLeader({ terms: [1, 1] });

@@ -18,12 +18,12 @@ test('a broken invariant is logged, returns an error and exits the process', asy
   const server = await startServerProcess(folder);
   await server.send('POST', '/collections', { json: { name: 'c' } });
   expect((await server.send('PUT', '/entity/c/kept', { json: {} })).status).toBe(201);
-  const answer = await server.send('PUT', '/entity/c/x', { json: { broken: true } });
-  expect([answer.status, answer.code]).toEqual([500, 'INTERNAL']);
-  expect(answer.text).not.toContain('ever broken');
+  const response = await server.send('PUT', '/entity/c/x', { json: { broken: true } });
+  expect([response.status, response.code]).toEqual([500, 'INTERNAL']);
+  expect(response.text).not.toContain('ever broken');
   expect(await server.ended).toBe(bugExitCode);
   const told = server.log().at(-1);
-  expect(told).toMatchObject({ level: 'error', requestId: answer.json.request_id });
+  expect(told).toMatchObject({ level: 'error', requestId: response.json.request_id });
   expect(told?.error).toContain('InvariantError: no document is ever broken');
 
   const database = await open(folder);
@@ -33,7 +33,7 @@ test('a broken invariant is logged, returns an error and exits the process', asy
 });
 
 const broken = (): never => {
-  assert(false, 'a defect');
+  assert(false, 'a bug');
   throw new Error('never');
 };
 
@@ -66,7 +66,7 @@ test.each<[string, string, string, object]>([
   await client.send('POST', '/collections', { json: { name: 'c' } });
   expect((await client.send(method, path, { json })).code).toBe('INTERNAL');
   await server.stop();
-  expect(met.map(({ message }) => message)).toEqual(['a defect']);
+  expect(met.map(({ message }) => message)).toEqual(['a bug']);
 });
 
 test('a broken invariant is recognized inside wrapping errors, and other errors are not', () => {

@@ -39,8 +39,8 @@ async function writeUntilRefused(
   for (let n = 0; n < 1000; n++) {
     const key = `k${acknowledged.size}`;
     const json = { n: acknowledged.size, pad: 'x'.repeat(200_000) };
-    const answer = await server.send('PUT', `/entity/docs/${key}`, { json });
-    if (answer.status !== 201) return answer;
+    const response = await server.send('PUT', `/entity/docs/${key}`, { json });
+    if (response.status !== 201) return response;
     acknowledged.add(key);
   }
   throw new Error('the disk did not fill up');

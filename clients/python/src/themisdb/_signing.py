@@ -47,8 +47,8 @@ class RequestSigner:
         base = "\n".join(f'"{name}": {value}' for name, value in covered.items())
         return headers | {
             "themis-operator-certificate": f":{b64encode(self._certificate).decode()}:",
-            "signature-input": f"order={parameters}",
-            "signature": f"order=:{b64encode(self._sign(base.encode())).decode()}:",
+            "signature-input": f"operator={parameters}",
+            "signature": f"operator=:{b64encode(self._sign(base.encode())).decode()}:",
         }
 
 

@@ -47,7 +47,7 @@ test('reports a changed, removed or moved line, and a truncated or rewritten end
   const changed = lines.map((line, n) => (n === 4 ? line.replace('user 4', 'nobody') : line));
   const swapped = [...lines.slice(0, 3), lines[4]!, lines[3]!, ...lines.slice(5)];
   let previous = '';
-  const anew = changed.map((line) => {
+  const rehashed = changed.map((line) => {
     const next = JSON.stringify({ ...JSON.parse(line), previous });
     previous = hashOfLine(next);
     return next;
@@ -57,7 +57,7 @@ test('reports a changed, removed or moved line, and a truncated or rewritten end
   expect(faultOf(swapped, [head])).toMatch(/^entry 4 is missing/);
   expect(faultOf(lines.slice(0, 8), [head])).toMatch(/^the end is missing: there were 10 entries/);
   const recoverHead = { n: 10, hash: previous };
-  expect(faultOf(anew, [head, recoverHead])).toMatch(/^entry 10 or one before it was changed/);
+  expect(faultOf(rehashed, [head, recoverHead])).toMatch(/^entry 10 or one before it was changed/);
 });
 
 test('a new log fails verification, and may belong to a wiped node unless a recorded head matches', async () => {

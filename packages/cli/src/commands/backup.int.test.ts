@@ -113,7 +113,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   await client.query('FOR i IN 3001..5000 REMOVE CONCAT("u", i) IN users').all();
   await client.collection('users').patch('u2', { n: -2 });
   await client.query('FOR p IN cpu FILTER p.value == 2 REMOVE p IN cpu').all();
-  const moment = new Date().toISOString();
+  const pointInTime = new Date().toISOString();
   await new Promise((resolve) => setTimeout(resolve, 5));
   await client.collection('products').patch('chair', { stock: 4 });
   await client.createCollection({ name: 'later' });
@@ -145,7 +145,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   await now.close();
 
   // The target has three shards, whereas the original database had one.
-  const then = await restored('then', '--to', moment, '--shards', '2');
+  const then = await restored('then', '--to', pointInTime, '--shards', '2');
   expect(await then.query(shop).first()).toEqual({
     ...all,
     stock: 5,
@@ -195,14 +195,14 @@ test('restores time series created after the full backup', async () => {
 
 test('point-in-time recovery restores a dropped collection with its indexes', async () => {
   await client.collection('later').put('y', {});
-  const moment = new Date().toISOString();
+  const pointInTime = new Date().toISOString();
   await new Promise((resolve) => setTimeout(resolve, 5));
   await client.collection('users').drop();
   // The documents at the target time would violate this index.
   await client.collection('later').put('y', { n: 1 });
   await client.collection('later').createIndex({ fields: ['n'], unique: true });
   await run('backup', target);
-  const database = await restored('undropped', '--to', moment);
+  const database = await restored('undropped', '--to', pointInTime);
   await expect(database.collection('users').put('z', { email: 'last' })).rejects.toMatchObject({
     code: 'UNIQUE_VIOLATION',
   });

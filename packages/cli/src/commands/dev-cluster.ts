@@ -3,6 +3,7 @@ import { Option } from 'commander';
 import { makeConfig } from '@themisdb/server';
 import { adminFolder } from '../dev-cluster/config-files.ts';
 import { DevCluster, helpText } from '../dev-cluster/dev-cluster.ts';
+import { onNpxExit } from '../interrupt.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 import { whole } from '../whole-number.ts';
 import type { Setup } from './index.ts';
@@ -53,7 +54,7 @@ async function run(flags: Flags, terminal: Terminal): Promise<number> {
     command,
     terminal,
   );
-  const interrupts = new Interrupts();
+  const interrupts = new Interrupts(terminal);
   // The nodes must still be stopped after the terminal has closed.
   for (const stream of [terminal.stdout, terminal.stderr]) stream.on('error', () => {});
   try {
@@ -82,13 +83,16 @@ class Interrupts {
   count = 0;
   #waiting: (() => void)[] = [];
 
-  constructor() {
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-      process.on(signal, () => {
-        this.count++;
-        for (const wake of this.#waiting.splice(0)) wake();
-      });
-    }
+  constructor({ variables }: Terminal) {
+    const interrupt = (): void => {
+      this.count++;
+      for (const wake of this.#waiting.splice(0)) wake();
+    };
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupt);
+    onNpxExit(variables, () => {
+      // Ctrl-C also terminates npx, which must not count as a second interrupt.
+      if (this.count === 0) interrupt();
+    });
   }
 
   next(): Promise<void> {

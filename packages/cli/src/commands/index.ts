@@ -70,7 +70,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   audit: {
     usage: 'audit <action> [folder]',
-    description: 'Show the audit log, or verify that it has not been tampered with: show, verify.',
+    description: 'Read the audit log or check it for tampering: show, verify.',
     load: async () => (await import('./audit.ts')).setupAudit,
   },
   encryption: {

@@ -30,7 +30,7 @@ export const setupRebalance: Setup = (command, terminal) => {
     )
     .option('--max-transfer-rate <rate>', 'transfer rate limit (default: 100MB/s)', bytesPerSecond)
     .addOption(
-      new Option('--mode <mode>', 'gradual: move in small steps, without downtime')
+      new Option('--mode <mode>', 'how to move the data; always in small steps, without downtime')
         .choices(['gradual'])
         .default('gradual'),
     )

@@ -37,7 +37,7 @@ export const setupRole: Setup = (command, terminal) => {
   withUrl(command)
     .option(
       '-p, --permissions <names>',
-      'comma-separated permissions; "role list" shows all of them under admin',
+      'comma-separated permissions; for the full list, see the admin role in "role list"',
       namesIn,
     )
     .addHelpText(

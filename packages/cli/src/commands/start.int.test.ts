@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { request } from 'node:http';
+import { text as readAll } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import { commandPath, isCommandBuilt } from '../testing/processes.ts';
 
@@ -48,5 +49,21 @@ test.skipIf(!isCommandBuilt())(
     while (await isListening());
     child.kill('SIGTERM');
     expect(await ended).toEqual([1, null]);
+  },
+);
+
+test.skipIf(!isCommandBuilt() || process.platform === 'win32')(
+  'a server started by npx shuts down when the shell of npx is terminated',
+  async () => {
+    // The trailing command keeps the shell from replacing itself with the server.
+    const script = '"$0" "$1" start --engine memory --port 0; exit';
+    const shell = spawn('sh', ['-c', script, process.execPath, commandPath], {
+      env: { ...process.env, npm_lifecycle_event: 'npx', npm_lifecycle_script: 'themisdb' },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    started.push(shell);
+    await until(shell.stdout, 'Stop with Ctrl-C');
+    shell.kill('SIGTERM');
+    expect(await readAll(shell.stderr)).toContain('shutting down');
   },
 );

@@ -12,6 +12,7 @@ import {
   type RunningServer,
   type ServerConfig,
 } from '@themisdb/server';
+import { onNpxExit } from '../interrupt.ts';
 import { lockHolder } from '../lock-holder.ts';
 import { reportError } from '../report-error.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
@@ -135,7 +136,7 @@ async function untilStopped(
       for (const signal of ['SIGINT', 'SIGTERM'] as const)
         process.once(signal, () => resolve(signal));
     });
-  await next();
+  await Promise.race([next(), new Promise<void>((stop) => onNpxExit(terminal.variables, stop))]);
   terminal.stderr.write('shutting down …\n');
   // Exit explicitly, because the pending shutdown would keep the process alive.
   void next().then(() => process.exit(exitCodes.failed));

@@ -228,11 +228,11 @@ test('a request whose body arrives after its user was removed does nothing', asy
   const who = await addUser('eve', admin);
   const headers = { ...who, 'content-type': 'application/json', expect: '100-continue' };
   const held = request(`${server.url}/collections`, { method: 'POST', headers, agent: false });
-  const answered = once(held, 'response');
+  const responded = once(held, 'response');
   await once(held, 'continue');
   await must(root, ['DELETE /api/admin/users/eve']);
   held.end(JSON.stringify({ name: 'backdoor' }));
-  expect((await readResponse((await answered)[0] as IncomingMessage)).status).toBe(403);
+  expect((await readResponse((await responded)[0] as IncomingMessage)).status).toBe(403);
   expect((await send(root, ['GET /collections'])).text).not.toContain('backdoor');
 });
 

@@ -29,9 +29,9 @@ afterAll(async () => {
 
 test('a secured server requires authentication from the start, and an operator adds users', async () => {
   expect(server.url).toMatch(/^https:\/\/localhost:/);
-  const stranger = testClient(server.url, { ca });
-  expect((await stranger.send('GET', '/collections')).code).toBe('UNAUTHENTICATED');
-  expect((await stranger.send('GET', '/livez')).status).toBe(200);
+  const outsider = testClient(server.url, { ca });
+  expect((await outsider.send('GET', '/collections')).code).toBe('UNAUTHENTICATED');
+  expect((await outsider.send('GET', '/livez')).status).toBe(200);
 
   const admin = testClient(server.url, operator);
   const whoami = (await admin.send('GET', '/auth/whoami')).json;
@@ -40,7 +40,7 @@ test('a secured server requires authentication from the start, and an operator a
   const made = await admin.send('POST', '/api/admin/users', { json: { name: 'anna', grants } });
   expect(made.status, made.text).toBe(201);
   const authorization = `Basic ${btoa(`anna:${made.json.password}`)}`;
-  expect((await stranger.send('GET', '/collections', { headers: { authorization } })).status).toBe(
+  expect((await outsider.send('GET', '/collections', { headers: { authorization } })).status).toBe(
     200,
   );
 

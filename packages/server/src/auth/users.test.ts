@@ -107,7 +107,7 @@ test('a tenant cannot learn about another through any name in a request', async 
     'FOR v IN 0..2 ANY @urn links RETURN v',
     'REMOVE { _urn: @urn } IN plans RETURN OLD',
   ];
-  const answers = await Promise.all([
+  const responses = await Promise.all([
     ...['GET', 'DELETE'].map((method) => send(method, `/entity/${urn}`)),
     ...['PUT', 'PATCH'].map((method) => send(method, `/entity/${urn}`, { text: 'mine' })),
     ...['get', 'delete'].map((verb) => send('POST', `/batch/${verb}`, { items: [urn] })),
@@ -116,7 +116,7 @@ test('a tenant cannot learn about another through any name in a request', async 
     send('POST', '/api/admin/encryption/destroy', { namespace: 'rival' }),
     ...queries.map((query) => send('POST', '/query/aql', { query, params: { urn } })),
   ]);
-  for (const { status, text } of answers) {
+  for (const { status, text } of responses) {
     expect(status, text).toBeLessThan(500);
     expect(text).not.toMatch(/takeover|ROUTE_NOT_FOUND|UNKNOWN_FIELD/);
   }

@@ -71,7 +71,7 @@ describe('refused', () => {
     ['an alias', 'a: 1\nb: *x', 'line 2, column 4: aliases (*name) are not supported'],
     ['an anchor', 'a: 1\nb: &x 1', 'line 2, column 7: anchors (&name) are not supported'],
     ['a bomb of aliases', ['l0: &l0 "lol"', ...laughs].join('\n'), 'line 1, column 9: anchors'],
-    ['a tag of nobody', 'a: !exec "rm -rf"', 'line 1, column 4: Unresolved tag: !exec'],
+    ['an unknown tag', 'a: !exec "rm -rf"', 'line 1, column 4: Unresolved tag: !exec'],
     ['a tag of YAML', 'a: !!str 5', 'column 10: tags (tag:yaml.org,2002:str) are not supported'],
     ['binary', 'a: !!binary aGk=', 'Unresolved tag: tag:yaml.org,2002:binary'],
     ['another version', '%YAML 1.1\n---\na: yes', 'directives'],

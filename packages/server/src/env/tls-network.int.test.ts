@@ -89,10 +89,10 @@ test('rejects client certificates on the cluster port', async () => {
 test('a node cannot impersonate another node', async () => {
   const second = networkOf(certificates.node(2));
   const identity = (nodeId: number) => ({ nodeId, clusterId: 'test', role: 'node' });
-  const answers: Promise<unknown>[] = [];
+  const responses: Promise<unknown>[] = [];
   const listener = await first.listen('127.0.0.1:0', (connection) => {
-    const answer = openChannel(connection, { env, identity: identity(1) });
-    answers.push(answer.catch((error: unknown) => error));
+    const response = openChannel(connection, { env, identity: identity(1) });
+    responses.push(response.catch((error: unknown) => error));
   });
   const honest = await openChannel(await second.connect(listener.address), {
     env,
@@ -107,7 +107,7 @@ test('a node cannot impersonate another node', async () => {
     (channel) => channel.close(),
     () => undefined,
   );
-  expect(await answers[1]).toMatchObject({ details: { reason: 'wrong-node' } });
+  expect(await responses[1]).toMatchObject({ details: { reason: 'wrong-node' } });
   await listener.close();
 });
 

@@ -56,7 +56,7 @@ async function changeAtRandom(
   prng: { pick<T>(items: readonly T[]): T; chance(p: number): boolean },
   steps: number,
 ): Promise<{ at: Timestamp; state: State }[]> {
-  const moments: { at: Timestamp; state: State }[] = [];
+  const versions: { at: Timestamp; state: State }[] = [];
   for (let i = 0; i < steps; i++) {
     await write(store, async (t) => {
       for (const key of ['a', 'b', 'c', 'd']) {
@@ -68,20 +68,20 @@ async function changeAtRandom(
         else await t.update(collection, uuid, doc({ i }));
       }
     });
-    moments.push({ at: store.lastCommit, state: await present(store, collection) });
+    versions.push({ at: store.lastCommit, state: await present(store, collection) });
   }
-  return moments;
+  return versions;
 }
 
 test.each([1, 2, 3, 4])('every past state can be read, seed %i', async (seed) => {
   await withStore(seed, async ({ store, env }) => {
     const collection = await store.createCollection('default', { name: 'c' });
     const start = store.lastCommit;
-    const moments = await changeAtRandom(store, collection, env.prng, 40);
+    const versions = await changeAtRandom(store, collection, env.prng, 40);
     expect(await stateAt(store, collection, start)).toEqual({});
-    for (const [i, { at, state }] of moments.entries()) {
+    for (const [i, { at, state }] of versions.entries()) {
       expect(await stateAt(store, collection, at)).toEqual(state);
-      const next = moments[i + 1];
+      const next = versions[i + 1];
       if (next !== undefined && next.at > at + 1n)
         expect(await stateAt(store, collection, next.at - 1n)).toEqual(state);
     }

@@ -1,5 +1,5 @@
 import { assert, concatBytes } from '@themisdb/base';
-import { getU32, getU53, setU32, setU53, setU64 } from '../format/codec/integers.ts';
+import { getU53, setU32, setU53, setU64 } from '../format/codec/integers.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { recordKeyBytes, space } from '../format/keys.ts';
 
@@ -75,10 +75,6 @@ export function freshBlockKey(dayKey: Uint8Array, timestamp: Timestamp, n: numbe
 
 export function isFresh(key: Uint8Array): boolean {
   return key[4] === space.series && key[recordKeyBytes] === part.fresh;
-}
-
-export function dayOfFresh(key: Uint8Array): number {
-  return getU32(key, recordKeyBytes + 1);
 }
 
 /** The key of the record that a key of series space belongs to. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { isThemisError, type Env } from '@themisdb/base';
+import { isThemisError, utf8Decode, type Env } from '@themisdb/base';
 import {
   openChannel,
   SocketConnection,
@@ -81,7 +81,7 @@ export class ClientFrames {
     const opening = new FrameTransport(whoAmIRequest, handshakeContext, client, this.#buffered);
     void handle(opening).then(() => opening.release());
     const { status, body } = decodeResponse(await opening.response);
-    const isAnonymous = status === 200 && Buffer.from(body).includes('"type":"anonymous"');
+    const isAnonymous = status === 200 && callerTypeOf(body) === 'anonymous';
     if (isAnonymous || status !== 200) {
       return refuseConnection(socket, `${isAnonymous ? 401 : status} Refused`, env.timers);
     }
@@ -131,6 +131,12 @@ const whoAmIRequest = encodeRequest({
   headers: {},
   body: new Uint8Array(0),
 })!;
+
+/** Reads the caller's type from the response to `whoAmIRequest`. */
+function callerTypeOf(body: Uint8Array): Principal['type'] {
+  return (JSON.parse(utf8Decode(body)) as Pick<Principal, 'type'>).type;
+}
+
 const handshakeContext: CallContext = {
   peer: { nodeId: 0, clusterId: framesProtocol, role: 'client' },
   signal: new AbortController().signal,

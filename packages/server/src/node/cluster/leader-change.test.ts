@@ -137,11 +137,11 @@ test('a commit that finds no quorum ends as unknown within the time of its reque
   const headers = { 'x-request-timeout': '200' };
   const late = { status: 503, code: 'UNKNOWN_OUTCOME' };
   const query = { query: 'INSERT {} INTO c' };
-  const answers = await Promise.all([
+  const responses = await Promise.all([
     leader.send('PUT', '/entity/c%2Fa', { json: {}, headers }),
     leader.send('POST', '/query/aql', { json: query, headers }),
   ]);
-  for (const response of answers) {
+  for (const response of responses) {
     expect(response).toMatchObject(late);
     expect(response.text).toContain('did not finish within the time limit of the request');
   }
@@ -159,7 +159,7 @@ test('a leader that may have been deposed reveals no state, in reads or in write
     ['POST', '/transaction/begin', {}],
     ['POST', '/collections', { name: 'c' }],
   ] as const;
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     requests.map(([method, path, json]) =>
       leader.send(method, path, {
         headers: { ...headers, ...(method === 'PUT' ? { 'if-none-match': '*' } : {}) },
@@ -167,5 +167,5 @@ test('a leader that may have been deposed reveals no state, in reads or in write
       }),
     ),
   );
-  expect(answers.map(({ status }) => status)).toEqual(requests.map(() => 503));
+  expect(responses.map(({ status }) => status)).toEqual(requests.map(() => 503));
 });

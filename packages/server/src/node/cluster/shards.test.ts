@@ -79,7 +79,7 @@ test('any node searches the vectors and texts of all shards', async () => {
   const nearest = 'FOR p IN points SORT APPROX_NEAR_L2(p.place, [31, 0]) LIMIT 3 RETURN p._key';
   const best = `FOR p IN points SEARCH FULLTEXT(p.text, "fizz 31", { match: "any" })
     LET score = BM25(p) SORT score DESC, p._key LIMIT 3 RETURN [p._key, score]`;
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     nodes.map(async ({ data: { store } }) => {
       const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
       const engine = makeQueryEngine({ store, env });
@@ -89,10 +89,10 @@ test('any node searches the vectors and texts of all shards', async () => {
       return [await ask(nearest), await ask(best)];
     }),
   );
-  const [first] = answers;
+  const [first] = responses;
   expect(first![0]!.toSorted()).toEqual(['p30', 'p31', 'p32']);
   expect(first![1]!.map((row) => (row as [string])[0])).toEqual(['p31', 'p0', 'p12']);
-  expect(answers).toEqual([first, first, first]);
+  expect(responses).toEqual([first, first, first]);
   await atLeader(nodes, 1, async ({ data: { store } }) => {
     await store.refresh();
     await store.dropCollection(store.catalog().find('default', 'points')!);

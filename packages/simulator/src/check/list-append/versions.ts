@@ -81,7 +81,7 @@ function reportBadValues(read: ExternalRead, appends: Appends, report: Report): 
     const append = appends.find(key, value);
     const which = JSON.stringify(value);
     if (append === undefined) {
-      const fact = `${saw}, and nobody appended ${which}`;
+      const fact = `${saw}, but no transaction appended ${which}`;
       report(makeAnomaly('unwritten-read', [transaction], [fact]));
     } else if (append.transaction.outcome === 'failed') {
       const fact = `${saw}, and T2 appended ${which} and failed`;

@@ -41,7 +41,7 @@ public final class QueryOptions {
 
   /** Limits the execution time. The query fails with QUERY_TIMEOUT if it runs longer. */
   public QueryOptions maxRuntime(Duration value) {
-    return with("maxRuntimeMs", value.toMillis());
+    return with("maxRuntime", value.toMillis() / 1000.0);
   }
 
   /** The memory limit in bytes. The query fails with QUERY_MEMORY if it needs more. */
@@ -60,8 +60,8 @@ public final class QueryOptions {
   }
 
   /** Reads historical data as of a {@code _rev} or an ISO 8601 timestamp. */
-  public QueryOptions asOf(String moment) {
-    return with("asOf", moment);
+  public QueryOptions asOf(String pointInTime) {
+    return with("asOf", pointInTime);
   }
 
   /** Sets any option of {@code POST /query/aql} by name. */

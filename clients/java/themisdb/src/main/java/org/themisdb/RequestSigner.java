@@ -68,8 +68,8 @@ final class RequestSigner {
     signature.update(base.toString().getBytes(StandardCharsets.UTF_8));
     fields.keySet().removeIf(name -> name.startsWith("@"));
     fields.put("themis-operator-certificate", ":" + base64(certificate) + ":");
-    fields.put("signature-input", "order=" + parameters);
-    fields.put("signature", "order=:" + base64(signature.sign()) + ":");
+    fields.put("signature-input", "operator=" + parameters);
+    fields.put("signature", "operator=:" + base64(signature.sign()) + ":");
     return fields;
   }
 

@@ -61,7 +61,7 @@ const titles: Readonly<Record<string, Words<string>>> = {
     de: 'Ein Administrator muss bleiben',
   },
   USER_EXISTS: { en: 'That name is taken', de: 'Der Name ist vergeben' },
-  MOVE_REFUSED: { en: 'This move is not possible', de: 'Dieser Umzug ist nicht möglich' },
+  MOVE_REFUSED: { en: 'This move is not possible', de: 'Diese Verschiebung ist nicht möglich' },
   SIGNATURE_INVALID: { en: 'The signature is invalid', de: 'Die Signatur ist ungültig' },
   CAPABILITY_DENIED: {
     en: 'This certificate is not allowed to sign this request',

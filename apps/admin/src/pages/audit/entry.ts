@@ -2,7 +2,7 @@ import type { PageEntry } from '../../routing/page-entry.ts';
 
 export const audit: PageEntry = {
   path: 'audit',
-  name: { en: 'Audit', de: 'Protokoll' },
+  name: { en: 'Audit', de: 'Audit-Log' },
   icon: 'audit',
   group: 'security',
   key: 'l',

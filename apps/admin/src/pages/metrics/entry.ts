@@ -2,7 +2,7 @@ import type { PageEntry } from '../../routing/page-entry.ts';
 
 export const metrics: PageEntry = {
   path: 'metrics',
-  name: { en: 'Metrics', de: 'Messwerte' },
+  name: { en: 'Metrics', de: 'Metriken' },
   icon: 'metrics',
   group: 'cluster',
   key: 'x',

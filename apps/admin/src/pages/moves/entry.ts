@@ -2,7 +2,7 @@ import type { PageEntry } from '../../routing/page-entry.ts';
 
 export const moves: PageEntry = {
   path: 'moves',
-  name: { en: 'Moves', de: 'Umzüge' },
+  name: { en: 'Moves', de: 'Verschiebungen' },
   icon: 'move',
   group: 'cluster',
   key: 'm',

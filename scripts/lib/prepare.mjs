@@ -54,12 +54,7 @@ function isInstalled() {
 export function install() {
   if (isInstalled()) return;
   console.error('Installing dependencies (once) …');
-  mustRun('npm ci', 'npm', [
-    'ci',
-    '--no-audit',
-    '--no-fund',
-    '--loglevel=error',
-  ]);
+  mustRun('npm ci', 'npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
 }
 
 function newestSource(folder) {

@@ -56,12 +56,15 @@ describe('after a step', () => {
     checkStep(core, { ...before, term: 4, vote: 0 });
   });
 
-  test.each([true, false])('violations are detected only if checks are enabled: %s', (isEnabled) => {
-    const core = follower();
-    core.lead = 1;
-    invariants.enabled = isEnabled;
-    const act = (): void => step(core, MessageType.Unreachable, { from: 2 });
-    if (isEnabled) expect(act).toThrow(InvariantError);
-    else expect(act).not.toThrow();
-  });
+  test.each([true, false])(
+    'violations are detected only if checks are enabled: %s',
+    (isEnabled) => {
+      const core = follower();
+      core.lead = 1;
+      invariants.enabled = isEnabled;
+      const act = (): void => step(core, MessageType.Unreachable, { from: 2 });
+      if (isEnabled) expect(act).toThrow(InvariantError);
+      else expect(act).not.toThrow();
+    },
+  );
 });

@@ -58,28 +58,25 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 );
 
-test.each([3, 5])(
-  'a snapshot of four entries that claims to have %i is incomplete',
-  (count) => {
-    const env = makeSimEnv(2);
-    const lying: Pick<RaftTransport, 'fetchSnapshot'> = {
-      async *fetchSnapshot() {
-        yield encodeHead({ id: 'x', index: 7, term: 2, confState });
-        yield encodeChunk(entries);
-        yield encodeEnd(count);
-      },
-    };
-    return env.run(async () => {
-      const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' });
-      const { signal } = new AbortController();
-      await expect(incoming.fetch(lying as RaftTransport, 2, signal)).rejects.toMatchObject({
-        code: 'DATA_CORRUPT',
-        message: `snapshot x has 4 of ${count} entries`,
-      });
-      expect(await isSnapshotWhole(env.disk, incoming.file)).toBe(false);
+test.each([3, 5])('a snapshot of four entries that claims to have %i is incomplete', (count) => {
+  const env = makeSimEnv(2);
+  const lying: Pick<RaftTransport, 'fetchSnapshot'> = {
+    async *fetchSnapshot() {
+      yield encodeHead({ id: 'x', index: 7, term: 2, confState });
+      yield encodeChunk(entries);
+      yield encodeEnd(count);
+    },
+  };
+  return env.run(async () => {
+    const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' });
+    const { signal } = new AbortController();
+    await expect(incoming.fetch(lying as RaftTransport, 2, signal)).rejects.toMatchObject({
+      code: 'DATA_CORRUPT',
+      message: `snapshot x has 4 of ${count} entries`,
     });
-  },
-);
+    expect(await isSnapshotWhole(env.disk, incoming.file)).toBe(false);
+  });
+});
 
 test.each([
   {

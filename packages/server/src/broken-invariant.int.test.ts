@@ -54,20 +54,23 @@ test.each<[string, string, string, object]>([
   ['one of a batch', 'POST', '/batch/put', { items: [{ ref: 'c/y', entity: {} }] }],
   ['all of a batch', 'POST', '/batch/put', { items: [{ ref: 'c/y', entity: {} }], atomic: true }],
   ['a query', 'POST', '/query/aql', { query: 'INSERT {} INTO c' }],
-])('written as %s, it is not reported as an item error, and reaches the bug handler', async (...given) => {
-  const [, method, path, json] = given;
-  const met: InvariantError[] = [];
-  const server = await startServer(makeConfig({ port: 0, engine: 'memory' }), {
-    log: silentLog,
-    rules: () => ({ prepare: broken }),
-    onBrokenInvariant: (error) => met.push(error),
-  });
-  const client = testClient(server.url);
-  await client.send('POST', '/collections', { json: { name: 'c' } });
-  expect((await client.send(method, path, { json })).code).toBe('INTERNAL');
-  await server.stop();
-  expect(met.map(({ message }) => message)).toEqual(['a bug']);
-});
+])(
+  'written as %s, it is not reported as an item error, and reaches the bug handler',
+  async (...given) => {
+    const [, method, path, json] = given;
+    const met: InvariantError[] = [];
+    const server = await startServer(makeConfig({ port: 0, engine: 'memory' }), {
+      log: silentLog,
+      rules: () => ({ prepare: broken }),
+      onBrokenInvariant: (error) => met.push(error),
+    });
+    const client = testClient(server.url);
+    await client.send('POST', '/collections', { json: { name: 'c' } });
+    expect((await client.send(method, path, { json })).code).toBe('INTERNAL');
+    await server.stop();
+    expect(met.map(({ message }) => message)).toEqual(['a bug']);
+  },
+);
 
 test('a broken invariant is recognized inside wrapping errors, and other errors are not', () => {
   const error = new InvariantError('x');

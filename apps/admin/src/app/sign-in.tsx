@@ -30,7 +30,8 @@ const words = {
     password: 'Passwort',
     wrong: 'Der Name oder das Passwort ist falsch.',
     certificate: 'Haben Sie ein Zertifikat?',
-    certificateHow: 'Dieser Befehl erzeugt einen Anmeldelink, der einmal und eine Minute lang gilt:',
+    certificateHow:
+      'Dieser Befehl erzeugt einen Anmeldelink, der einmal und eine Minute lang gilt:',
   },
 };
 

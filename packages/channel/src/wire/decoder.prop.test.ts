@@ -55,27 +55,24 @@ describe('FrameDecoder', () => {
     expect(seen).toEqual(frames);
   });
 
-  test.each(seeds)(
-    'random bytes yield frames within the limit or a fault, seed %i',
-    (seed) => {
-      const prng = new Prng(seed);
-      const bodies: number[] = [];
-      const decoder = new FrameDecoder(500, (_type, _flags, _callId, body) =>
-        bodies.push(body.length),
-      );
-      // Small numbers are likely, so that some lengths are within the limit.
-      const stream = Uint8Array.from({ length: 3_000 }, () =>
-        prng.chance(0.7) ? 0 : prng.below(256),
-      );
-      try {
-        feed(decoder, stream, prng);
-      } catch (error) {
-        expect(error).toBeInstanceOf(FrameFault);
-        expect(['bad-frame', 'too-large']).toContain((error as FrameFault).reason);
-      }
-      expect(Math.max(0, ...bodies)).toBeLessThanOrEqual(500);
-    },
-  );
+  test.each(seeds)('random bytes yield frames within the limit or a fault, seed %i', (seed) => {
+    const prng = new Prng(seed);
+    const bodies: number[] = [];
+    const decoder = new FrameDecoder(500, (_type, _flags, _callId, body) =>
+      bodies.push(body.length),
+    );
+    // Small numbers are likely, so that some lengths are within the limit.
+    const stream = Uint8Array.from({ length: 3_000 }, () =>
+      prng.chance(0.7) ? 0 : prng.below(256),
+    );
+    try {
+      feed(decoder, stream, prng);
+    } catch (error) {
+      expect(error).toBeInstanceOf(FrameFault);
+      expect(['bad-frame', 'too-large']).toContain((error as FrameFault).reason);
+    }
+    expect(Math.max(0, ...bodies)).toBeLessThanOrEqual(500);
+  });
 
   test('refuses a length as soon as it is known, before it takes memory for it', () => {
     const decoder = new FrameDecoder(1_000, () => {});

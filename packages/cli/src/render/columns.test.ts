@@ -7,5 +7,7 @@ test('columns are aligned by display width, not by string length', () => {
     ['山田太郎', 'admin'],
     ['Zoe\u0308', 'viewer'],
   ];
-  expect(alignColumns(rows)).toBe('  name      role\n  山田太郎  admin\n  Zoe\u0308       viewer\n');
+  expect(alignColumns(rows)).toBe(
+    '  name      role\n  山田太郎  admin\n  Zoe\u0308       viewer\n',
+  );
 });

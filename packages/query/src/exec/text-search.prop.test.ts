@@ -17,21 +17,24 @@ test.each([
   { seed: 2, shards: 1 },
   { seed: 3, shards: 5 },
   { seed: 4, shards: 5 },
-])('a text index does not change results (seed $seed, $shards shards)', async ({ seed, shards }) => {
-  const prng = new Prng(seed);
-  const body = async (database: TestDatabase): Promise<void> => {
-    await loadTexts(database, prng);
-    for (let round = 0; round < 4; round++) {
-      await compare(database, prng);
-      const transaction = database.store.begin();
-      for (let i = 0; i < 10; i++) await change(transaction, database, prng);
-      await compare(database, prng, transaction);
-      await transaction.commit();
-      await database.store.refresh();
-    }
-  };
-  await TestDatabase.with(body, {}, shards);
-});
+])(
+  'a text index does not change results (seed $seed, $shards shards)',
+  async ({ seed, shards }) => {
+    const prng = new Prng(seed);
+    const body = async (database: TestDatabase): Promise<void> => {
+      await loadTexts(database, prng);
+      for (let round = 0; round < 4; round++) {
+        await compare(database, prng);
+        const transaction = database.store.begin();
+        for (let i = 0; i < 10; i++) await change(transaction, database, prng);
+        await compare(database, prng, transaction);
+        await transaction.commit();
+        await database.store.refresh();
+      }
+    };
+    await TestDatabase.with(body, {}, shards);
+  },
+);
 
 test('scores are the same on one shard and on five', async () => {
   const rowsOn = async (shards: number): Promise<string[]> => {

@@ -50,15 +50,12 @@ const entryOf = (type: EntryType | undefined, data: number[]): Entry => ({
   data: Uint8Array.from(data),
 });
 
-test.each(CASES)(
-  'change %# is encoded as in etcd, and round-trips',
-  (change, type, bytes) => {
-    const encoded = encodeConfChange(change);
-    expect(encoded.type).toBe(type);
-    expect([...encoded.data]).toEqual(bytes);
-    expect(decodeConfChange(entryOf(type, bytes))).toEqual(change);
-  },
-);
+test.each(CASES)('change %# is encoded as in etcd, and round-trips', (change, type, bytes) => {
+  const encoded = encodeConfChange(change);
+  expect(encoded.type).toBe(type);
+  expect([...encoded.data]).toEqual(bytes);
+  expect(decodeConfChange(entryOf(type, bytes))).toEqual(change);
+});
 
 test('an absent payload is the change that leaves a joint configuration', () => {
   const entry = { term: 1, index: 1, type: EntryType.ConfChangeV2, data: undefined };

@@ -108,7 +108,9 @@ test('a signed request is executed once, across nodes and restarts', async () =>
     { serial_number: 'CC' },
     { nowMs: Date.now() + 60_000 },
   );
-  const responses = await Promise.all(cluster.nodes.map((node) => node.send('POST', path, request)));
+  const responses = await Promise.all(
+    cluster.nodes.map((node) => node.send('POST', path, request)),
+  );
   expect(responses.map(({ status }) => status).sort()).toEqual([200, 409, 409]);
   await Promise.all(cluster.nodes.map((node) => cluster.stopNode(node)));
   await Promise.all(cluster.nodes.map((node) => cluster.startNode(node)));

@@ -297,7 +297,7 @@ const groupBugs: readonly PlantedBug[] = [
   {
     ...bug('a deposed leader keeps what its lost proposals changed', [
       pipeline,
-      'this.#takeBack(lost);',
+      'this.#undo(lost);',
       '',
     ]),
     // Only the bank workload inserts and deletes documents, which is what leaves a wrong count.
@@ -401,8 +401,8 @@ const groupBugs: readonly PlantedBug[] = [
   {
     ...bug('a deposed leader forgets the received parts of a split command', [
       pipeline,
-      'this.#takeBack(lost);',
-      'if (lost.length > 0) this.#parts.clear();\n    this.#takeBack(lost);',
+      'this.#undo(lost);',
+      'if (lost.length > 0) this.#parts.clear();\n    this.#undo(lost);',
     ]),
     fixed: { partBytes: 300, packs: 2, cutNode: 15 },
   },

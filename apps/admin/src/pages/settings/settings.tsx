@@ -34,7 +34,8 @@ const words = {
     language: 'Sprache',
     browser: 'wie der Browser',
     keys: 'Tastenkürzel aus einzelnen Buchstaben',
-    keysWhy: 'G und ein Buchstabe, J, K, E, ?. Abschalten, wenn sie versehentlich ausgelöst werden.',
+    keysWhy:
+      'G und ein Buchstabe, J, K, E, ?. Abschalten, wenn sie versehentlich ausgelöst werden.',
     on: 'an',
     off: 'aus',
   },

@@ -447,7 +447,7 @@ describe('a leader that hears of a follower', () => {
     const first = takeOne(leader);
     propose(leader, 'b');
     const second = takeOne(leader);
-    // The second append overtakes the first, which only follows the empty entry.
+    // Deliver the second append before the first.
     follower.step(second);
     const rejection = takeOne(follower);
     expect(rejection).toMatchObject({ reject: true, index: 2, rejectHint: 0 });

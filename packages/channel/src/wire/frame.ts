@@ -25,8 +25,6 @@ export const frameTypes = {
   requestCredit: 0x23,
 } as const;
 
-export type FrameType = (typeof frameTypes)[keyof typeof frameTypes];
-
 export const frameFlags = {
   /** The last frame of this call in this direction. */
   end: 0x01,

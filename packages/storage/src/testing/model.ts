@@ -1,4 +1,4 @@
-import { compareValues, type Prng, type Value, type ValueObject } from '@themisdb/base';
+import { type Prng, type ValueObject } from '@themisdb/base';
 import { doc } from './test-store.ts';
 
 /** The reference model of a store: a map of documents by key. */
@@ -38,8 +38,4 @@ export function randomDocument({ prng }: ModelWorld, key?: string): ValueObject 
   if (prng.chance(0.4)) attributes['u'] = prng.below(200);
   if (prng.chance(0.3)) attributes['n'] = { deep: prng.below(3), other: prng.pick(someValues) };
   return doc(attributes);
-}
-
-export function sortedByAql(values: readonly Value[]): Value[] {
-  return [...values].sort(compareValues);
 }

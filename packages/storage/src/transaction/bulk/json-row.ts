@@ -69,7 +69,7 @@ export class JsonRowWriter {
    */
   write(source: Uint8Array, start: number, end: number): boolean {
     const out = this.#out;
-    // A fraction of three characters takes nine bytes; nothing grows more.
+    // The worst case is a number such as 0.5, whose three characters are encoded in nine bytes.
     out.reserve(3 * (end - start) + 512);
     this.#source = source;
     this.#at = start;

@@ -35,11 +35,6 @@ function textOf(tabId: string, text: string): OpenText {
   return found;
 }
 
-export function closeText(tabId: string): void {
-  texts.get(tabId)?.model.dispose();
-  texts.delete(tabId);
-}
-
 export function AqlEditor({
   tabId,
   text,

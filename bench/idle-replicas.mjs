@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { silentLog } from '../packages/base/dist/index.js';
 import { makeMemoryEngine } from '../packages/kv/dist/index.js';
-import { decodeBatch, encodeBatch, NodeReplicas } from '../packages/replication/dist/index.js';
+import { decodeFrame, encodeFrame, NodeReplicas } from '../packages/replication/dist/index.js';
 import { makeNodeEnv } from '../packages/server/dist/env/index.js';
 import { openWal } from '../packages/wal/dist/index.js';
 
@@ -17,11 +17,17 @@ const folder = mkdtempSync(join(tmpdir(), 'themis-idle-'));
 const transports = new Map();
 
 function transportOf(id) {
-  const carry = (to, bytes) => transports.get(to)?.receive(id, decodeBatch(bytes));
+  const deliver = (to, bytes) => {
+    const { batches, heartbeat } = decodeFrame(bytes);
+    for (const batch of batches) transports.get(to)?.receive(id, batch);
+    if (heartbeat !== undefined) transports.get(to)?.receiveHeartbeat(id, heartbeat);
+  };
+  const carry = (to, frame) => void setImmediate(deliver, to, encodeFrame(frame));
   return {
     receive() {},
     serveSnapshot() {},
-    send: (to, batch) => void setImmediate(carry, to, encodeBatch(batch)),
+    send: (to, batch) => carry(to, { batches: [batch] }),
+    sendHeartbeat: (to, heartbeat) => carry(to, { batches: [], heartbeat }),
     fetchSnapshot: (from, request, signal) =>
       transports.get(from).serveSnapshot(id, request, signal),
   };

@@ -32,8 +32,8 @@ export interface ReplicaContext {
   /** Whether the replica has closed or failed. A stopped replica starts no new work. */
   readonly isStopped: boolean;
   /**
-   * Calls into the core and processes the resulting `Ready`. An exception stops the replica, because it
-   * means that an invariant of the core is broken.
+   * Wakes the replica, calls into the core and processes the resulting `Ready`. An exception stops the
+   * replica, because it means that an invariant of the core is broken.
    */
   step(run: (core: RawNode) => void): void;
   /** Stops the replica permanently. Only the first cause is recorded. */

@@ -13,6 +13,10 @@ export interface RaftTransport {
    * sender.
    */
   receive: (from: number, batch: RaftBatch) => void;
+  /** Should not overtake earlier batches, or groups are woken needlessly. */
+  sendHeartbeat(to: number, heartbeat: NodeHeartbeat): void;
+  /** Handler for incoming node heartbeats, set by `NodeReplicas`. */
+  receiveHeartbeat?: (from: number, heartbeat: NodeHeartbeat) => void;
   /**
    * Handler for a broken or refused connection, set by `NodeReplicas`. It is only a hint that speeds up
    * elections, so it may be called wrongly or not at all.
@@ -46,7 +50,25 @@ export interface RaftBatch {
   readonly incarnation: number;
   /** The recipient's incarnation as known to the sender, or 0 if unknown. */
   readonly toIncarnation: number;
+  /** Whether the sender is a leader that has quiesced the recipient. */
+  readonly isQuiesced: boolean;
   readonly messages: readonly Message[];
+}
+
+/** Stands in for the Raft heartbeats of all quiesced groups that two nodes share. */
+export interface NodeHeartbeat {
+  /** A positive number that is new with every start of the sender. */
+  readonly process: number;
+  /** The sender's monotonic clock. */
+  readonly sentMs: number;
+  /** From the last heartbeat that the sender received from the recipient; zeros before the first. */
+  readonly echo: { readonly process: number; readonly sentMs: number };
+  /** The hash of the quiesced groups that the sender leads and in which the recipient follows. */
+  readonly hash: number;
+  /** Whether the recipient must wake the groups that it leads for the sender, whose hash differed. */
+  readonly asksToWake: boolean;
+  /** False if the sender only responds to the recipient's heartbeats. */
+  readonly sharesGroup: boolean;
 }
 
 export interface SnapshotRequest {
@@ -176,6 +198,8 @@ export interface ReplicaStatus {
   /** The index of the oldest entry that can still be sent to peers. */
   readonly firstIndex: number;
   readonly members: readonly MemberStatus[];
+  /** Whether the replica is idle and does not tick. */
+  readonly isQuiesced: boolean;
   /** Whether this replica believes that it is a member. */
   readonly isMember: boolean;
   /** Greater than every replica id that this replica has seen in the group. */

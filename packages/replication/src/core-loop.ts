@@ -16,6 +16,7 @@ import { snapshotFile } from './incoming-snapshot.ts';
 import { finishInstall } from './install.ts';
 import { decodeMembership } from './membership.ts';
 import type { Proposals } from './proposals.ts';
+import type { Quiescence } from './quiescence.ts';
 import type { Reads } from './reads.ts';
 import type { RetainedEntries } from './retained-entries.ts';
 import type { Roles } from './roles.ts';
@@ -28,6 +29,9 @@ export interface CoreLoopDeps {
   readonly applier: Applier;
   readonly fetching: SnapshotFetch;
   readonly proposals: Proposals;
+  readonly quiescence: Quiescence;
+  /** Whether the node's log has stalled. A leader then sends nothing, so that it gets replaced. */
+  readonly isLogStalled: () => boolean;
   readonly reads: Reads;
   readonly retained: RetainedEntries;
   readonly roles: Roles;
@@ -79,7 +83,18 @@ export class CoreLoop {
 
   /** Sends empty batches so that otherwise silent members learn each other's incarnations. */
   greet(replicas: readonly number[]): void {
-    for (const id of replicas) this.#send(id, []);
+    for (const id of replicas) this.send(id, []);
+  }
+
+  /** Sends one batch to a replica. */
+  send(to: number, messages: readonly Message[]): void {
+    const { transport, shard, log, group, state } = this.#context;
+    const node = group.nodeOf(to);
+    if (node === undefined || (state.leading !== undefined && this.#deps.isLogStalled())) return;
+    const { replicaId: from, incarnation, peers } = log.state;
+    const toIncarnation = peers.get(to)?.incarnation ?? 0;
+    const isQuiesced = this.#deps.quiescence.hasQuiesced(to);
+    transport.send(node, { shard, from, to, incarnation, toIncarnation, isQuiesced, messages });
   }
 
   /** Waits for in-flight appends and applies. No further `Ready` is processed until `resume`. */
@@ -151,19 +166,10 @@ export class CoreLoop {
     const outbox = this.#outbox;
     this.#outbox = new Map();
     for (const [to, messages] of outbox) {
-      this.#send(to, messages);
+      this.send(to, messages);
       for (const { type, snapshot } of messages)
         if (type === MessageType.Snap) this.#deps.sentSnapshots.sent(to, snapshot!.metadata);
     }
-  }
-
-  #send(to: number, messages: readonly Message[]): void {
-    const { transport, shard, log, group } = this.#context;
-    const node = group.nodeOf(to);
-    if (node === undefined) return;
-    const { replicaId: from, incarnation, peers } = log.state;
-    const toIncarnation = peers.get(to)?.incarnation ?? 0;
-    transport.send(node, { shard, from, to, incarnation, toIncarnation, messages });
   }
 
   /** Steps responses addressed to this replica into the core, and queues the others for sending. */

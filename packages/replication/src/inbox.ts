@@ -3,12 +3,16 @@ import { holdsSnapshot, isForcedVote, type Message, type RawNode } from '@themis
 import type { ReplicaContext } from './context.ts';
 import type { RaftBatch } from './contract.ts';
 import type { Peers } from './peers.ts';
+import type { Quiescence } from './quiescence.ts';
 import type { SnapshotFetch } from './snapshot-fetch.ts';
 import { isVoteRequest } from './vote-requests.ts';
 
 export interface InboxDeps {
   readonly peers: Peers;
   readonly fetching: SnapshotFetch;
+  readonly quiescence: Quiescence;
+  /** Calls into the core without waking the replica. */
+  readonly step: ReplicaContext['step'];
   /** Called when the group has assigned a new id to this node's replica. */
   readonly becomeReplica: (id: number) => void;
 }
@@ -33,14 +37,17 @@ export class Inbox {
   }
 
   receive(node: number, batch: RaftBatch): void {
-    const { log, group, step, isStopped } = this.#context;
+    const { log, group, isStopped } = this.#context;
+    const { peers, quiescence, step } = this.#deps;
     if (isStopped) return;
     if (batch.to !== log.state.replicaId) return this.#handleMisaddressed(batch);
-    if (!this.#isSameIncarnation(batch) || !this.#deps.peers.accepts(node, batch)) return;
+    if (!this.#isSameIncarnation(batch) || !peers.accepts(node, batch)) return;
     group.activity.noteMessage(batch.from);
+    quiescence.beforeBatch(batch);
     step((core) => {
       for (const message of batch.messages) this.#take(core, node, message);
     });
+    quiescence.afterBatch(batch);
   }
 
   #take(core: RawNode, node: number, message: Message): void {

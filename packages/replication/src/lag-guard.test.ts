@@ -26,7 +26,7 @@ function isReady(group: SimGroup, { nodeId }: Replica): boolean {
   return group.member(nodeId).env.log.lines.some(({ message }) => message === told);
 }
 
-test.each([91, 92, 93])(
+test.each([91, 191, 192])(
   'a leader whose event loop stalled hands over to the most advanced follower, seed %i',
   (seed) =>
     withGroup(seed, async (group, leader) => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { hasCode, Prng } from '@themisdb/base';
 import { makeMessage, type Entry, type Message, type MessageType } from '@themisdb/raft';
 import { votersOnly } from './conf-state.ts';
-import { decodeBatch, encodeBatch } from './message-codec.ts';
+import { decodeFrame, encodeFrame } from './message-codec.ts';
 import { decodeState, encodeState, type ReplicaState } from './state-record.ts';
 import { decodeChunk, encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 
@@ -48,7 +48,7 @@ function randomMessage(prng: Prng, from: number, to: number): Message {
   });
 }
 
-test.each(seeds)('a batch survives a round trip, seed %i', (seed) => {
+test.each(seeds)('a frame survives a round trip, seed %i', (seed) => {
   const prng = new Prng(seed);
   for (let round = 0; round < 100; round++) {
     const [from, to] = [number(prng), number(prng)];
@@ -59,21 +59,34 @@ test.each(seeds)('a batch survives a round trip, seed %i', (seed) => {
       to,
       incarnation: number(prng),
       toIncarnation: number(prng),
+      isQuiesced: prng.chance(0.5),
       messages,
     };
-    expect(decodeBatch(encodeBatch(batch))).toEqual(batch);
+    const heartbeat = {
+      process: number(prng),
+      sentMs: number(prng),
+      echo: { process: number(prng), sentMs: number(prng) },
+      hash: number(prng),
+      asksToWake: prng.chance(0.5),
+      sharesGroup: prng.chance(0.5),
+    };
+    const frame = {
+      batches: Array.from({ length: prng.below(3) }, () => batch),
+      heartbeat: prng.pick([heartbeat, undefined]),
+    };
+    expect(decodeFrame(encodeFrame(frame))).toEqual(frame);
   }
 });
 
 test.each(seeds)('bytes that are cut or changed give an error or a message, seed %i', (seed) => {
   const prng = new Prng(seed);
-  const head = { shard: 1, from: 1, to: 2, incarnation: 2, toIncarnation: 3 };
+  const head = { shard: 1, from: 1, to: 2, incarnation: 2, toIncarnation: 3, isQuiesced: false };
   for (let round = 0; round < 300; round++) {
     const batch = { ...head, messages: [randomMessage(prng, 1, 2)] };
-    const bytes = encodeBatch(batch).slice(0, prng.below(200));
+    const bytes = encodeFrame({ batches: [batch] }).slice(0, prng.below(200));
     if (bytes.length > 0) bytes[prng.below(bytes.length)]! ^= 1 << prng.below(8);
     try {
-      decodeBatch(bytes);
+      decodeFrame(bytes);
     } catch (error) {
       expect(hasCode(error, 'PROTOCOL_ERROR')).toBe(true);
     }

@@ -8,62 +8,101 @@ import {
   type Snapshot,
 } from '@themisdb/raft';
 import { decodeConfState, encodeConfState } from './conf-state.ts';
-import type { RaftBatch } from './contract.ts';
+import type { NodeHeartbeat, RaftBatch } from './contract.ts';
 
 /**
- * The wire encoding of Raft messages, format 2. A batch is `[format u8][shard][from][to][incarnation]
- * [to incarnation][count]`, then the messages; every integer is a varint. A message is
+ * The wire encoding of Raft messages, format 3. A frame is `[format u8][count][batches][1 and a node
+ * heartbeat, or 0]`. A batch is `[shard][from][to][incarnation][to incarnation][quiesced u8][count]`, then
+ * the messages; every integer is a varint. A message is
  *
  *     [type][term][log term][index][commit][vote][reject hint][flags u8]
  *     [context, optional][entry count][entries][snapshot, if flagged]
  *
  * An entry is `[term][index][type + 1, 0 = absent][data, optional]`, a snapshot `[index][term]
  * [configuration][data, optional]`. `responses` are local to a replica and are never sent.
- * Format 1, which had no replica ids, is rejected.
+ * Earlier formats are rejected.
  */
-const format = 2;
+const format = 3;
 const flag = { reject: 1, snapshot: 2 } as const;
 
-/** Encodes a batch for the wire. */
-export function encodeBatch(batch: RaftBatch): Uint8Array {
-  const { messages } = batch;
-  const out = new ByteWriter(sizeHint(messages));
+/** What one node sends to another at once: the batches of any number of shards, then a node heartbeat. */
+export interface RaftFrame {
+  readonly batches: readonly RaftBatch[];
+  readonly heartbeat?: NodeHeartbeat | undefined;
+}
+
+/** Encodes a frame for the wire. */
+export function encodeFrame({ batches, heartbeat }: RaftFrame): Uint8Array {
+  const out = new ByteWriter(batches.reduce((bytes, batch) => bytes + sizeHint(batch), 64));
   out.u8(format);
-  for (const value of [batch.shard, batch.from, batch.to, batch.incarnation, batch.toIncarnation])
-    out.varint(value);
-  out.varint(messages.length);
-  for (const message of messages) writeMessage(out, message);
+  out.varint(batches.length);
+  for (const batch of batches) writeBatch(out, batch);
+  out.u8(heartbeat === undefined ? 0 : 1);
+  if (heartbeat !== undefined) writeHeartbeat(out, heartbeat);
   return out.subarray();
 }
 
 /**
- * Decodes a batch. Entry data are views into `bytes`, not copies. @throws PROTOCOL_ERROR if the batch is
- * malformed.
+ * Decodes a frame. Entry data are views into `bytes`, not copies.
+ *
+ * @throws PROTOCOL_ERROR if the frame is malformed.
  */
-export function decodeBatch(bytes: Uint8Array): RaftBatch {
+export function decodeFrame(bytes: Uint8Array): RaftFrame {
   try {
     const reader = new ByteReader(bytes);
     if (reader.u8() !== format) throw malformed('of an unknown format');
-    const [shard, from, to] = [reader.varint(), reader.varint(), reader.varint()];
-    const [incarnation, toIncarnation] = [reader.varint(), reader.varint()];
-    const messages = Array.from({ length: checkedCount(reader.varint(), bytes) }, () =>
-      readMessage(reader, from, to),
-    );
+    const batches: RaftBatch[] = [];
+    for (let left = reader.varint(); left > 0; left--) batches.push(readBatch(reader));
+    const heartbeat = reader.u8() === 0 ? undefined : readHeartbeat(reader);
     if (!reader.isAtEnd) throw malformed('longer than it says');
-    return { shard, from, to, incarnation, toIncarnation, messages };
+    return { batches, heartbeat };
   } catch (error) {
     if (error instanceof ShortBytes) throw malformed('cut short');
     throw error;
   }
 }
 
-function sizeHint(messages: readonly Message[]): number {
-  let bytes = 16;
+function sizeHint({ messages }: RaftBatch): number {
+  let bytes = 32;
   for (const { entries } of messages) {
     bytes += 64;
     for (const { data } of entries) bytes += 16 + (data?.length ?? 0);
   }
   return bytes;
+}
+
+function writeBatch(out: ByteWriter, batch: RaftBatch): void {
+  for (const value of [batch.shard, batch.from, batch.to, batch.incarnation, batch.toIncarnation])
+    out.varint(value);
+  out.u8(batch.isQuiesced ? 1 : 0);
+  out.varint(batch.messages.length);
+  for (const message of batch.messages) writeMessage(out, message);
+}
+
+function readBatch(reader: ByteReader): RaftBatch {
+  const [shard, from, to] = [reader.varint(), reader.varint(), reader.varint()];
+  const [incarnation, toIncarnation] = [reader.varint(), reader.varint()];
+  const isQuiesced = reader.u8() !== 0;
+  const messages: Message[] = [];
+  for (let left = reader.varint(); left > 0; left--) messages.push(readMessage(reader, from, to));
+  return { shard, from, to, incarnation, toIncarnation, isQuiesced, messages };
+}
+
+function writeHeartbeat(out: ByteWriter, heartbeat: NodeHeartbeat): void {
+  const { process, sentMs, echo, hash, asksToWake, sharesGroup } = heartbeat;
+  for (const value of [process, sentMs, echo.process, echo.sentMs, hash]) out.varint(value);
+  for (const isSet of [asksToWake, sharesGroup]) out.u8(isSet ? 1 : 0);
+}
+
+function readHeartbeat(reader: ByteReader): NodeHeartbeat {
+  return {
+    process: reader.varint(),
+    sentMs: reader.varint(),
+    echo: { process: reader.varint(), sentMs: reader.varint() },
+    hash: reader.varint(),
+    asksToWake: reader.u8() !== 0,
+    sharesGroup: reader.u8() !== 0,
+  };
 }
 
 function writeMessage(out: ByteWriter, m: Message): void {
@@ -121,12 +160,6 @@ function readSnapshot(reader: ByteReader): Snapshot {
   return { metadata: { index, term, confState }, data: reader.optional() };
 }
 
-/** Each item takes at least one byte, so a larger count is corrupt and must not be allocated. */
-function checkedCount(count: number, bytes: Uint8Array): number {
-  if (count > bytes.length) throw malformed('cut short');
-  return count;
-}
-
 function malformed(how: string): Error {
-  return themisError('PROTOCOL_ERROR', { message: `a batch of Raft messages is ${how}` });
+  return themisError('PROTOCOL_ERROR', { message: `a frame of Raft messages is ${how}` });
 }

@@ -67,25 +67,6 @@ test('a failed replica does not stop the others on its node', () =>
     await group.stop(2);
   }));
 
-test('heartbeats of all shards leave in one turn', () =>
-  withShards(143, async (group) => {
-    await leadAll(group, 1);
-    await group.sleep(1000);
-    const turns = new Map<number, Set<number>>();
-    group.onSend = (from, { shard, messages }, to) => {
-      if (from !== 1 || to !== 2) return;
-      if (!messages.some(({ type }) => type === MessageType.Heartbeat)) return;
-      const { events } = group.scheduler;
-      turns.set(events, (turns.get(events) ?? new Set()).add(shard));
-    };
-    await group.sleep(2000);
-    // Each leader sends heartbeats every second tick with its own phase, so the shards may be split over
-    // two ticks.
-    const counts = [...turns.values()].map(({ size }) => size);
-    expect(counts.length).toBeLessThanOrEqual(21);
-    expect(counts.reduce((sum, size) => sum + size, 0)).toBeGreaterThanOrEqual(36);
-  }));
-
 test('a stalled node transfers its leaderships one at a time', () =>
   withShards(144, async (group) => {
     const replicas = await leadAll(group, 3);

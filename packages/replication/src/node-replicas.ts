@@ -3,7 +3,9 @@ import { themisError } from '@themisdb/protocol';
 import type { RaftTransport, Replica } from './contract.ts';
 import { makeReplica, noTransport, type ReplicaOptions, type SharedOptions } from './open.ts';
 import { LogReader } from './log-reader.ts';
-import type { Budgets, RaftReplica } from './replica.ts';
+import { LogStall } from './log-stall.ts';
+import { NodeHeartbeats } from './node-heartbeats.ts';
+import type { Budgets, RaftReplica, Ticker } from './replica.ts';
 import { defaultTiming, type Timing } from './timing.ts';
 
 export interface NodeReplicasOptions extends SharedOptions {
@@ -18,7 +20,8 @@ const mebibyte: number = 1024 * 1024;
 
 /**
  * All replicas of a node. They share the node's engine, WAL, transport and tick timer, so the heartbeats
- * of all groups are sent in the same event loop iteration and the channel combines them into one write.
+ * of all groups are sent in the same event loop iteration and share a frame. A tick costs nothing for a
+ * quiesced replica (see `quiescence.ts`).
  *
  * @example
  * const node = new NodeReplicas({ env, engine, wal, nodeId: 1, transport });
@@ -31,6 +34,8 @@ export class NodeReplicas {
   readonly #timing: Timing;
   readonly #logReader: LogReader;
   readonly #budgets: Budgets;
+  readonly #logStall: LogStall;
+  readonly #ticker: Ticker;
   readonly #replicas = new Map<number, RaftReplica>();
   /** Shards that were opened here, or already logged as unknown. */
   readonly #known = new Set<number>();
@@ -49,6 +54,20 @@ export class NodeReplicas {
       logCache: new MemoryBudget(options.logCacheBytes ?? 64 * mebibyte),
       pending: new MemoryBudget(options.pendingBytesMax ?? 128 * mebibyte),
       pages: new MemoryBudget(options.pageCacheBytes ?? 512 * mebibyte),
+    };
+    this.#logStall = new LogStall(options.wal, options.env.log, this.#timing);
+    this.#ticker = {
+      heartbeats: new NodeHeartbeats({
+        env: options.env,
+        timing: this.#timing,
+        transport: this.#transport,
+        listPeers: () => this.#listPeers(),
+        onReturn: (node) => {
+          for (const replica of this.#replicas.values()) replica.peerReturned(node);
+        },
+      }),
+      ticking: new Set(),
+      isLogStalled: () => this.#logStall.isStalled,
     };
     if (options.transport !== undefined) this.#serve(options.transport);
   }
@@ -70,10 +89,13 @@ export class NodeReplicas {
       timing: this.#timing,
       logReader: this.#logReader,
       budgets: this.#budgets,
+      ticker: this.#ticker,
       onClosed: () => this.#closed(shard),
     };
     const replica = await makeReplica(host, { ...this.#options, ...options });
     this.#replicas.set(shard, replica);
+    this.#ticker.ticking.add(replica);
+    this.#ticker.heartbeats.membersChanged();
     this.#startTicking();
     await replica.start();
     return replica;
@@ -95,6 +117,8 @@ export class NodeReplicas {
       if (replica === undefined) this.#noteUnknown(node, batch.shard);
       else replica.receive(node, batch);
     };
+    transport.receiveHeartbeat = (node, heartbeat) =>
+      this.#ticker.heartbeats.receive(node, heartbeat);
     transport.peerDown = (node) => {
       for (const replica of this.#replicas.values()) replica.peerDown(node);
     };
@@ -119,8 +143,15 @@ export class NodeReplicas {
     this.#options.env.log.write('warn', message, { peer: node, shard });
   }
 
+  #listPeers(): Set<number> {
+    const peers = new Set([...this.#replicas.values()].flatMap(({ nodes }) => [...nodes]));
+    peers.delete(this.#nodeId);
+    return peers;
+  }
+
   #closed(shard: number): void {
     this.#replicas.delete(shard);
+    this.#ticker.heartbeats.membersChanged();
     if (this.#replicas.size > 0) return;
     this.#tickTimer?.cancel();
     this.#tickTimer = undefined;
@@ -138,7 +169,7 @@ export class NodeReplicas {
   }
 
   /**
-   * Advances every replica by exactly one tick, however late the timer fires, so that a stalled node
+   * Advances every awake replica by exactly one tick, however late the timer fires, so that a stalled node
    * does not consider its peers dead. After a stall longer than the election timeout, the node transfers
    * its leaderships, one shard per tick to spread the load.
    */
@@ -147,10 +178,17 @@ export class NodeReplicas {
     const lastMs = this.#lastTickMs;
     this.#lastTickMs = nowMs;
     const hasStalled = nowMs - lastMs > this.#timing.electionMs;
-    const replicas = [...this.#replicas.values()];
-    if (hasStalled) this.#overloaded = replicas.filter(({ isElected }) => isElected);
+    if (hasStalled) {
+      this.#overloaded = [...this.#replicas.values()].filter(({ isElected }) => isElected);
+      for (const replica of this.#overloaded) replica.endLease();
+    }
     this.#overloaded.shift()?.handOverAfterStall(hasStalled ? lastMs : nowMs);
-    for (const replica of replicas) replica.tick(nowMs, hasStalled);
+    const { heartbeats, ticking } = this.#ticker;
+    if (this.#transport !== noTransport) this.#logStall.tick();
+    for (const replica of ticking) replica.tick(nowMs);
+    // A replica that wakes now is given this tick among those that it missed.
+    heartbeats.tick();
+    if (!this.#logStall.isStalled) heartbeats.sendWhenDue();
     this.#scheduleTick();
   }
 }

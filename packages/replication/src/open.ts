@@ -10,9 +10,9 @@ import { OutgoingSnapshots } from './outgoing-snapshots.ts';
 import { fetchState } from './rebuild.ts';
 import type { LogReader } from './log-reader.ts';
 import { logGroupsOf, ReplicaLog } from './replica-log.ts';
-import { RaftReplica, type Budgets } from './replica.ts';
+import { RaftReplica, type Budgets, type Ticker } from './replica.ts';
 import { chunkBytesDefault } from './snapshot-chunks.ts';
-import type { Timing } from './timing.ts';
+import { ticksOf, type Timing } from './timing.ts';
 
 /** Options shared by all replicas of a node. */
 export interface SharedOptions extends Pick<OpenMachineOptions, 'env' | 'engine'> {
@@ -61,6 +61,7 @@ export interface Host {
   readonly timing: Timing;
   readonly logReader: LogReader;
   readonly budgets: Budgets;
+  readonly ticker: Ticker;
   readonly onClosed: () => void;
 }
 
@@ -72,7 +73,7 @@ const snapshotIdleMs = 60_000;
 
 /** Opens a shard's data and builds its replica without starting it. See `NodeReplicas.open`. */
 export async function makeReplica(
-  { nodeId, transport, timing, logReader, budgets, onClosed }: Host,
+  { nodeId, transport, timing, logReader, budgets, ticker, onClosed }: Host,
   options: SharedOptions & ReplicaOptions,
 ): Promise<RaftReplica> {
   const { env, wal, shard = 1, signal, rebuild = false } = options;
@@ -128,6 +129,7 @@ export async function makeReplica(
     membership: membership(),
     core: coreConfigOf(timing, options, log),
     budgets,
+    ticker,
     onClosed,
   });
 }
@@ -138,8 +140,8 @@ function coreConfigOf(
   log: ReplicaLog,
 ): Omit<RaftConfig, 'id' | 'applied'> {
   return {
-    electionTicks: Math.round(timing.electionMs / timing.tickMs),
-    heartbeatTicks: Math.round(timing.heartbeatMs / timing.tickMs),
+    electionTicks: ticksOf(timing).election,
+    heartbeatTicks: ticksOf(timing).heartbeat,
     storage: log,
     random: (bound) => Math.floor(env.random.float() * bound),
     asyncStorageWrites: true,
@@ -165,6 +167,7 @@ function sourcesOf({ state }: ReplicaLog, { nodes }: Membership): readonly numbe
 /** The transport of a standalone node. */
 export const noTransport: RaftTransport = {
   send() {},
+  sendHeartbeat() {},
   receive() {},
   // oxlint-disable-next-line require-yield
   async *fetchSnapshot() {

@@ -7,6 +7,7 @@ export class PeerActivity {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #withinMs: number;
   readonly #atMs = new Map<number, number>();
+  #nodes: ReadonlyMap<number, { readonly heardMs: number }> | undefined;
 
   /** A peer counts as inactive once it has been silent for `withinMs`. */
   constructor(clock: Pick<Clock, 'monotonicMs'>, withinMs: number) {
@@ -16,6 +17,12 @@ export class PeerActivity {
 
   noteMessage(id: number): void {
     this.#atMs.set(id, this.#clock.monotonicMs());
+  }
+
+  /** While a group is quiesced, the heartbeats of these peers' nodes count as their messages. */
+  useNodeHeartbeats(nodes: ReadonlyMap<number, { readonly heardMs: number }> | undefined): void {
+    for (const id of this.#nodes?.keys() ?? []) this.#atMs.set(id, this.#lastMs(id));
+    this.#nodes = nodes;
   }
 
   /** Marks a peer as inactive because its connection broke. */
@@ -32,6 +39,7 @@ export class PeerActivity {
   }
 
   #lastMs(id: number): number {
-    return this.#atMs.get(id) ?? Number.NEGATIVE_INFINITY;
+    const atMs = this.#atMs.get(id) ?? Number.NEGATIVE_INFINITY;
+    return Math.max(atMs, this.#nodes?.get(id)?.heardMs ?? atMs);
   }
 }

@@ -3,6 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type { ReadState } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { ReadMode, ReadOptions } from './contract.ts';
+import type { Quiescence } from './quiescence.ts';
 
 /** A waiting read. It is abandoned when it times out or is aborted. */
 interface Waiter {
@@ -14,6 +15,12 @@ interface Round {
   readonly startMs: number;
   readonly waiters: readonly Waiter[];
   readonly timer: TimerHandle;
+}
+
+export interface ReadsDeps {
+  readonly quiescence: Pick<Quiescence, 'freshMs'>;
+  /** Starts a round without waking the replica, which then watches `oldestRoundMs`. */
+  readonly readIndex: (context: Uint8Array) => void;
 }
 
 /** The maximum number of concurrent ReadIndex rounds. Further reads queue for the next round. */
@@ -39,6 +46,7 @@ const roundsMax = 4;
  */
 export class Reads {
   readonly #context: ReplicaContext;
+  readonly #deps: ReadsDeps;
   readonly #rounds = new Map<string, Round>();
   #queued: Waiter[] = [];
   #isStarting = false;
@@ -52,8 +60,14 @@ export class Reads {
   }>();
   #isClosed = false;
 
-  constructor(context: ReplicaContext) {
+  constructor(context: ReplicaContext, deps: ReadsDeps) {
     this.#context = context;
+    this.#deps = deps;
+  }
+
+  /** When the oldest unanswered round started, if there is one. */
+  get oldestRoundMs(): number | undefined {
+    return this.#rounds.values().next().value?.startMs;
   }
 
   async await(mode: ReadMode, options: ReadOptions): Promise<void> {
@@ -79,6 +93,7 @@ export class Reads {
       }
       case 'bounded':
         if (this.#now() - this.#freshMs <= mode.maxLagMs) return;
+        if (this.#now() - this.#deps.quiescence.freshMs <= mode.maxLagMs) return;
         return this.#waitWithTimeout(options, (waiter) => this.#round(waiter), mode);
       case 'strong':
         if (this.#readsByLease()) return probe('read by lease');
@@ -142,7 +157,7 @@ export class Reads {
     const waiters = this.#queued.filter(({ isAbandoned }) => !isAbandoned);
     this.#queued = [];
     if (waiters.length === 0) return;
-    const { env, timing, log, step } = this.#context;
+    const { env, timing, log } = this.#context;
     const out = new ByteWriter(24);
     out.varint(log.state.incarnation);
     out.varint(++this.#counter);
@@ -155,7 +170,7 @@ export class Reads {
       this.#start();
     });
     this.#rounds.set(key, { startMs: this.#now(), waiters, timer });
-    step((core) => core.readIndex(context));
+    this.#deps.readIndex(context);
   }
 
   #completeRound(index: number, key: string): void {

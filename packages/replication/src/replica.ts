@@ -23,9 +23,11 @@ import { Handover } from './handover.ts';
 import { Inbox } from './inbox.ts';
 import { Members } from './members.ts';
 import { decodeMembership, type Membership } from './membership.ts';
+import type { NodeHeartbeats } from './node-heartbeats.ts';
 import { Peers } from './peers.ts';
 import { PendingBytes } from './pending-bytes.ts';
 import { Proposals } from './proposals.ts';
+import { Quiescence } from './quiescence.ts';
 import { Reads } from './reads.ts';
 import { RetainedEntries } from './retained-entries.ts';
 import { Roles } from './roles.ts';
@@ -43,6 +45,14 @@ export interface Budgets {
   readonly pages: MemoryBudget;
 }
 
+/** The node's side of ticking and quiescence. */
+export interface Ticker {
+  readonly heartbeats: NodeHeartbeats;
+  /** The replicas to tick. A replica adds itself when it wakes, and removes itself once it has quiesced. */
+  readonly ticking: Set<RaftReplica>;
+  readonly isLogStalled: () => boolean;
+}
+
 export interface ReplicaDeps extends Pick<
   ReplicaContext,
   'env' | 'shard' | 'nodeId' | 'timing' | 'transport' | 'machine' | 'log' | 'outgoing'
@@ -53,6 +63,7 @@ export interface ReplicaDeps extends Pick<
   /** Settings of the core, apart from the replica's id and the applied index. */
   readonly core: Omit<RaftConfig, 'id' | 'applied'>;
   readonly budgets: Budgets;
+  readonly ticker: Ticker;
   readonly onClosed: () => void;
 }
 
@@ -85,6 +96,7 @@ export class RaftReplica implements Replica {
   /** Mutable only within this class. */
   readonly #context: { -readonly [Part in keyof ReplicaContext]: ReplicaContext[Part] };
   readonly #deps: ReplicaDeps;
+  readonly #quiescence: Quiescence;
   readonly #reads: Reads;
   readonly #roles: Roles;
   readonly #handover: Handover;
@@ -109,10 +121,28 @@ export class RaftReplica implements Replica {
     const retained = new RetainedEntries(context, sentSnapshots, logCache);
     this.#retained = retained;
     this.#pending = new PendingBytes(pending);
-    this.#reads = new Reads(context);
+    const { heartbeats, ticking, isLogStalled } = deps.ticker;
+    const step: ReplicaContext['step'] = (run) => this.#loop.step(run);
+    const quiescence = (this.#quiescence = new Quiescence(context, {
+      heartbeats,
+      step,
+      startTicking: () => ticking.add(this),
+      send: (to, messages) => this.#loop.send(to, messages),
+    }));
+    this.#reads = new Reads(context, {
+      quiescence,
+      readIndex: (round) => {
+        ticking.add(this);
+        step((core) => core.readIndex(round));
+      },
+    });
     this.proposals = new Proposals(context, { wal: deps.wal, retained, pending: this.#pending });
     this.#roles = new Roles(context, { reads: this.#reads, proposals: this.proposals });
-    context.group.onChange = () => this.#roles.notifyListeners();
+    context.group.onChange = () => {
+      heartbeats.membersChanged();
+      quiescence.wake();
+      this.#roles.notifyListeners();
+    };
     this.#handover = new Handover(context, this.#reads);
     const applier = new Applier(context, this.#reads);
     this.#members = new Members(context, {
@@ -123,6 +153,8 @@ export class RaftReplica implements Replica {
     this.#fetching = new SnapshotFetch(context);
     this.#inbox = new Inbox(context, {
       peers: this.#peers,
+      quiescence,
+      step,
       fetching: this.#fetching,
       becomeReplica: (id) => void this.#becomeReplica(id).catch(context.fail),
     });
@@ -130,6 +162,8 @@ export class RaftReplica implements Replica {
       applier,
       fetching: this.#fetching,
       proposals: this.proposals,
+      quiescence,
+      isLogStalled,
       reads: this.#reads,
       retained,
       roles: this.#roles,
@@ -154,7 +188,7 @@ export class RaftReplica implements Replica {
   }
 
   status(): ReplicaStatus {
-    return statusOf(this.#context);
+    return statusOf(this.#context, this.#quiescence.isQuiesced);
   }
 
   async awaitReadable(mode: ReadMode, options: ReadOptions): Promise<void> {
@@ -202,6 +236,7 @@ export class RaftReplica implements Replica {
     this.#deps.log.giveUp();
     await this.#deps.store.close();
     this.#isClosed = this.#context.isStopped = true;
+    this.#quiescence.wake();
     this.#fetching.close();
     this.#reads.close();
     this.#deps.outgoing.close();
@@ -213,18 +248,36 @@ export class RaftReplica implements Replica {
 
   // Called by `NodeReplicas`.
 
-  /**
-   * Advances the core's logical clock by one tick. `hasStalled` means that the event loop was blocked
-   * before it.
-   */
-  tick(nowMs: number, hasStalled: boolean): void {
-    if (this.#context.isStopped) return;
-    if (hasStalled) this.#reads.endLease();
+  /** Advances the core's logical clock by one tick. A quiesced replica only watches its ReadIndex rounds. */
+  tick(nowMs: number): void {
+    const { isStopped, timing } = this.#context;
+    const roundMs = this.#reads.oldestRoundMs;
+    if (isStopped || (this.#quiescence.isQuiesced && roundMs === undefined))
+      return void this.#deps.ticker.ticking.delete(this);
+    if (nowMs - (roundMs ?? nowMs) >= timing.heartbeatMs) this.#quiescence.wake();
+    if (!this.#isRenewing) this.#quiescence.tick();
+    if (this.#quiescence.isQuiesced) return;
     this.#loop.greet(this.#peers.toGreet());
     this.#loop.step((core) => {
       core.tick();
       this.#leaveJointMembers(core, nowMs);
     });
+  }
+
+  /** Ends the lease, because the event loop was blocked. */
+  endLease(): void {
+    this.#reads.endLease();
+  }
+
+  /** The nodes of the group's members. */
+  get nodes(): Iterable<number> {
+    return this.#context.group.membership.nodes.values();
+  }
+
+  /** Wakes a leader whose follower on `node` may have missed something. */
+  peerReturned(node: number): void {
+    if (this.isElected && this.#context.group.replicaOn(node) !== undefined)
+      this.#quiescence.wake();
   }
 
   /** Whether this replica believes that it is the elected leader. */
@@ -251,13 +304,14 @@ export class RaftReplica implements Replica {
     const { env, timing, group, state } = this.#context;
     const id = group.replicaOn(node);
     if (id === undefined) return;
+    if (this.isElected || id === state.leader) this.#quiescence.wake();
     group.activity.forget(id);
     if (timing.leaseMs > 0 || id !== state.leader || state.leading !== undefined) return;
     const sinceMs = env.clock.monotonicMs();
     env.timers.after(timing.heartbeatMs * (0.25 + env.random.float()), () => {
       const isActiveAgain = group.activity.isActiveSince(id, sinceMs);
       if (isActiveAgain || state.leader !== id || this.#context.isStopped) return;
-      this.#loop.step((core) => {
+      this.#context.step((core) => {
         core.forgetLeader();
         core.campaign();
       });
@@ -284,7 +338,10 @@ export class RaftReplica implements Replica {
       core,
       failure: undefined,
       isStopped: false,
-      step: (run) => this.#loop.step(run),
+      step: (run) => {
+        this.#quiescence.wakeForWork();
+        this.#loop.step(run);
+      },
       fail: (cause) => this.#fail(cause),
       mustRun: () => this.#mustRun(),
     };
@@ -305,13 +362,16 @@ export class RaftReplica implements Replica {
     if (this.#isRenewing) return;
     const { env, log, shard } = this.#context;
     const before = log.state.replicaId;
-    await this.#renew(() => log.saveState({ replicaId: id, vote: 0 }));
-    env.log.write('info', 'the group has a new replica on this node', { shard, id, before });
+    await this.#renew(async () => {
+      await log.saveState({ replicaId: id, vote: 0 });
+      env.log.write('info', 'the group has a new replica on this node', { shard, id, before });
+    });
   }
 
   /** Pauses the Ready loop, runs `change` on the persistent state, and restarts with a new core. */
   async #renew(change: () => Promise<void>): Promise<void> {
     this.#isRenewing = true;
+    this.#quiescence.wake();
     const { log, group, state, machine } = this.#context;
     this.#fetching.giveUp();
     await this.#loop.pause();
@@ -344,6 +404,7 @@ export class RaftReplica implements Replica {
     this.#context.failure = cause;
     this.#context.isStopped = true;
     this.#context.state.leading = undefined;
+    this.#quiescence.wake();
     this.#logFailure(cause);
     this.#deps.machine.fail(cause);
     this.proposals.giveUp();

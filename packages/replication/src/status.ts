@@ -3,7 +3,7 @@ import { confStateOf, StateType } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { MemberStatus, ReplicaStatus, Role } from './contract.ts';
 
-export function statusOf(context: ReplicaContext): ReplicaStatus {
+export function statusOf(context: ReplicaContext, isQuiesced: boolean): ReplicaStatus {
   const { shard, nodeId, log, machine, group, state, core, failure } = context;
   const { hardState, softState } = core.basicStatus();
   // An elected replica is not reported as the leader until it has applied all earlier commits.
@@ -20,6 +20,7 @@ export function statusOf(context: ReplicaContext): ReplicaStatus {
     lastIndex: state.lastIndex,
     firstIndex: log.firstIndex(),
     members: membersOf(context),
+    isQuiesced,
     isMember: group.knows(log.state.replicaId),
     nextReplica: group.membership.nextReplica,
     failure: failure === undefined ? undefined : String(failure),

@@ -18,3 +18,11 @@ export const defaultTiming: Timing = {
   electionMs: 1000,
   leaseMs: 0,
 };
+
+/** Returns the heartbeat interval and the election timeout in ticks. */
+export function ticksOf({ tickMs, heartbeatMs, electionMs }: Timing): {
+  readonly heartbeat: number;
+  readonly election: number;
+} {
+  return { heartbeat: Math.round(heartbeatMs / tickMs), election: Math.round(electionMs / tickMs) };
+}

@@ -2,8 +2,9 @@ import { isThemisError, utf8Decode, utf8Encode, type Log } from '@themisdb/base'
 import type { CallContext, ChannelHandlers, Peer } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
 import {
-  decodeBatch,
-  encodeBatch,
+  decodeFrame,
+  encodeFrame,
+  type NodeHeartbeat,
   type RaftBatch,
   type RaftTransport,
   type SnapshotRequest,
@@ -11,16 +12,29 @@ import {
 
 /** The maximum size of one frame. Larger batches are split. */
 const pieceBytesMax: number = 8 * 1024 * 1024;
+/** A frame with this much is sent at once. Cached entries keep their whole frame in memory. */
+const sharedBytesMax: number = 64 * 1024;
+
+/** The batches that wait for the next frame to one peer. */
+interface Outbox {
+  readonly batches: RaftBatch[];
+  bytes: number;
+}
 
 export interface TransportOptions {
   readonly log: Log;
   readonly peerOf: (id: number) => Peer | undefined;
 }
 
-/** Carries Raft traffic between nodes: one-way messages, and snapshots as streams. */
+/**
+ * Carries Raft traffic between nodes: one-way messages, and snapshots as streams. What all shards send to
+ * one peer before the next microtask shares a frame.
+ */
 export class ChannelTransport implements RaftTransport {
   readonly #options: TransportOptions;
+  readonly #outboxes = new Map<number, Outbox>();
   receive: RaftTransport['receive'] = () => {};
+  receiveHeartbeat: NonNullable<RaftTransport['receiveHeartbeat']> = () => {};
   peerDown: (id: number) => void = () => {};
   /** Counted since the node started. */
   snapshotsFetched = 0;
@@ -45,9 +59,17 @@ export class ChannelTransport implements RaftTransport {
   }
 
   send(to: number, batch: RaftBatch): void {
-    const peer = this.#options.peerOf(to);
-    if (peer?.channel === undefined) return;
-    for (const piece of pieces(batch)) peer.send('raft', encodeBatch(piece));
+    if (this.#options.peerOf(to)?.channel === undefined) return;
+    for (const [piece, bytes] of pieces(batch)) {
+      const outbox = this.#outboxTo(to);
+      outbox.batches.push(piece);
+      outbox.bytes += bytes;
+      if (outbox.bytes >= sharedBytesMax) this.#flush(to);
+    }
+  }
+
+  sendHeartbeat(to: number, heartbeat: NodeHeartbeat): void {
+    this.#flush(to, heartbeat);
   }
 
   async *fetchSnapshot(
@@ -63,9 +85,26 @@ export class ChannelTransport implements RaftTransport {
     this.snapshotsFetched++;
   }
 
+  #outboxTo(to: number): Outbox {
+    let outbox = this.#outboxes.get(to);
+    if (outbox !== undefined) return outbox;
+    this.#outboxes.set(to, (outbox = { batches: [], bytes: 0 }));
+    void Promise.resolve().then(() => this.#flush(to));
+    return outbox;
+  }
+
+  #flush(to: number, heartbeat?: NodeHeartbeat): void {
+    const batches = this.#outboxes.get(to)?.batches ?? [];
+    this.#outboxes.delete(to);
+    if (batches.length > 0 || heartbeat !== undefined)
+      this.#options.peerOf(to)?.send('raft', encodeFrame({ batches, heartbeat }));
+  }
+
   #received(from: number, body: Uint8Array): void {
     try {
-      this.receive(from, decodeBatch(body));
+      const { batches, heartbeat } = decodeFrame(body);
+      for (const batch of batches) this.receive(from, batch);
+      if (heartbeat !== undefined) this.receiveHeartbeat(from, heartbeat);
     } catch (error) {
       if (!isThemisError(error)) throw error;
       this.#options.log.write('warn', 'cannot decode the messages of a peer', {
@@ -84,21 +123,21 @@ export class ChannelTransport implements RaftTransport {
   }
 }
 
-/** Splits the batch into parts that fit in a frame; there is almost always only one. */
-function* pieces(batch: RaftBatch): Generator<RaftBatch> {
+/** Splits the batch into parts that fit in a frame, with their sizes; there is almost always only one. */
+function* pieces(batch: RaftBatch): Generator<[RaftBatch, number]> {
   let messages: RaftBatch['messages'][number][] = [];
   let bytes = 0;
   for (const message of batch.messages) {
     let size = 64;
     for (const { data } of message.entries) size += 16 + (data?.length ?? 0);
     if (bytes + size > pieceBytesMax && messages.length > 0) {
-      yield { ...batch, messages };
+      yield [{ ...batch, messages }, bytes];
       [messages, bytes] = [[], 0];
     }
     messages.push(message);
     bytes += size;
   }
-  yield bytes === 0 ? batch : { ...batch, messages };
+  yield [messages.length === batch.messages.length ? batch : { ...batch, messages }, bytes];
 }
 
 const shardBytes = 4;

@@ -4,7 +4,7 @@ import { loadTokenHash } from '@themisdb/sharding';
 import { makeSimEnv, SimScheduler, type SimEnv } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
 import type { RaftBatch, RaftTransport, Replica, SnapshotRequest } from '../contract.ts';
-import { decodeBatch, encodeBatch } from '../message-codec.ts';
+import { decodeFrame, encodeFrame, type RaftFrame } from '../message-codec.ts';
 import { NodeReplicas, type NodeReplicasOptions } from '../node-replicas.ts';
 import type { ReplicaOptions } from '../open.ts';
 
@@ -40,6 +40,10 @@ export class SimGroup {
   /** The number of chunks, including the header, that arrive before an interruption. */
   chunksBeforeBreak = 1;
   onSend: (from: number, batch: RaftBatch, to: number) => void = () => {};
+  /** Decides whether a batch is lost. */
+  loses: (from: number, batch: RaftBatch, to: number) => boolean = () => false;
+  /** The number of node heartbeats sent so far. */
+  nodeHeartbeats = 0;
   onFetch: (to: number, request: SnapshotRequest) => void = () => {};
   /** Called for each delivered snapshot chunk. */
   onChunk: (to: number, bytes: Uint8Array) => void = () => {};
@@ -196,6 +200,11 @@ export class SimGroup {
         }
   }
 
+  /** Drops what `from` sends to `to`, but not the reverse. */
+  cutOneWay(from: number, to: number): void {
+    this.#cut.add(`${from}>${to}`);
+  }
+
   heal(): void {
     this.#cut.clear();
   }
@@ -234,18 +243,26 @@ export class SimGroup {
 
   #transport(member: SimMember): RaftTransport {
     const { id, env } = member;
+    const carry = (to: number, frame: RaftFrame): void => {
+      const bytes = encodeFrame(frame);
+      this.#deliver(to, 0.2 + env.prng.float() * 1.5, () => {
+        if (this.#cut.has(`${id}>${to}`) || this.members.get(to)?.replica === undefined) return;
+        const { batches, heartbeat } = decodeFrame(bytes);
+        for (const batch of batches) this.transport(to).receive(id, batch);
+        if (heartbeat !== undefined) this.transport(to).receiveHeartbeat?.(id, heartbeat);
+      });
+    };
     return {
       receive: () => {},
       serveSnapshot: () => none(),
       send: (to: number, batch: RaftBatch) => {
-        const bytes = encodeBatch(batch);
         this.onSend(id, batch, to);
         this.#sent.set(id, this.messagesFrom(id) + batch.messages.length);
-        this.#deliver(to, 0.2 + env.prng.float() * 1.5, () => {
-          const target = this.members.get(to);
-          if (this.#cut.has(`${id}>${to}`) || target?.replica === undefined) return;
-          this.#transports.get(to)?.receive(id, decodeBatch(bytes));
-        });
+        if (!this.loses(id, batch, to)) carry(to, { batches: [batch] });
+      },
+      sendHeartbeat: (to, heartbeat) => {
+        this.nodeHeartbeats++;
+        carry(to, { batches: [], heartbeat });
       },
       fetchSnapshot: (from, request, signal) => this.#streamSnapshot(id, from, request, signal),
     };

@@ -17,6 +17,7 @@ const status: ReplicaStatus = {
   lastIndex: 45,
   firstIndex: 11,
   members: [1, 2, 3].map((id) => ({ nodeId: id, replicaId: id, isVoter: true })),
+  isQuiesced: false,
   isMember: true,
   nextReplica: 4,
   failure: undefined,

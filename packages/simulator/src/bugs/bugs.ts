@@ -420,6 +420,19 @@ const groupBugs: readonly PlantedBug[] = [
       checkpointKb: 4,
     },
   },
+  bug('node heartbeats carry no hash of the quiesced groups', [
+    'replication/src/node-heartbeats.ts',
+    'if (hash === peer.followed.hash) {',
+    'if (hash >= 0) {',
+  ]),
+  {
+    ...bug('node heartbeats are sent despite a stalled log', [
+      'replication/src/node-replicas.ts',
+      'if (!this.#logStall.isStalled) heartbeats.sendWhenDue();',
+      'heartbeats.sendWhenDue();',
+    ]),
+    fixed: { shards: 4 },
+  },
 ];
 
 /** The simulator must detect every one of these bugs. */

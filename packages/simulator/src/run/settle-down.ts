@@ -2,6 +2,7 @@ import { preparedOn, verify } from '@themisdb/storage';
 import { Session } from '../work/session.ts';
 import type { Repairs } from '../world/repairs.ts';
 import type { World } from '../world/world.ts';
+import { failIdleLeader } from './fail-idle-leader.ts';
 
 const leaderMs = 30_000;
 const catchUpMs = 60_000;
@@ -46,6 +47,7 @@ export async function settleDown(
       () => `node ${id}: ${JSON.stringify(faults)}`,
     );
   }
+  await failIdleLeader(world);
 }
 
 function locks(world: World): readonly string[] {

@@ -14,6 +14,7 @@ const important = [
   'a disk was full when a state was written',
   'a keyed write was repeated',
   'a range moved',
+  'a replica quiesced',
   'a replica stopped after a failed sync',
   'a replica without its data stopped itself',
   'a snapshot could not be fetched',

@@ -1,9 +1,9 @@
 import type { Prng } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
-  decodeBatch,
-  encodeBatch,
-  type RaftBatch,
+  decodeFrame,
+  encodeFrame,
+  type RaftFrame,
   type RaftTransport,
   type SnapshotRequest,
 } from '@themisdb/replication';
@@ -73,7 +73,8 @@ export class Network {
     const transport: RaftTransport = {
       receive: () => {},
       serveSnapshot: () => nothing(),
-      send: (to, batch) => this.#send(end, to, batch),
+      send: (to, batch) => this.#send(end, to, { batches: [batch] }),
+      sendHeartbeat: (to, heartbeat) => this.#send(end, to, { batches: [], heartbeat }),
       fetchSnapshot: (from, request, signal) => this.#snapshot(end, from, request, signal),
     };
     const end: Endpoint = { id, scheduler, transport, isAlive: true, service: undefined };
@@ -113,10 +114,10 @@ export class Network {
     this.#rules.clear();
   }
 
-  #send(end: Endpoint, to: number, batch: RaftBatch): void {
+  #send(end: Endpoint, to: number, frame: RaftFrame): void {
     if (!end.isAlive) return;
-    this.#watches.sent(end.id, batch);
-    const bytes = encodeBatch(batch);
+    for (const batch of frame.batches) this.#watches.sent(end.id, batch);
+    const bytes = encodeFrame(frame);
     const { lossPercent, duplicatePercent } = this.#settings;
     if (this.#strikes(lossPercent)) return;
     this.#carry(end.id, to, bytes);
@@ -129,7 +130,10 @@ export class Network {
       if (target === undefined || this.isCut(from, to)) return;
       this.#trace.add(`${this.#scheduler.nowMs} ${from} to ${to} ${bytes.length}`);
       target.scheduler.at(0, () => {
-        if (target.isAlive) target.transport.receive(from, decodeBatch(bytes.slice()));
+        if (!target.isAlive) return;
+        const { batches, heartbeat } = decodeFrame(bytes.slice());
+        for (const batch of batches) target.transport.receive(from, batch);
+        if (heartbeat !== undefined) target.transport.receiveHeartbeat?.(from, heartbeat);
       });
     });
   }

@@ -59,6 +59,7 @@ export class SimNode {
   mayFail = false;
   isDamaged = false;
   isGone = false;
+  #isQuarantined = false;
 
   constructor(parts: NodeDeps) {
     this.#parts = parts;
@@ -130,6 +131,12 @@ export class SimNode {
     const isFlushed = this.#parts.prng.chance(0.5);
     const { prng } = this.env;
     this.#engine = isFlushed ? this.#engine.crashFlushed(prng) : this.#engine.crash(prng);
+  }
+
+  /** Stops the replicas for good, while the process lives on. */
+  quarantine(): void {
+    this.#isQuarantined = true;
+    for (const replica of this.#replicas.values()) replica.quarantine(new Error('quarantined'));
   }
 
   wipe(): void {
@@ -288,6 +295,7 @@ export class SimNode {
       const outgoing = fields['votersOutgoing'] as readonly number[];
       marks.hit(outgoing.length > 0 ? 'joint membership' : message);
     } else if (message === 'the replica stopped') {
+      if (this.#isQuarantined) return;
       // The flipped bit may be in unused data; the failure is then due to the disk.
       if (this.isDamaged && !this.mayFail) {
         // The empty replica received messages meant for its predecessor, which had the data.

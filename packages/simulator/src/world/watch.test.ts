@@ -43,7 +43,15 @@ function durable(id: number, records: readonly Written[]): void {
 function say(from: number, type: MessageType, message: Partial<Message>): void {
   const messages = [makeMessage(type, { from, ...message } as never)];
   const { to } = messages[0]!;
-  watch.sent(from, { shard, from, to, incarnation: 1, toIncarnation: 1, messages });
+  watch.sent(from, {
+    shard,
+    from,
+    to,
+    incarnation: 1,
+    toIncarnation: 1,
+    isQuiesced: false,
+    messages,
+  });
 }
 
 const applied = (index: number, term: number, text = 'x'): LogEntry =>

@@ -1,0 +1,39 @@
+import type { Log } from '@themisdb/base';
+import type { Wal } from '@themisdb/wal';
+import { ticksOf, type Timing } from './timing.ts';
+
+/** A slow disk must not cause elections, so the log gets longer than a silent peer does. */
+const stalledAfterElections = 2;
+
+/**
+ * Detects a stalled log: writes are waiting, and none has completed for two election timeouts. Such a node
+ * cannot commit, so it stops its node heartbeats and its leaders fall silent, and other nodes take over.
+ * A full disk is not a stall, because its writes fail at once.
+ */
+export class LogStall {
+  readonly #wal: Pick<Wal, 'stats'>;
+  readonly #log: Log;
+  readonly #ticksMax: number;
+  #ticks = 0;
+  #syncs = 0;
+
+  constructor(wal: Pick<Wal, 'stats'>, log: Log, timing: Timing) {
+    this.#wal = wal;
+    this.#log = log;
+    this.#ticksMax = stalledAfterElections * ticksOf(timing).election;
+  }
+
+  get isStalled(): boolean {
+    return this.#ticks >= this.#ticksMax;
+  }
+
+  tick(): void {
+    const wasStalled = this.isStalled;
+    const { waitingAppends, syncs } = this.#wal.stats();
+    this.#ticks = waitingAppends > 0 && syncs === this.#syncs ? this.#ticks + 1 : 0;
+    this.#syncs = syncs;
+    if (this.isStalled === wasStalled) return;
+    if (wasStalled) this.#log.write('info', 'the log completes writes again');
+    else this.#log.write('warn', 'the log has stalled; other nodes will take over the leadership');
+  }
+}

@@ -1,0 +1,36 @@
+import type { World } from '../world/world.ts';
+
+const quiesceMs = 3000;
+const failoverMs = 12_000;
+
+/**
+ * Ends a run on a healed cluster: lets the groups quiesce, disables the leaders on one node while its
+ * process lives on, and checks that other nodes take over without any request.
+ */
+export async function failIdleLeader(world: World): Promise<void> {
+  await world.sleep(quiesceMs);
+  const node = world.leader()?.node;
+  const shards = world.shards.filter((shard) => {
+    const leader = world.leader(shard);
+    const voters = leader?.replica.status().members.filter(({ isVoter }) => isVoter) ?? [];
+    return leader?.node === node && voters.length >= 3;
+  });
+  if (node === undefined || shards.length === 0) return;
+  // A stalled disk shows only with a write, which wakes the first shard.
+  if (shards.length > 1 && world.prng('idle failover').chance(0.5)) {
+    node.env.disk.slowDown(1e6);
+    const write = node.ask(({ store }) => {
+      const transaction = store.begin();
+      transaction.putIdempotencyRecord('never synced', { fingerprint: 'x', body: null });
+      return transaction.commit();
+    });
+    write.catch(() => undefined);
+  } else node.quarantine();
+  const hasMoved = (shard: number): boolean => (world.leader(shard)?.node ?? node) !== node;
+  const isReplaced = await world.until(() => shards.every(hasMoved), failoverMs);
+  world.violations.check(
+    isReplaced,
+    'idle groups replace a failed leader',
+    () => `node ${node.id}, shards ${shards.filter((shard) => !hasMoved(shard)).join(', ')}`,
+  );
+}

@@ -1,6 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '@themisdb/base';
-import { denial, type Grant, type Owner, type Principal } from '@themisdb/database';
+import {
+  denial,
+  anonymous,
+  systemNamespace,
+  type Grant,
+  type Owner,
+  type Principal,
+  type Permission,
+} from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Authenticator } from './authenticator.ts';
 import { unauthenticated } from './methods/method.ts';
@@ -9,7 +17,8 @@ import type { AuthChange } from './state/auth-store.ts';
 import type { RoleRecord, TokenRecord, UserRecord } from './state/auth-records.ts';
 import { mustKnowRoles, putRole, removeRole } from './custom-roles.ts';
 import { hashPassword, makePassword, mustBeUncommon } from './methods/password-hash.ts';
-import { hashToken, makeToken, passwordIdOf } from './state/token.ts';
+import { hashToken, makeToken, passwordIdOf, idOfToken } from './state/token.ts';
+import { TokenTree } from './state/token-tree.ts';
 
 export interface NewUser {
   readonly name: string;
@@ -39,10 +48,17 @@ export interface IssuedToken {
   readonly record: TokenRecord;
 }
 
+/** The caller of a change, and the permission that allowed its request. */
+export interface Requester extends Owner {
+  readonly permission: Permission | undefined;
+}
+
 type TokenDetails = Omit<TokenRecord, 'type' | 'id' | 'hash' | 'createdMs'>;
 
 const loginLifeMs = 12 * 3_600_000;
 const codeLifeMs = 60_000;
+const codesMax = 20;
+const loginsMax = 500;
 
 export interface UsersOptions {
   readonly authenticator: Pick<Authenticator, 'logIn'>;
@@ -59,8 +75,8 @@ export interface UsersOptions {
  * promise resolves, and on other nodes shortly after.
  *
  * @example
- * const key = await users.addKey({ user: 'anna', label: 'nightly import' });
- * await users.removeKey(key.record.id);
+ * const key = await users.addKey({ user: 'anna', label: 'nightly import' }, caller);
+ * await users.removeKey(key.record.id, caller);
  */
 export class Users {
   readonly #state: AuthState;
@@ -81,7 +97,7 @@ export class Users {
    */
   async add(
     { name, oidc = false, password: chosen, grants }: NewUser,
-    caller: Owner,
+    caller: Requester,
   ): Promise<{ readonly user: UserRecord; readonly password: string }> {
     if (oidc && !this.#options.hasIssuer) {
       const message = `${name} could not log in: set oidc.issuer and oidc.audience first`;
@@ -98,12 +114,7 @@ export class Users {
       grants,
       createdMs: this.#clock.nowMs(),
     };
-    await this.#change(async (change) => {
-      // Two concurrent callers that both found the server open must not both become its first
-      // administrator.
-      if (caller.principal.type === 'unrestricted' && change.users().length > 0) {
-        throw denial({ type: 'anonymous' }, { permission: 'access:manage', ...caller });
-      }
+    await this.#changeFor(caller, async (change) => {
       if (change.user(name) !== undefined) {
         throw themisError('USER_EXISTS', { message: `there is a user ${name}` });
       }
@@ -116,19 +127,17 @@ export class Users {
   /**
    * Changes a user's password or grants. A new password ends the user's logins but keeps the API keys.
    *
-   * @param self The caller, if users are changing their own password.
    * @throws USER_NOT_FOUND, LAST_ADMIN
    */
   async alter(
     name: string,
     { password, grants }: UserChange,
-    self?: Principal,
+    caller: Requester,
   ): Promise<UserRecord> {
     if (password !== undefined) await mustBeUncommon(password, name);
     const hash =
       password === undefined ? undefined : await hashPassword(password, this.#options.passwordCost);
-    return this.#change(async (change) => {
-      if (self !== undefined) assertStillValid(change, self);
+    return this.#changeFor(caller, async (change) => {
       const user = mustUser(change, name);
       mustKnowRoles(change, grants);
       const next = {
@@ -148,8 +157,8 @@ export class Users {
    *
    * @throws USER_NOT_FOUND, LAST_ADMIN
    */
-  async remove(name: string): Promise<void> {
-    await this.#change(async (change) => {
+  async remove(name: string, caller: Requester): Promise<void> {
+    await this.#changeFor(caller, async (change) => {
       await change.remove(mustUser(change, name));
       await removeTokens(change, (token) => token.user === name);
     });
@@ -159,28 +168,31 @@ export class Users {
    * Revokes a certificate on every node and ends the logins created with it. A revocation cannot be
    * undone.
    */
-  async revoke({
-    serial,
-    who,
-    reason,
-  }: {
-    serial: string;
-    who: string;
-    reason?: string | undefined;
-  }): Promise<void> {
+  async revoke(
+    {
+      serial,
+      who,
+      reason,
+    }: {
+      serial: string;
+      who: string;
+      reason?: string | undefined;
+    },
+    caller: Requester,
+  ): Promise<void> {
     const record = { type: 'revocation', serial, who, createdMs: this.#clock.nowMs() } as const;
-    await this.#change(async (change) => {
+    await this.#changeFor(caller, async (change) => {
       await change.put({ ...record, ...(reason === undefined ? {} : { reason }) });
       await removeTokens(change, ({ parent }) => parent === serial);
     });
   }
 
-  putRole(role: Omit<RoleRecord, 'type'>): Promise<void> {
-    return this.#change((change) => putRole(change, role));
+  putRole(role: Omit<RoleRecord, 'type'>, caller: Requester): Promise<void> {
+    return this.#changeFor(caller, (change) => putRole(change, role));
   }
 
-  removeRole(name: string): Promise<void> {
-    return this.#change((change) => removeRole(change, name));
+  removeRole(name: string, caller: Requester): Promise<void> {
+    return this.#changeFor(caller, (change) => removeRole(change, name));
   }
 
   /**
@@ -188,26 +200,28 @@ export class Users {
    *
    * @throws USER_NOT_FOUND
    */
-  addKey({ user, label, grants, lifeMs }: NewKey): Promise<IssuedToken> {
-    return this.#addToken(() => ({
-      kind: 'key',
-      user,
-      ...(label === undefined ? {} : { label }),
-      ...(grants === undefined ? {} : { grants }),
-      ...(lifeMs === undefined ? {} : { expiresMs: this.#clock.nowMs() + lifeMs }),
-    }));
+  addKey({ user, label, grants, lifeMs }: NewKey, caller: Requester): Promise<IssuedToken> {
+    return this.#addToken((change) => {
+      mustStillBeAllowed(change, caller);
+      return {
+        kind: 'key',
+        user,
+        ...(label === undefined ? {} : { label }),
+        ...(grants === undefined ? {} : { grants }),
+        ...(lifeMs === undefined ? {} : { expiresMs: this.#clock.nowMs() + lifeMs }),
+      };
+    });
   }
 
-  async removeKey(id: string): Promise<void> {
-    await this.#change(async (change) => {
+  async removeKey(id: string, caller: Requester): Promise<void> {
+    await this.#changeFor(caller, async (change) => {
       const token = change.tokens().find((one) => one.id === id && one.kind === 'key');
       if (token === undefined) {
         throw themisError('USER_NOT_FOUND', {
           message: `there is no API key ${JSON.stringify(id.slice(0, 100))}`,
         });
       }
-      await change.remove(token);
-      await removeTokens(change, ({ parent }) => parent === id);
+      await removeTokens(change, (one) => one.id === id);
     });
   }
 
@@ -230,7 +244,11 @@ export class Users {
     return this.#options.authenticator.logIn(name, password, address);
   }
 
-  /** Issues a one-time code that logs a browser in as the caller. */
+  /**
+   * Issues a one-time code that logs a browser in as the caller.
+   *
+   * @throws UNAUTHENTICATED, TOO_MANY_REQUESTS
+   */
   addCode(principal: Principal): Promise<IssuedToken> {
     if (!('name' in principal)) throw unauthenticated('log in before requesting a code');
     // The resulting login could bypass the router and its restrictions.
@@ -240,13 +258,17 @@ export class Users {
       );
     return this.#addToken((change) => {
       const token = assertStillValid(change, principal);
-      const parent = token?.kind === 'key' ? token.id : (token?.parent ?? principal.certificate);
+      const parent = token?.id ?? principal.certificate;
       // The resulting login must not outlive the token that requested the code.
       const endsMs = token?.expiresMs;
       return {
         kind: 'code',
         user: principal.name,
-        ...limitsOf(principal.type === 'operator' ? principal : { grants: token?.grants, parent }),
+        ...limitsOf(
+          principal.type === 'operator'
+            ? { ...principal, parent }
+            : { grants: token?.grants, parent },
+        ),
         ...(endsMs === undefined ? {} : { endsMs }),
         expiresMs: this.#clock.nowMs() + codeLifeMs,
       };
@@ -258,14 +280,17 @@ export class Users {
    *
    * @throws UNAUTHENTICATED if the code is unknown, used or expired.
    */
-  logInByCode(code: string): Promise<IssuedToken> {
+  async logInByCode(code: string): Promise<IssuedToken> {
+    const hash = hashToken(code);
+    // Anonymous callers must not be able to cause a transaction with a guess.
+    const id = idOfToken(code);
+    if (id !== undefined && this.#state.snapshot.token(id) === undefined)
+      await this.#state.catchUp();
+    if (this.#state.snapshot.token(id ?? '')?.hash !== hash) throw invalidCode();
     const now = this.#clock.nowMs();
     return this.#addToken(async (change) => {
-      const hash = hashToken(code);
       const found = change.tokens().find((one) => one.kind === 'code' && one.hash === hash);
-      if (found === undefined || found.expiresMs! <= now) {
-        throw unauthenticated('the code is not valid: it was used, or is older than a minute');
-      }
+      if (found === undefined || found.expiresMs! <= now) throw invalidCode();
       await change.remove(found);
       return {
         kind: 'login',
@@ -276,13 +301,23 @@ export class Users {
     });
   }
 
-  /** Ends the login that authenticated the principal. Has no effect on API keys. */
-  async logOut(principal: Principal): Promise<void> {
+  /**
+   * Ends the login that authenticated the principal, and every login and code derived from it. Has no
+   * effect on API keys.
+   *
+   * @param successor A login that replaces this one. If it was derived from this one, both stay valid.
+   */
+  async logOut(principal: Principal, successor?: TokenRecord): Promise<void> {
     const id = 'token' in principal ? principal.token : undefined;
-    if (id === undefined) return;
-    await this.#change((change) =>
-      removeTokens(change, (token) => token.id === id && token.kind === 'login'),
-    );
+    if (id === undefined || this.#state.snapshot.token(id)?.kind === 'key') return;
+    await this.#change(async (change) => {
+      if (
+        successor !== undefined &&
+        new TokenTree(change.tokens()).ancestors(successor).includes(id)
+      )
+        return;
+      await removeTokens(change, (token) => token.id === id && token.kind === 'login');
+    });
   }
 
   /** Saves the time of last use for each login ID. */
@@ -325,7 +360,11 @@ export class Users {
         message: 'the new password must differ from the old one',
         details: { path: ['new'] },
       });
-    await this.alter(principal.name, { password: next }, self);
+    await this.alter(
+      principal.name,
+      { password: next },
+      { principal: self, namespace: systemNamespace, permission: 'public' },
+    );
   }
 
   /** Issues a token. `describe` runs inside the transaction that stores it. */
@@ -346,10 +385,43 @@ export class Users {
       mustKnowRoles(change, details.grants);
       if (details.certificate === undefined) mustUser(change, details.user);
       await removeTokens(change, ({ expiresMs = Infinity }) => expiresMs <= createdMs);
+      await this.#makeRoom(change, record);
       await change.put(record);
       if (!change.hasSecret)
         await change.put({ type: 'secret', secret: randomBytes(32).toString('base64') });
       return { text, record };
+    });
+  }
+
+  /**
+   * Limits the codes and logins that stem from one API key, certificate or password, because every change
+   * of users reads all tokens. The least recently used login gives way to a new one.
+   */
+  async #makeRoom(change: AuthChange, record: TokenRecord): Promise<void> {
+    if (record.kind === 'key') return;
+    const tree = new TokenTree(change.tokens());
+    const peers = tree.peersOf(record).filter(({ expiresMs }) => expiresMs! > record.createdMs);
+    const max = record.kind === 'code' ? codesMax : loginsMax;
+    if (peers.length < max) return;
+    const { loginActivity } = this.#state;
+    const [oldest] = peers
+      .filter(({ id, kind }) => kind === 'login' && id !== record.parent && !tree.isParent(id))
+      .toSorted((a, b) => loginActivity.endOf(a) - loginActivity.endOf(b));
+    if (oldest !== undefined) return change.remove(oldest);
+    throw themisError('TOO_MANY_REQUESTS', {
+      message: `${record.user} has ${max} ${record.kind}s already; use or end some, or wait until they expire`,
+      details: { limit: `${record.kind}s`, max },
+      retryAfterMs: codeLifeMs,
+    });
+  }
+
+  #changeFor<Result>(
+    caller: Requester,
+    work: (change: AuthChange) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#change((change) => {
+      mustStillBeAllowed(change, caller);
+      return work(change);
     });
   }
 
@@ -394,6 +466,25 @@ function assertStillValid(change: AuthChange, principal: Principal): TokenRecord
   return token;
 }
 
+/**
+ * Authorizes a change again inside its transaction. Otherwise an administrator who is removed while a
+ * request hashes a password could still create a user.
+ */
+function mustStillBeAllowed(change: AuthChange, caller: Requester): void {
+  const { principal, namespace, permission = 'access:manage' } = caller;
+  if (principal.type !== 'unrestricted') assertStillValid(change, principal);
+  if (change.snapshot().decide(principal, { permission, namespace })) return;
+  // Two concurrent callers that both found the server open must not both become its first administrator.
+  throw denial(principal.type === 'unrestricted' ? anonymous : principal, {
+    permission,
+    namespace,
+  });
+}
+
+function invalidCode(): Error {
+  return unauthenticated('the code is not valid: it was used, or is older than a minute');
+}
+
 function mustUser(change: AuthChange, name: string): UserRecord {
   const found = change.user(name);
   if (found !== undefined) return found;
@@ -402,9 +493,13 @@ function mustUser(change: AuthChange, name: string): UserRecord {
   });
 }
 
+/** Removes the matching tokens and all tokens derived from them. */
 async function removeTokens(
   change: AuthChange,
   matches: (token: TokenRecord) => boolean,
 ): Promise<void> {
-  for (const token of change.tokens()) if (matches(token)) await change.remove(token);
+  const tokens = change.tokens();
+  const matching = tokens.filter(matches);
+  if (matching.length === 0) return;
+  for (const token of new TokenTree(tokens).withDescendants(matching)) await change.remove(token);
 }

@@ -13,6 +13,7 @@ export * from './lazy-timers.ts';
 export * from './memory-budget.ts';
 export type * from './network.ts';
 export * from './prng.ts';
+export * from './quota.ts';
 export * from './suggest.ts';
 export * from './value.ts';
 export * from './serial.ts';

@@ -135,3 +135,14 @@ function compareObjects(a: ValueObject, b: ValueObject): number {
   }
   return 0;
 }
+
+/**
+ * The extra heap bytes of an object with this attribute. V8 stores an attribute named "404" in a backing
+ * array of about 1.5 times that length, up to about 1,024.
+ */
+export function indexBytes(name: string): number {
+  if (name.charCodeAt(0) > 0x39) return 0;
+  const index = Number(name);
+  if (!Number.isInteger(index) || index < 0) return 0;
+  return 160 + (index < 1024 ? index * 12 : 0);
+}

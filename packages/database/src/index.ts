@@ -7,7 +7,15 @@ export {
   type AccessRequest,
   type Permission,
 } from './access/permission.ts';
-export { unrestricted, nameOf, anonymous, type Owner, type Principal } from './access/principal.ts';
+export {
+  unrestricted,
+  nameOf,
+  holderOf,
+  takeSlot,
+  anonymous,
+  type Owner,
+  type Principal,
+} from './access/principal.ts';
 export {
   allNamespaces,
   Rights,

@@ -1,4 +1,6 @@
 export { compileSchema, type Validate, type Violation } from './document/json-schema.ts';
+export { tryCompilePattern } from './document/pattern.ts';
+export { SchemaWork } from './document/schema-work.ts';
 export { compileDocumentSchema, type ValidateDocument } from './document/schema-rules.ts';
 export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';

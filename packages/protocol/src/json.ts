@@ -4,6 +4,7 @@ import {
   makeObject,
   tryParseInteger,
   utf8Decode,
+  indexBytes,
   type MutableObject,
   type Numeric,
   type TextPosition,
@@ -20,6 +21,9 @@ export interface JsonLimits {
   /** Maximum number of attributes in one object. */
   readonly attributesMax: number;
 }
+
+/** Receives the estimated heap bytes of parsed values, in pieces. It may throw to stop the parser. */
+export type ChargeBytes = (bytes: number) => void;
 
 export const jsonLimits: JsonLimits = { depthMax: 128, attributesMax: 10_000 };
 const depthCeiling = 1000;
@@ -39,10 +43,14 @@ const depthCeiling = 1000;
  * @example
  * parseJson('{"id": 9007199254740993}'); // { id: 9007199254740993n }
  */
-export function parseJson(input: string | Uint8Array, limits?: Partial<JsonLimits>): Value {
+export function parseJson(
+  input: string | Uint8Array,
+  limits?: Partial<JsonLimits>,
+  charge?: ChargeBytes,
+): Value {
   const text = typeof input === 'string' ? input : decodeUtf8(input);
   if (typeof input === 'string') checkSurrogates(input);
-  return parserFor(limits).parse(text, 0, text.length);
+  return parserFor(limits).parse(text, 0, text.length, charge);
 }
 
 /** Below this length, in UTF-16 units, a text is parsed in a few milliseconds. */
@@ -55,13 +63,14 @@ export const longJsonText: number = 256 * 1024;
 export function* parseJsonInSteps(
   input: string | Uint8Array,
   limits?: Partial<JsonLimits>,
+  charge?: ChargeBytes,
 ): Generator<void, Value, void> {
-  if (input.length <= longJsonText) return parseJson(input, limits);
+  if (input.length <= longJsonText) return parseJson(input, limits, charge);
   const text = typeof input === 'string' ? input : decodeUtf8(input);
   if (typeof input === 'string') checkSurrogates(input);
   yield;
   // Use a separate parser, because the shared one may be used while this generator is suspended.
-  return yield* new JsonParser(limits).parseInSteps(text);
+  return yield* new JsonParser(limits).parseInSteps(text, charge);
 }
 
 const parsers = new WeakMap<Partial<JsonLimits>, JsonParser>();
@@ -124,6 +133,10 @@ export class JsonParser {
   #start = 0;
   #end = 0;
   #at = 0;
+  #charge: ChargeBytes | undefined;
+  #uncharged = 0;
+  /** Whether strings are copied, because a slice that outlives its request would retain the whole text. */
+  #copiesStrings = false;
   /** The trie position of the current object. Undefined once a name could not be added to the trie. */
   #node: NameNode | undefined;
 
@@ -134,18 +147,34 @@ export class JsonParser {
   }
 
   /** Parses exactly `text[start, end)`. Error positions are relative to `start`. */
-  parse(text: string, start: number, end: number): Value {
+  parse(text: string, start: number, end: number, charge?: ChargeBytes): Value {
+    this.#begin(text, start, end, charge);
+    try {
+      const value = this.#value(this.#next(), 1);
+      if (!Number.isNaN(this.#next())) this.#fault('expected the end of the text');
+      charge?.(this.#uncharged);
+      return value;
+    } finally {
+      this.#text = '';
+      this.#charge = undefined;
+    }
+  }
+
+  #begin(text: string, start: number, end: number, charge: ChargeBytes | undefined): void {
     this.#text = text;
     this.#start = start;
     this.#end = end;
     this.#at = start;
-    try {
-      const value = this.#value(this.#next(), 1);
-      if (!Number.isNaN(this.#next())) this.#fault('expected the end of the text');
-      return value;
-    } finally {
-      this.#text = '';
-    }
+    this.#charge = charge;
+    this.#copiesStrings = charge !== undefined && end - start > sharedTextMax;
+    this.#uncharged = 2 * (end - start);
+  }
+
+  #count(bytes: number): void {
+    this.#uncharged += bytes;
+    if (this.#uncharged < chargedTogether) return;
+    this.#charge?.(this.#uncharged);
+    this.#uncharged = 0;
   }
 
   /**
@@ -153,9 +182,8 @@ export class JsonParser {
    * Open arrays and objects are kept on an explicit stack, so that parsing can pause between any two
    * values.
    */
-  *parseInSteps(text: string): Generator<void, Value, void> {
-    this.#text = text;
-    this.#end = text.length;
+  *parseInSteps(text: string, charge?: ChargeBytes): Generator<void, Value, void> {
+    this.#begin(text, 0, text.length, charge);
     const open: OpenValue[] = [];
     let stepEnd = stepUnits;
     for (let code = this.#next(); ; code = this.#next()) {
@@ -182,6 +210,7 @@ export class JsonParser {
   #open(code: number, open: OpenValue[]): Value | undefined {
     if (code !== 0x5b && code !== 0x7b) return this.#value(code, open.length + 1);
     if (open.length >= this.#depthMax) this.#tooDeep();
+    this.#count(containerBytes);
     this.#at++;
     const isArray = code === 0x5b;
     const value = isArray ? [] : makeObject();
@@ -200,6 +229,7 @@ export class JsonParser {
   #add(value: Value, around: OpenValue): boolean {
     const code = this.#next();
     if (Array.isArray(around.value)) {
+      this.#count(elementBytes);
       around.value.push(value);
       if (code !== 0x2c && code !== 0x5d) this.#fault('expected "," or "]"');
       this.#at++;
@@ -259,6 +289,7 @@ export class JsonParser {
 
   #array(depth: number): Value {
     if (depth > this.#depthMax) this.#tooDeep();
+    this.#count(containerBytes);
     this.#at++;
     const out: Value[] = [];
     let code = this.#next();
@@ -267,6 +298,7 @@ export class JsonParser {
       return out;
     }
     for (;;) {
+      this.#count(elementBytes);
       out.push(this.#value(code, depth + 1));
       code = this.#next();
       if (code === 0x5d) break;
@@ -280,6 +312,7 @@ export class JsonParser {
 
   #object(depth: number): Value {
     if (depth > this.#depthMax) this.#tooDeep();
+    this.#count(containerBytes);
     this.#at++;
     const out = makeObject();
     let code = this.#next();
@@ -325,10 +358,12 @@ export class JsonParser {
         this.#node = known;
       } else {
         if (object[name] !== undefined) this.#duplicate(nameAt);
+        this.#count(newNameBytes);
         this.#node = this.#names.grow(node, name);
       }
     }
     if (count > this.#attributesMax) this.#tooMany(nameAt);
+    this.#count(elementBytes + indexBytes(name));
     if (this.#next() !== 0x3a) this.#fault('expected ":"');
     this.#at++;
     return name;
@@ -344,7 +379,7 @@ export class JsonParser {
       const code = text.charCodeAt(at);
       if (code === 0x22) {
         this.#at = at + 1;
-        return text.slice(start, at);
+        return this.#own(text.slice(start, at));
       }
       if (code === 0x5c) break;
       if (code < 0x20) {
@@ -360,6 +395,8 @@ export class JsonParser {
     const text = this.#text;
     let out = '';
     let from = start;
+    let escapeCount = 0;
+    let done: string[] | undefined;
     for (;;) {
       if (this.#at >= this.#end) this.#fault('expected a closing quote');
       const code = text.charCodeAt(this.#at);
@@ -371,10 +408,18 @@ export class JsonParser {
       }
       out += text.slice(from, this.#at) + this.#escape();
       from = this.#at;
+      if (++escapeCount % ropePiecesMax > 0) continue;
+      (done ??= []).push(flatCopy(out));
+      out = '';
     }
     out += text.slice(from, this.#at);
     this.#at++;
-    return out;
+    if (done !== undefined) return done.join('') + flatCopy(out);
+    return this.#charge === undefined ? out : flatCopy(out);
+  }
+
+  #own(slice: string): string {
+    return this.#copiesStrings && slice.length >= sliceLengthMin ? flatCopy(slice) : slice;
   }
 
   /** Reads the escape sequence at `#at` and advances past it. */
@@ -527,6 +572,23 @@ interface OpenValue {
 function withoutRoom(list: Value[]): Value[] {
   return list.length <= 8 ? list.slice() : list;
 }
+
+/** A copy that is neither a rope nor a slice of a longer text. */
+function flatCopy(text: string): string {
+  return ` ${text}`.slice(1);
+}
+
+/** V8 copies shorter substrings anyway. */
+const sliceLengthMin = 13;
+const sharedTextMax = 8 * 1024;
+/** Each piece of a rope takes 32 bytes or more, so a string of many escapes is flattened as it grows. */
+const ropePiecesMax = 4096;
+
+// Estimated heap sizes in V8. An element is a slot, with a boxed number or the header of a string.
+const containerBytes = 48;
+const elementBytes = 24;
+const newNameBytes = 96;
+const chargedTogether = 64 * 1024;
 
 /** Characters read between two pauses: about a millisecond's work. */
 const stepUnits = 32 * 1024;

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { themisError } from './errors.ts';
-import { decodeUtf8, JsonParser, type JsonLimits } from './json.ts';
+import { decodeUtf8, JsonParser, type ChargeBytes, type JsonLimits } from './json.ts';
 
 /** A parsed line: its value or its error. Blank lines are not reported. */
 export type NdjsonLine =
@@ -12,6 +12,8 @@ export interface NdjsonSink {
   /** Called before a line is parsed; return true to handle it yourself. `bytes` belongs to the reader. */
   take?(line: number, bytes: Uint8Array, start: number, end: number): boolean;
   add(line: NdjsonLine): void;
+  /** Receives the memory that the next line takes, while the line is collected and parsed. */
+  readonly charge?: ChargeBytes | undefined;
 }
 
 /**
@@ -54,12 +56,12 @@ export class NdjsonReader {
     const rest = this.#isTooLong ? this.#skip(sink, chunk) : chunk;
     const last = rest.lastIndexOf(newline);
     if (last === -1) {
-      this.#keep(rest);
+      this.#keep(rest, sink);
       return;
     }
     const block = this.#take(rest.subarray(0, last + 1));
-    if (last + 1 < rest.length) this.#keep(rest.subarray(last + 1));
     this.#readBlock(block, sink);
+    if (last + 1 < rest.length) this.#keep(rest.subarray(last + 1), sink);
   }
 
   finishTo(sink: NdjsonSink): void {
@@ -67,8 +69,9 @@ export class NdjsonReader {
     else this.#readBlock(this.#take(new Uint8Array(0)), sink);
   }
 
-  #keep(bytes: Uint8Array): void {
+  #keep(bytes: Uint8Array, sink: NdjsonSink): void {
     if (this.#isTooLong) return;
+    sink.charge?.(bytes.length + chunkBytes);
     this.#open.push(bytes);
     this.#openBytes += bytes.length;
     if (this.#openBytes <= this.#lineBytesMax) return;
@@ -156,7 +159,7 @@ export class NdjsonReader {
     if (isBlank(text, start, end)) return;
     let value: Value;
     try {
-      value = this.#parser.parse(text, start, end);
+      value = this.#parser.parse(text, start, end, sink.charge);
     } catch (error) {
       sink.add({ line, error });
       return;
@@ -166,6 +169,8 @@ export class NdjsonReader {
 }
 
 const newline = 0x0a;
+/** The heap size of the objects behind one chunk. */
+const chunkBytes = 256;
 
 function isBlank(text: string, start: number, end: number): boolean {
   for (let at = start; at < end; at++) {

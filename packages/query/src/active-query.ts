@@ -1,4 +1,4 @@
-import { Cancellation, type Env, type Value } from '@themisdb/base';
+import { Cancellation, type Env, type Value, type Holder, type Quota } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   retryOnConflict,
@@ -11,7 +11,7 @@ import {
 import { openResults } from './exec/chain.ts';
 import { Profiler, profileOf } from './exec/profile.ts';
 import { Execution } from './exec/run.ts';
-import { HeldMemory, type MemoryPool } from './exec/memory.ts';
+import { HeldMemory } from './exec/memory.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 import { finalRevisions } from './final-revisions.ts';
@@ -34,7 +34,8 @@ export interface QuerySettings {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly scheduler: QueryScheduler;
   readonly name: QueryIdentity;
-  readonly pool: MemoryPool;
+  readonly pool: Quota;
+  readonly holder: Holder | undefined;
   readonly memoryLimit: number;
   readonly maxRuntimeMs: number;
   readonly deadlineMs: number;

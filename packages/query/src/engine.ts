@@ -3,6 +3,7 @@ import {
   ShortLivedMap,
   ThemisError,
   throwIfAborted,
+  Quota,
   type Value,
 } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
@@ -13,7 +14,6 @@ import { ActiveQuery, type QuerySettings } from './active-query.ts';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline } from './exec/run.ts';
-import { MemoryPool } from './exec/memory.ts';
 import { QueryScheduler } from './exec/query-scheduler.ts';
 import { explainPlan } from './optimizer/explain.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
@@ -69,6 +69,9 @@ export function makeQueryEngine(options: QueryEngineOptions): QueryEngine {
   return new Engine(options);
 }
 
+/** The fraction of the shared memory that one query, transaction or credential may hold. */
+const memoryShare = 0.75;
+
 class Engine implements QueryEngine {
   readonly #options: QueryEngineOptions;
   readonly #limits: QueryLimits;
@@ -76,7 +79,7 @@ class Engine implements QueryEngine {
   readonly #planner: Planner;
   readonly #running = new ShortLivedMap<string, ActiveQuery>();
   readonly #scheduler: QueryScheduler;
-  readonly #pool: MemoryPool;
+  readonly memory: Quota;
   readonly #results: ResultCache;
   #lastId = 0;
 
@@ -84,7 +87,7 @@ class Engine implements QueryEngine {
     this.#options = options;
     this.#limits = { ...defaultQueryLimits, ...options.limits };
     this.#scheduler = new QueryScheduler(options.env.timers, options.onTimeSlice);
-    this.#pool = new MemoryPool(this.#limits.memoryBytesTotalMax);
+    this.memory = new Quota(this.#limits.memoryBytesTotalMax, memoryShare);
     this.#results = new ResultCache(this.#limits.resultCacheBytes);
     this.#trees = new SyntaxTreeCache(this.#limits.textLengthMax);
     this.#planner = new Planner(
@@ -104,7 +107,7 @@ class Engine implements QueryEngine {
     return runFragment(transaction, fragment, {
       env: this.#options.env,
       scheduler: this.#scheduler,
-      pool: this.#pool,
+      pool: this.memory,
       name: { id: String(++this.#lastId), namespace, text },
       indexKinds: this.#planner.indexKinds,
       memoryBytesMax: this.#limits.memoryBytesMax,
@@ -295,11 +298,12 @@ class Engine implements QueryEngine {
       env: this.#options.env,
       scheduler: this.#scheduler,
       name: { id: String(++this.#lastId), namespace: request.namespace, text: request.text },
-      pool: this.#pool,
+      pool: this.memory,
+      holder: request.holder,
       memoryLimit: Math.min(
         positiveOr(options.memoryLimit, 'memoryLimit', Infinity),
         this.#limits.memoryBytesMax,
-        this.#limits.memoryBytesTotalMax,
+        this.memory.leaseMax,
       ),
       maxRuntimeMs,
       deadlineMs: startMs + maxRuntimeMs,

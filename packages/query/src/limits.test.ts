@@ -161,7 +161,8 @@ describe('a runaway query fails alone and the engine lives on', () => {
         expect(new Set(codes)).toEqual(new Set(['TOO_MANY_REQUESTS', 'no error']));
         expect(await database.query(text)).toEqual([100_000]);
       },
-      { memoryBytesTotalMax: 10_000_000 },
+      // One query may take three quarters, which is 10 MB.
+      { memoryBytesTotalMax: 13_300_000 },
     );
   });
 

@@ -17,8 +17,12 @@ export const sourceFlags: readonly string[] = [
  * from source and their imports from the build, which keeps startup fast. The caller must terminate the
  * process.
  */
-export function spawnSource(file: URL, args: readonly string[]): SourceProcess {
-  return spawn(process.execPath, [...sourceFlags, fileURLToPath(file), ...args], {
+export function spawnSource(
+  file: URL,
+  args: readonly string[],
+  nodeFlags: readonly string[] = [],
+): SourceProcess {
+  return spawn(process.execPath, [...nodeFlags, ...sourceFlags, fileURLToPath(file), ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
 }

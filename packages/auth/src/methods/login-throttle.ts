@@ -1,6 +1,7 @@
 import type { Clock } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { LRUCache } from 'lru-cache';
+import { tooManyLogins } from './password-hash.ts';
 
 /** The number of wrong passwords per user and address before throttling starts. */
 const freeFailures = 5;
@@ -10,10 +11,17 @@ const windowMs = 60_000;
 /** Bounds the memory that an attacker with many addresses can consume. */
 const cachedMax = 10_000;
 
+/** The limit on the attempts of one address that wait for their turn. */
+const waitingMax = 100;
+
 interface Attempts {
   failures: number;
   /** The monotonic time until which attempts are rejected without checking the password. */
   blockedUntilMs: number;
+}
+
+interface Queue {
+  length: number;
   tail: Promise<unknown>;
 }
 
@@ -22,8 +30,9 @@ interface Attempts {
  * address, each further failure blocks that pair with exponential backoff, from one second up to a
  * minute. An address is blocked after fifty failures within a minute.
  *
- * Attempts of one pair are serialized, so parallel guesses gain nothing. Other addresses are unaffected,
- * so an attacker cannot lock a user out.
+ * The attempts of one address are serialized, so parallel guesses gain nothing, and an address takes only
+ * one place in the queue of password checks. Other addresses are unaffected, so an attacker cannot lock a
+ * user out. An IPv6 network of 64 bits counts as one address.
  */
 export class LoginThrottle {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -31,6 +40,7 @@ export class LoginThrottle {
   readonly #addresses = new LRUCache<string, { failures: number; sinceMs: number }>({
     max: cachedMax,
   });
+  readonly #queues = new Map<string, Queue>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -45,22 +55,31 @@ export class LoginThrottle {
     who: { readonly address: string; readonly user: string },
     check: () => Promise<Result | undefined>,
   ): Promise<Result | undefined> {
-    const attempts = this.#attemptsOf(`${who.address} ${who.user}`);
-    const turn = attempts.tail.then(async () => {
-      this.#mustBeFree(attempts, who.address);
+    const address = networkOf(who.address);
+    const queue = this.#queues.get(address) ?? { length: 0, tail: Promise.resolve() };
+    if (queue.length >= waitingMax) throw tooManyLogins(waitingMax);
+    queue.length++;
+    this.#queues.set(address, queue);
+    const turn = queue.tail.then(async () => {
+      const attempts = this.#attemptsOf(`${address} ${who.user}`);
+      this.#mustBeFree(attempts, address);
       const result = await check();
-      if (result === undefined) this.#failed(attempts, who.address);
+      if (result === undefined) this.#failed(attempts, address);
       else attempts.failures = 0;
       return result;
     });
-    attempts.tail = turn.catch(() => undefined);
-    return turn;
+    queue.tail = turn.catch(() => undefined);
+    try {
+      return await turn;
+    } finally {
+      if (--queue.length === 0) this.#queues.delete(address);
+    }
   }
 
   #attemptsOf(name: string): Attempts {
     const known = this.#attempts.get(name);
     if (known !== undefined) return known;
-    const attempts = { failures: 0, blockedUntilMs: 0, tail: Promise.resolve() };
+    const attempts = { failures: 0, blockedUntilMs: 0 };
     this.#attempts.set(name, attempts);
     return attempts;
   }
@@ -86,6 +105,14 @@ export class LoginThrottle {
       this.#addresses.set(address, { failures: 1, sinceMs: now });
     } else recent.failures++;
   }
+}
+
+/** The first 64 bits of an IPv6 address, because a client can choose the others freely. */
+function networkOf(address: string): string {
+  if (!address.includes(':') || address.includes('.')) return address;
+  const [head = [], tail = []] = address.split('::').map((half) => half.split(':').filter(Boolean));
+  const zeros = Array.from({ length: 8 - head.length - tail.length }, () => '0');
+  return [...head, ...zeros, ...tail].slice(0, 4).join(':');
 }
 
 function blocked(waitMs: number): Error {

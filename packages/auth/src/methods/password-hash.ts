@@ -86,7 +86,7 @@ const waiting: (() => void)[] = [];
 
 async function derive(password: string, salt: Buffer, how: Work): Promise<Buffer> {
   if (running >= concurrentMax) {
-    if (waiting.length >= waitingMax) throw tooManyLogins();
+    if (waiting.length >= waitingMax) throw tooManyLogins(waitingMax);
     await new Promise<void>((resolve) => waiting.push(resolve));
   }
   running++;
@@ -105,10 +105,10 @@ async function derive(password: string, salt: Buffer, how: Work): Promise<Buffer
   }
 }
 
-function tooManyLogins(): Error {
+export function tooManyLogins(max: number): Error {
   return themisError('TOO_MANY_REQUESTS', {
     message: 'too many logins at once',
-    details: { limit: 'logins', max: waitingMax },
+    details: { limit: 'logins', max },
     retryAfterMs: 2000,
   });
 }

@@ -26,7 +26,7 @@ export interface TokenRecord {
   readonly certificate?: string;
   /** The capabilities in that certificate. */
   readonly capabilities?: readonly string[];
-  /** The API key or certificate that created this login. Removing or revoking it ends the login. */
+  /** The login, API key or certificate that this login or code was derived from, and ends with. */
   readonly parent?: string;
   readonly hash: string;
   readonly label?: string;

@@ -29,6 +29,8 @@ export interface AuthChange {
   roles(): readonly RoleRecord[];
   isRevoked(serial: string): boolean;
   readonly hasSecret: boolean;
+  /** The same records, compiled for authorization. */
+  snapshot(): AuthSnapshot;
   put(record: AuthRecord): Promise<void>;
   remove(record: AuthRecord): Promise<void>;
 }
@@ -76,7 +78,10 @@ export class AuthStore {
     const { result } = await runTransaction(this.#open.store, { readOnly: true }, (transaction) =>
       this.#stored(transaction),
     );
-    const records = recordsOf(result.rows);
+    return this.#snapshotOf(recordsOf(result.rows));
+  }
+
+  #snapshotOf(records: readonly AuthRecord[]): AuthSnapshot {
     return new AuthSnapshot(this.#isSecured, {
       users: records.filter(isUser),
       tokens: records.filter(isToken),
@@ -113,6 +118,7 @@ export class AuthStore {
         tokens: () => records.filter(isToken),
         roles: () => records.filter(isRole),
         isRevoked: (serial) => records.some((one) => isRevocation(one) && one.serial === serial),
+        snapshot: () => this.#snapshotOf(records),
         hasSecret: after.has('secret'),
         async put(record) {
           after.set(keyOf(record), record);

@@ -7,7 +7,7 @@ import type { Authorizer, Permission } from './permission.ts';
 import { anonymous, type Principal } from './principal.ts';
 
 /** The permission that each member needs; null if it touches no collection's data. */
-const required: Record<keyof Transaction, Permission | null> = {
+const required: Record<Exclude<keyof Transaction, 'chargeTo'>, Permission | null> = {
   get: 'entity:read',
   getMany: 'entity:read',
   scan: 'entity:read',

@@ -1,3 +1,6 @@
+import type { Holder, Lease, Quota } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+
 /**
  * The authenticated identity behind a request. It carries no permissions: each node derives those from
  * its own copy of the users and roles. A forwarded request carries its principal to the node that
@@ -48,6 +51,36 @@ export interface Owner {
 /** Returns a string that identifies the principal, regardless of the credential it used. */
 export function nameOf(principal: Principal): string {
   return 'name' in principal ? `${principal.type} ${principal.name}` : principal.type;
+}
+
+/**
+ * The party whose share of limited resources a principal uses. A server without users cannot tell its
+ * callers apart, so they have no shares.
+ */
+export function holderOf(principal: Principal): Holder | undefined {
+  if (!('name' in principal)) return undefined;
+  const { name, token, certificate } = principal;
+  return { user: name, credential: token ?? certificate ?? name };
+}
+
+/**
+ * Takes one of a limited number of slots, such as those for cursors. Close the lease to free it.
+ *
+ * @param what The plural name of the resource, for which there is a setting `limits.<what>Max`.
+ * @throws TOO_MANY_REQUESTS if all slots are taken, or the principal has used up its share of them.
+ */
+export function takeSlot(slots: Quota, principal: Principal, what: string, hint: string): Lease {
+  const lease = slots.lease(holderOf(principal));
+  if (lease.tryAdd(1)) return lease;
+  const state =
+    slots.used >= slots.max
+      ? `${slots.max} ${what} are open already`
+      : `${nameOf(principal)} has used up its share of the ${slots.max} ${what} that may be open`;
+  throw themisError('TOO_MANY_REQUESTS', {
+    message: `${state} (setting limits.${what}Max); ${hint}`,
+    details: { limit: what, max: slots.max },
+    retryAfterMs: 1000,
+  });
 }
 
 export function isOwner(owner: Owner, { namespace, principal }: Owner): boolean {

@@ -6,8 +6,15 @@ import {
   ThemisError,
   type Env,
   type ValueObject,
+  type Lease,
 } from '@themisdb/base';
-import { itemErrorToBody, themisError, type NdjsonLine, type NdjsonSink } from '@themisdb/protocol';
+import {
+  itemErrorToBody,
+  themisError,
+  chargeBody,
+  type NdjsonLine,
+  type NdjsonSink,
+} from '@themisdb/protocol';
 import {
   runTransaction,
   type CollectionInfo,
@@ -48,11 +55,13 @@ export interface ImporterOptions {
   readonly ledger?: ImportLedger | undefined;
   /** The number of line errors to keep; all failed lines are counted. */
   readonly errorsMax: number;
+  /** The lease to which lines are charged until they are committed. */
+  readonly memory?: Lease | undefined;
 }
 
 export type ImportOptions = Pick<
   ImporterOptions,
-  'onDuplicate' | 'keyFrom' | 'limits' | 'errorsMax'
+  'onDuplicate' | 'keyFrom' | 'limits' | 'errorsMax' | 'memory'
 >;
 
 /**
@@ -104,6 +113,8 @@ interface ImportBatch {
   readonly lines: readonly number[];
   readonly documents: readonly ValueObject[] | EncodedRows;
   readonly refused: Refused;
+  /** The memory that is charged for `documents`. */
+  readonly bytes: number;
 }
 
 interface Refused {
@@ -145,6 +156,9 @@ export class Importer implements NdjsonSink {
   #lastLine = 0;
   /** The last line that an earlier request committed. */
   #skipLine = 0;
+  /** The memory that is charged for the line being read, and for `#documents`. */
+  #lineBytes = 0;
+  #documentsBytes = 0;
 
   constructor(options: ImporterOptions) {
     this.#options = options;
@@ -160,7 +174,20 @@ export class Importer implements NdjsonSink {
     }
   }
 
+  readonly charge = (bytes: number): void => {
+    const { memory } = this.#options;
+    if (memory === undefined) return;
+    chargeBody(memory, bytes);
+    this.#lineBytes += bytes;
+  };
+
+  #releaseLine(): void {
+    this.#options.memory?.add(-this.#lineBytes);
+    this.#lineBytes = 0;
+  }
+
   take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
+    if (this.#lineBytes > 0) this.#releaseLine();
     if (line <= this.#skipLine) return true;
     if (this.#options.keyFrom !== undefined) return false;
     if (this.#encoder?.tryAddJson(bytes, start, end) !== true) return false;
@@ -171,9 +198,10 @@ export class Importer implements NdjsonSink {
   add(entry: NdjsonLine): void {
     const { line } = entry;
     if (line <= this.#skipLine) return;
-    if ('error' in entry) this.#refuse(line, entry.error);
+    if ('error' in entry) this.#refuse(line, mustConcernLine(entry.error));
     else if (!isObject(entry.value)) this.#refuse(line, notAnObject());
     else this.#addDocument(line, entry.value);
+    this.#releaseLine();
   }
 
   /**
@@ -226,6 +254,10 @@ export class Importer implements NdjsonSink {
       this.#refuse(line, error);
       return;
     }
+    if (this.#encoder === undefined) {
+      this.#documentsBytes += this.#lineBytes;
+      this.#lineBytes = 0;
+    }
     this.#note(line);
   }
 
@@ -233,7 +265,7 @@ export class Importer implements NdjsonSink {
     this.#lines.push(line);
     const isEnough =
       this.#encoder === undefined
-        ? this.#lines.length >= documentsPerCommit
+        ? this.#lines.length >= documentsPerCommit || this.#documentsBytes >= 2 * bytesPerCommit
         : this.#lines.length >= rowsPerCommit || this.#encoder.bytes >= bytesPerCommit;
     if (isEnough) this.#cut();
   }
@@ -246,7 +278,9 @@ export class Importer implements NdjsonSink {
       lines: this.#lines,
       documents,
       refused: this.#refused,
+      bytes: this.#documentsBytes,
     });
+    this.#documentsBytes = 0;
     this.#firstLine = this.#lines.at(-1)! + 1;
     this.#lines = [];
     this.#documents = [];
@@ -271,6 +305,7 @@ export class Importer implements NdjsonSink {
       throw error;
     }
     await this.#commit(batch, ready);
+    this.#options.memory?.add(-batch.bytes);
   }
 
   async #prepare(batch: ImportBatch): Promise<Prepared> {
@@ -348,7 +383,7 @@ export class Importer implements NdjsonSink {
       if (typeof outcome === 'string') counts[outcome]++;
       else {
         counts.failed++;
-        this.#describe(errors, lines[i]!, outcome.error);
+        this.#describe(errors, lines[i]!, mustConcernLine(outcome.error));
       }
     });
     counts.lines += refused.count;
@@ -394,6 +429,12 @@ function isEncoded(documents: ImportBatch['documents']): documents is EncodedRow
 
 function documentOf({ documents }: ImportBatch, i: number): ValueObject {
   return isEncoded(documents) ? documents.document(i) : documents[i]!;
+}
+
+/** A lack of memory ends the import, because the line is valid and must be sent again. */
+function mustConcernLine(error: unknown): unknown {
+  if (hasCode(error, 'TOO_MANY_REQUESTS', 'TRANSACTION_TOO_LARGE')) throw error;
+  return error;
 }
 
 function notAnObject(): Error {

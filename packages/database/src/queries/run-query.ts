@@ -2,6 +2,7 @@ import type { QueryRequest, QueryRun } from '@themisdb/query';
 import { formatTimestamp, runTransaction } from '@themisdb/storage';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
 import { refuseIdempotencyKey, type Session, type Written } from '../session/session.ts';
+import { holderOf } from '../access/principal.ts';
 
 /**
  * Converts the results of a query into the form the caller wants. `begin` and `whole` take ownership of
@@ -22,7 +23,7 @@ export interface ResultFormat<Result> {
 
 export type SessionQuery = Omit<
   QueryRequest,
-  'namespace' | 'user' | 'transaction' | 'signal' | 'authorize' | 'visibleCatalog'
+  'namespace' | 'user' | 'holder' | 'transaction' | 'signal' | 'authorize' | 'visibleCatalog'
 >;
 
 /**
@@ -43,6 +44,7 @@ export async function runQuery<Result>(
     ...query,
     namespace,
     user,
+    holder: holderOf(principal),
     arrivedMs,
     signal,
     authorize: gate,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Value } from '@themisdb/base';
+import { Quota, type Value } from '@themisdb/base';
 import type { QueryRun } from '@themisdb/query';
 import { makeSimEnv } from '@themisdb/testing';
 import { unrestricted, isOwner } from '../access/principal.ts';
@@ -8,6 +8,7 @@ import { Cursors } from './cursors.ts';
 function makeCursors(): Cursors {
   return new Cursors({
     env: makeSimEnv(1),
+    memory: new Quota(1e9),
     openMax: 2,
     idleMs: 60_000,
     mayTakeOver: isOwner,

@@ -1,12 +1,14 @@
-import type { Env, TimerHandle, Value } from '@themisdb/base';
+import { Quota, type Env, type TimerHandle, type Value, type Lease } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
 import type { MayTakeOver } from '../access/may-take-over.ts';
-import type { Owner } from '../access/principal.ts';
+import { holderOf, takeSlot, type Owner } from '../access/principal.ts';
 
 export interface CursorsOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>;
   readonly openMax: number;
+  /** The working memory, to which the input of an open cursor's query is charged. */
+  readonly memory: Quota;
   readonly idleMs: number;
   readonly mayTakeOver: MayTakeOver;
   readonly makeId: () => string;
@@ -24,6 +26,7 @@ export interface Page {
 interface Cursor {
   readonly id: string;
   readonly owner: Owner;
+  readonly leases: readonly Lease[];
   readonly run: QueryRun;
   readonly batches: AsyncIterator<Value[]>;
   /** The next page, read ahead so that the last page can be marked as the last. */
@@ -32,6 +35,8 @@ interface Cursor {
   timer: TimerHandle | undefined;
 }
 
+const fewerCursors = 'read or close some, or stream with Accept: application/x-ndjson';
+
 /**
  * Query results that stay on the server between requests. Each cursor holds its query's snapshot, so
  * their number is limited and idle ones are closed. One page is read ahead.
@@ -39,8 +44,10 @@ interface Cursor {
 export class Cursors {
   readonly #options: CursorsOptions;
   readonly #open = new Map<string, Cursor>();
+  readonly #slots: Quota;
 
   constructor(options: CursorsOptions) {
+    this.#slots = new Quota(options.openMax);
     this.#options = options;
   }
 
@@ -48,24 +55,41 @@ export class Cursors {
     return this.#open.size;
   }
 
-  get #isFull(): boolean {
-    return this.#open.size >= this.#options.openMax;
-  }
-
-  /** Returns the first page of a run. The run is closed if there are no more pages, or on failure. */
-  async start(run: QueryRun, owner: Owner): Promise<Page> {
+  /**
+   * Returns the first page of a run. The run is closed if there are no more pages, or on failure.
+   *
+   * @param inputBytes The memory of the query's text and parameters, which an open cursor retains.
+   */
+  async start(run: QueryRun, { namespace, principal }: Owner, inputBytes = 0): Promise<Page> {
     try {
       const batches = run.batches();
       const first = await batches.next();
       if (first.done === true) return await lastPage(run, []);
       const second = await batches.next();
       if (second.done === true) return await lastPage(run, first.value);
-      if (run.commitTimestamp !== undefined && this.#isFull) {
+      let slot: Lease;
+      try {
+        slot = takeSlot(this.#slots, principal, 'cursors', fewerCursors);
+      } catch (error) {
+        if (run.commitTimestamp === undefined) throw error;
         // The query has already committed its writes, so it cannot be refused; its results are all in
         // memory.
         return await lastPage(run, first.value.concat(second.value, await rest(batches)));
       }
-      const cursor = this.#keep(run, owner, batches, second.value);
+      const input = this.#options.memory.lease(holderOf(principal));
+      input.add(inputBytes);
+      const cursor: Cursor = {
+        id: this.#options.makeId(),
+        owner: { namespace, principal },
+        leases: [slot, input],
+        run,
+        batches,
+        next: second.value,
+        isBusy: false,
+        timer: undefined,
+      };
+      this.#open.set(cursor.id, cursor);
+      this.#startIdleTimer(cursor);
       return { run, rows: first.value, cursor: cursor.id };
     } catch (error) {
       await run.close();
@@ -96,8 +120,8 @@ export class Cursors {
       // Another request closed the cursor in the meantime.
       if (this.#open.get(id) !== cursor) throw this.#notFound(id);
       if (following.done === true) {
-        this.#open.delete(id);
-        return await lastPage(cursor.run, rows);
+        await this.#close(cursor);
+        return { run: cursor.run, rows, cursor: undefined };
       }
       cursor.next = following.value;
     } catch (error) {
@@ -126,28 +150,6 @@ export class Cursors {
     }
   }
 
-  #keep(
-    run: QueryRun,
-    { namespace, principal }: Owner,
-    batches: AsyncIterator<Value[]>,
-    next: Value[],
-  ): Cursor {
-    const { openMax, makeId } = this.#options;
-    if (this.#isFull) {
-      throw themisError('TOO_MANY_REQUESTS', {
-        message: `${openMax} cursors are open already (setting limits.cursorsMax); read or close some, or stream with Accept: application/x-ndjson`,
-        details: { limit: 'cursors', max: openMax },
-        retryAfterMs: 1000,
-      });
-    }
-    const id = makeId();
-    const owner = { namespace, principal };
-    const cursor: Cursor = { id, owner, run, batches, next, isBusy: false, timer: undefined };
-    this.#open.set(id, cursor);
-    this.#startIdleTimer(cursor);
-    return cursor;
-  }
-
   #find(id: string, owner: Owner): Cursor {
     const cursor = this.#open.get(id);
     // Report another principal's cursor as missing, so that its existence is not revealed.
@@ -170,6 +172,7 @@ export class Cursors {
 
   async #close(cursor: Cursor): Promise<void> {
     this.#open.delete(cursor.id);
+    for (const lease of cursor.leases) lease.close();
     cursor.timer?.cancel();
     await cursor.run.close();
   }

@@ -77,6 +77,7 @@ export class OpenDatabase {
       env,
       store,
       openMax: limits.transactionsMax,
+      memory: queries.memory,
       idleMs: limits.transactionIdleMs,
       lifeMs: limits.transactionLifeMs,
       mayTakeOver,
@@ -85,6 +86,7 @@ export class OpenDatabase {
     this.cursors = new Cursors({
       env,
       openMax: limits.cursorsMax,
+      memory: queries.memory,
       idleMs: limits.cursorIdleMs,
       mayTakeOver,
       makeId,

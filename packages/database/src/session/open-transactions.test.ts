@@ -1,3 +1,4 @@
+import { Quota } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
@@ -19,6 +20,7 @@ function begin(end: Error): { transactions: OpenTransactions; id: string } {
   const transactions = new OpenTransactions({
     env: makeSimEnv(1),
     store,
+    memory: new Quota(1e9),
     openMax: 1,
     idleMs: 1000,
     lifeMs: 1000,

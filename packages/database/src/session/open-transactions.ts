@@ -1,4 +1,11 @@
-import { hasCode, isThemisError, type Env, type TimerHandle } from '@themisdb/base';
+import {
+  hasCode,
+  isThemisError,
+  Quota,
+  type Env,
+  type TimerHandle,
+  type Lease,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
   Store,
@@ -7,8 +14,9 @@ import type {
   TransactionOptions,
   PriorityLock,
 } from '@themisdb/storage';
+import { LRUCache } from 'lru-cache';
 import type { MayTakeOver } from '../access/may-take-over.ts';
-import { isOwner, type Owner } from '../access/principal.ts';
+import { isOwner, holderOf, takeSlot, type Owner } from '../access/principal.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Waiter } from './keyed-lock.ts';
 
@@ -16,6 +24,8 @@ export interface OpenTransactionsOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly store: Store;
   readonly openMax: number;
+  /** The working memory, to which open transactions are charged. */
+  readonly memory: Quota;
   readonly idleMs: number;
   readonly lifeMs: number;
   readonly mayTakeOver: MayTakeOver;
@@ -31,7 +41,7 @@ export type TransactionUser = Pick<Caller, 'namespace' | 'principal' | 'wait' | 
 export interface OpenTransaction {
   readonly id: string;
   readonly owner: Owner;
-  readonly transaction: Transaction;
+  transaction: Pick<Transaction, 'readOnly' | 'readTimestamp' | 'writes'>;
   readonly idleMs: number;
   state: 'open' | EndedState;
   /** Set when the commit begins; the outcome is unknown until `state` changes. */
@@ -44,6 +54,10 @@ export interface OpenTransaction {
 }
 
 interface Entry extends OpenTransaction {
+  /** Undefined once the transaction has ended, so that a remembered entry does not retain its writes. */
+  live: Transaction | undefined;
+  readonly slot: Lease;
+  readonly memory: Lease;
   /** The retry priority that was granted after the previous attempt conflicted. */
   readonly turn: PriorityLock | undefined;
   /** The caller of the commit; when it gives up, the commit stops waiting for other transactions. */
@@ -61,6 +75,8 @@ interface Entry extends OpenTransaction {
  */
 const endedMax = 1000;
 
+const ignore = (): void => undefined;
+
 /**
  * Transactions held open between requests. Requests in one transaction run one after the other, as the
  * storage contract demands. Because each transaction holds a snapshot, it is rolled back once it has
@@ -70,8 +86,13 @@ export class OpenTransactions {
   readonly #options: OpenTransactionsOptions;
   readonly #open = new Map<string, Entry>();
   readonly #ended = new Map<string, Entry>();
+  /** Transactions that ended in a conflict, by id. A retry asks for priority on their reads and writes. */
+  readonly #conflicted: LRUCache<string, Transaction>;
+  readonly #slots: Quota;
 
   constructor(options: OpenTransactionsOptions) {
+    this.#slots = new Quota(options.openMax);
+    this.#conflicted = new LRUCache({ max: endedMax, maxSize: Math.ceil(options.memory.max / 8) });
     this.#options = options;
   }
 
@@ -91,10 +112,11 @@ export class OpenTransactions {
     idleMs: number | undefined,
   ): Promise<OpenTransaction> {
     const last = this.#ended.get(conflicted);
-    const isKnown = last !== undefined && isOwner(last.owner, user) && last.hasConflicted;
+    const failed = this.#conflicted.get(conflicted);
+    const isKnown = last !== undefined && failed !== undefined && isOwner(last.owner, user);
     if (!isKnown) return this.begin(user, options, idleMs);
     const signal = (): AbortSignal => user.signal;
-    const turn = await this.#options.store.acquirePriority(last.transaction, last.turn, signal);
+    const turn = await this.#options.store.acquirePriority(failed, last.turn, signal);
     try {
       await this.#options.store.refresh();
       return this.begin(user, options, idleMs, turn);
@@ -110,23 +132,29 @@ export class OpenTransactions {
     idleMs: number | undefined,
     turn?: PriorityLock,
   ): OpenTransaction {
-    const { openMax, lifeMs, store, makeId, env } = this.#options;
-    if (this.#open.size >= openMax) {
-      throw themisError('TOO_MANY_REQUESTS', {
-        message: `${openMax} transactions are open already (setting limits.transactionsMax)`,
-        details: { limit: 'transactions', max: openMax },
-        retryAfterMs: 1000,
+    const { lifeMs, store, makeId, env } = this.#options;
+    const slot = takeSlot(this.#slots, principal, 'transactions', 'commit or roll back some');
+    let transaction: Transaction;
+    try {
+      transaction = store.begin({
+        ...options,
+        priorityLock: turn,
+        signal: () => entry.committer?.signal,
       });
+    } catch (error) {
+      slot.close();
+      throw error;
     }
+    const memory = this.#options.memory.lease(holderOf(principal));
+    transaction.chargeTo?.(memory);
     const now = env.clock.monotonicMs();
     const entry: Entry = {
       id: makeId(),
       owner: { namespace, principal },
-      transaction: store.begin({
-        ...options,
-        priorityLock: turn,
-        signal: () => entry.committer?.signal,
-      }),
+      transaction,
+      live: transaction,
+      slot,
+      memory,
       turn,
       committer: undefined,
       hasConflicted: false,
@@ -169,9 +197,9 @@ export class OpenTransactions {
     const turn = (async () => {
       await (entry.users === 1 ? before : waitFor(entry, user, before));
       mustBeOpen(entry);
-      return work(entry.transaction, entry);
+      return work(entry.live!, entry);
     })();
-    entry.queueTail = before.then(() => turn).catch(() => undefined);
+    entry.queueTail = before.then(() => turn).then(ignore, ignore);
     try {
       return await turn;
     } finally {
@@ -273,7 +301,15 @@ export class OpenTransactions {
     if (entry.state !== 'open') return;
     entry.state = state;
     entry.timer?.cancel();
-    if (state !== 'committed') entry.transaction.rollback();
+    const live = entry.live!;
+    if (state !== 'committed') live.rollback();
+    if (entry.hasConflicted)
+      this.#conflicted.set(entry.id, live, { size: Math.ceil(entry.memory.peak) + 1 });
+    const { readOnly, readTimestamp, writes } = live;
+    entry.transaction = { readOnly, readTimestamp, writes };
+    entry.live = undefined;
+    entry.committer = undefined;
+    entry.slot.close();
     // After a conflict, the next attempt inherits the retry priority.
     if (!entry.hasConflicted) entry.turn?.end();
     this.#open.delete(entry.id);

@@ -20,6 +20,8 @@ import {
 import { resolveReference, type EntityReference, type Target } from '../lookup/reference.ts';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
 import type { OpenDatabase } from './open-database.ts';
+import { holderOf } from '../access/principal.ts';
+import { systemNamespace } from '../access/roles.ts';
 
 /**
  * Makes the result of a write for the version it created: `rev` is provisional while the transaction is
@@ -124,11 +126,15 @@ export class Session implements TransactionSource {
 
   /**
    * Wraps a transaction so that it checks the principal's permissions and decrypts the records it reads.
+   * Its memory is charged to the principal.
    */
   gate = (transaction: Transaction): Transaction => {
     const { caller, database } = this;
     const { isAllowed: authorizer, cipher } = database;
     const isUnrestricted = caller.principal.type === 'unrestricted';
+    // The server's own records, such as logins, must be writable when callers have used up the memory.
+    if (!transaction.readOnly && caller.namespace !== systemNamespace)
+      transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
     if (encryptedNamespaces(transaction.catalog).size > 0) {
       // The server reads its system namespace as the unrestricted principal, even when it has users.
       return new DecryptingTransaction(transaction, {

@@ -10,8 +10,9 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
-import { RE2JS } from 're2js';
 import { formatChecks } from './formats.ts';
+import { tryCompilePattern } from './pattern.ts';
+import { SchemaWork, sizeOf } from './schema-work.ts';
 
 /** A violation of a schema: a JSON Pointer (RFC 6901) to the value, and the rule that it breaks. */
 export interface Violation {
@@ -25,6 +26,8 @@ export type Validate = (value: Value, pointer: string) => Violation | undefined;
 
 const depthMax = 64;
 const recursionMax = 500;
+/** Limits the call stack of compilation, which follows references. */
+const compileDepthMax = 300;
 
 /**
  * Compiles a JSON Schema (2020-12) to closures, without generating code as text.
@@ -33,10 +36,24 @@ const recursionMax = 500;
  * not, if/then/else, dependentRequired, dependentSchemas, $ref to `#` and `#/…`, $defs, `format` as an
  * assertion for the formats of `formats.ts`, and annotations. Any other keyword is refused with
  * INVALID_SCHEMA, because a rule that is silently ignored is worse than none. Patterns run in linear
- * time.
+ * time. Compilation and each validation have a budget of steps (`schema-work.ts`).
+ *
+ * @param work Counts the steps; pass one to read their number.
+ * @throws INVALID_SCHEMA if the schema is malformed or too large. The validator throws it too if
+ * the schema needs too many steps, or LIMIT_EXCEEDED if the instance is too large for the schema.
  */
-export function compileSchema(schema: Value): Validate {
-  return new SchemaCompiler(schema).compile(schema, '#', 0);
+export function compileSchema(schema: Value, work: SchemaWork = new SchemaWork()): Validate {
+  const validate = work.compiling(schema, () =>
+    new SchemaCompiler(schema, work).compile(schema, '#', 0),
+  );
+  return (value, pointer) => {
+    work.begin(value);
+    try {
+      return validate(value, pointer);
+    } finally {
+      work.end();
+    }
+  };
 }
 
 class SchemaCompiler {
@@ -47,8 +64,11 @@ class SchemaCompiler {
    * into the value.
    */
   #running = 0;
+  #compileDepth = 0;
+  readonly #work: SchemaWork;
 
-  constructor(root: Value) {
+  constructor(root: Value, work: SchemaWork) {
+    this.#work = work;
     this.#root = root;
   }
 
@@ -59,22 +79,50 @@ class SchemaCompiler {
       return (_, pointer) => violation(pointer, 'false', 'nothing is allowed here');
     }
     if (!isObject(schema)) refuse(at, 'a schema must be an object, true or false');
+    if (++this.#compileDepth > compileDepthMax)
+      refuse(at, `references and subschemas nest deeper than ${compileDepthMax} levels`);
     const checks: Validate[] = [];
     for (const keyword of Object.keys(schema)) {
+      this.#work.add(compileSteps + (at.length >> 4));
       const check = this.#keyword(schema, keyword, `${at}/${keyword}`, depth + 1);
       if (check !== undefined) checks.push(check);
     }
-    return all(checks);
+    this.#compileDepth--;
+    return this.#counted(schema, all(checks));
+  }
+
+  /** Counts each use of a subschema: its own size, and the size of the value if a keyword walks it. */
+  #counted(schema: ValueObject, validate: Validate): Validate {
+    const work = this.#work;
+    let steps = 1;
+    let walks = 0;
+    for (const keyword of Object.keys(schema)) {
+      if (annotations.has(keyword)) continue;
+      const value = schema[keyword]!;
+      steps += listingKeywords.has(keyword)
+        ? sizeOf(value)
+        : keyword === 'enum'
+          ? 1
+          : lengthOf(value);
+      if (walkingKeywords.has(keyword)) walks++;
+    }
+    work.add(steps);
+    return (value, pointer) => {
+      work.enter(walks === 0 ? steps : steps + walks * lengthOf(value));
+      const found = validate(value, pointer);
+      work.leave();
+      return found;
+    };
   }
 
   #keyword(schema: ValueObject, keyword: string, at: string, depth: number): Validate | undefined {
     if (annotations.has(keyword)) return undefined;
     const value = schema[keyword]!;
-    const simple = simpleKeywords[keyword];
-    if (simple !== undefined) return simple(value, at);
+    const work = this.#work;
+    if (Object.hasOwn(simpleKeywords, keyword)) return simpleKeywords[keyword]!(value, at, work);
     const sub = (part: Value, where: string): Validate => this.compile(part, where, depth);
-    const nested = nestedKeywords[keyword];
-    if (nested !== undefined) return nested({ value, schema, at, sub });
+    if (Object.hasOwn(nestedKeywords, keyword))
+      return nestedKeywords[keyword]!({ value, schema, at, sub, work });
     if (keyword === '$ref') return this.#reference(value, at);
     const hint = suggest(keyword, knownKeywords);
     return refuse(
@@ -125,6 +173,32 @@ class SchemaCompiler {
   }
 }
 
+/** The steps that compiling one keyword takes. */
+const compileSteps = 20;
+/** Keywords whose whole value is compared with each instance. */
+const listingKeywords: ReadonlySet<string> = new Set(['const', 'dependentRequired']);
+/** Keywords that visit every character, element or attribute of an instance. */
+const walkingKeywords: ReadonlySet<string> = new Set([
+  'minLength',
+  'maxLength',
+  'format',
+  'minProperties',
+  'maxProperties',
+  'patternProperties',
+  'additionalProperties',
+  'propertyNames',
+  'items',
+  'contains',
+  'const',
+]);
+
+/** The steps for one pass over a value, without its descendants. */
+function lengthOf(value: Value): number {
+  if (typeof value === 'string') return 1 + (value.length >> 4);
+  if (isArray(value)) return 1 + value.length;
+  return isObject(value) ? 1 + Object.keys(value).length : 1;
+}
+
 function all(checks: readonly Validate[]): Validate {
   if (checks.length === 1) return checks[0]!;
   return (value, pointer) => {
@@ -163,7 +237,7 @@ const annotations: ReadonlySet<string> = new Set([
   'maxContains',
 ]);
 
-type SimpleKeyword = (value: Value, at: string) => Validate;
+type SimpleKeyword = (value: Value, at: string, work: SchemaWork) => Validate;
 
 /** A keyword that tests one value against a constant. */
 function rule(keyword: string, holds: (value: Value) => boolean, requirement: string): Validate {
@@ -218,17 +292,23 @@ function typeKeyword(value: Value, at: string): Validate {
   return rule('type', (v) => tests.some((holds) => holds(v)), requirement);
 }
 
-function pattern(value: Value, at: string): (text: string) => boolean {
+function pattern(value: Value, at: string, work: SchemaWork): (text: string) => boolean {
   if (typeof value !== 'string') return refuse(at, 'a regular expression is needed');
-  try {
-    const compiled = RE2JS.compile(value);
-    return (text) => compiled.matcher(text).find();
-  } catch {
-    return refuse(at, `${JSON.stringify(value)} is not a regular expression of the RE2 syntax`);
+  const compiled = tryCompilePattern(value);
+  if (compiled === undefined) {
+    const shown = JSON.stringify(value.slice(0, 200));
+    return refuse(at, `${shown} is not a regular expression of the RE2 syntax, or is too large`);
   }
+  const size = compiled.programSize();
+  work.add(compileSteps * (size + value.length));
+  return (text) => {
+    work.addSearch(Math.floor((text.length * size) / 4));
+    return compiled.matcher(text).find();
+  };
 }
 
-function hasDuplicates(values: readonly Value[]): boolean {
+function hasDuplicates(values: readonly Value[], work: SchemaWork): boolean {
+  work.add(Math.ceil((sizeOf(values) * Math.log2(values.length + 1)) / 2));
   const sorted = [...values].sort(compareValues);
   return sorted.some((v, i) => i > 0 && equalValues(v, sorted[i - 1]!));
 }
@@ -248,11 +328,19 @@ function isMultiple(value: Numeric, of: Numeric): boolean {
 
 const simpleKeywords: Readonly<Record<string, SimpleKeyword>> = {
   type: typeKeyword,
-  enum: (value, at) => {
+  enum: (value, at, work) => {
     if (!isArray(value)) return refuse(at, 'an array of values is needed');
+    const texts = new Set(value.filter(isString));
+    const others = value.filter((allowed) => !isString(allowed));
+    const steps = sizeOf(others);
+    work.add(sizeOf(value));
     return rule(
       'enum',
-      (v) => value.some((allowed) => equalValues(v, allowed)),
+      (v) => {
+        if (isString(v)) return texts.has(v);
+        work.add(steps + others.length * (isObject(v) ? lengthOf(v) : 0));
+        return others.some((allowed) => equalValues(v, allowed));
+      },
       `must be one of ${stringifyJson(value).slice(0, 200)}`,
     );
   },
@@ -303,8 +391,8 @@ const simpleKeywords: Readonly<Record<string, SimpleKeyword>> = {
       `must have at most ${bound} characters`,
     );
   },
-  pattern: (value, at) => {
-    const matches = pattern(value, at);
+  pattern: (value, at, work) => {
+    const matches = pattern(value, at, work);
     return rule('pattern', (v) => !isString(v) || matches(v), `must match ${String(value)}`);
   },
   format: (value, at) => {
@@ -333,11 +421,11 @@ const simpleKeywords: Readonly<Record<string, SimpleKeyword>> = {
       `must have at most ${bound} items`,
     );
   },
-  uniqueItems: (value, at) => {
+  uniqueItems: (value, at, work) => {
     if (typeof value !== 'boolean') return refuse(at, 'true or false is needed');
     return rule(
       'uniqueItems',
-      (v) => !value || !isArray(v) || !hasDuplicates(v),
+      (v) => !value || !isArray(v) || !hasDuplicates(v, work),
       'must not repeat an item',
     );
   },
@@ -398,6 +486,7 @@ function userAttributes(value: ValueObject): string[] {
 interface NestedContext {
   readonly value: Value;
   readonly schema: ValueObject;
+  readonly work: SchemaWork;
   readonly at: string;
   readonly sub: (part: Value, where: string) => Validate;
 }
@@ -441,7 +530,7 @@ const nestedKeywords: Readonly<Record<string, (context: NestedContext) => Valida
   },
   patternProperties: (context) => {
     const rules = schemaMap(context).map(
-      ([text, check]) => [pattern(text, context.at), check] as const,
+      ([text, check]) => [pattern(text, context.at, context.work), check] as const,
     );
     return (v, pointer) =>
       isObject(v)
@@ -452,13 +541,13 @@ const nestedKeywords: Readonly<Record<string, (context: NestedContext) => Valida
           )
         : undefined;
   },
-  additionalProperties: ({ value, schema, at, sub }) => {
+  additionalProperties: ({ value, schema, at, sub, work }) => {
     const check = sub(value, at);
     const declared = new Set(
       isObject(schema['properties']) ? Object.keys(schema['properties']) : [],
     );
     const patterns = isObject(schema['patternProperties'])
-      ? Object.keys(schema['patternProperties']).map((text) => pattern(text, at))
+      ? Object.keys(schema['patternProperties']).map((text) => pattern(text, at, work))
       : [];
     const isExtra = (name: string): boolean =>
       !declared.has(name) && !patterns.some((matches) => matches(name));
@@ -467,6 +556,7 @@ const nestedKeywords: Readonly<Record<string, (context: NestedContext) => Valida
         ? firstOf(Object.keys(v).filter(isExtra), (name) => {
             const found = check(v[name]!, child(pointer, name));
             if (found?.keyword !== 'false') return found;
+            work.add(declared.size * Math.min(name.length, 100));
             const hint = suggest(name, [...declared]);
             return violation(
               child(pointer, name),

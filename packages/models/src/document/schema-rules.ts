@@ -2,6 +2,7 @@ import { makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo, CollectionRules, SchemaSpec } from '@themisdb/storage';
 import { compileSchema, type Violation } from './json-schema.ts';
+import type { SchemaWork } from './schema-work.ts';
 
 /**
  * The rules that validate documents against the collection's JSON Schema, at the level the schema sets.
@@ -23,8 +24,8 @@ export function schemaRules(collection: CollectionInfo, schema: SchemaSpec): Col
 export type ValidateDocument = (document: ValueObject) => Violation | undefined;
 
 /** Compiles a JSON Schema for documents, which ignores their system attributes. @throws INVALID_SCHEMA */
-export function compileDocumentSchema(rule: Value): ValidateDocument {
-  const validate = compileSchema(rule);
+export function compileDocumentSchema(rule: Value, work?: SchemaWork): ValidateDocument {
+  const validate = compileSchema(rule, work);
   return (document) => validate(withoutSystem(document), '');
 }
 

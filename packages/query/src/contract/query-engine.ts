@@ -1,9 +1,11 @@
-import {
-  type Abortable,
-  type Env,
-  type TextPosition,
-  type Value,
-  type ValueObject,
+import type {
+  Abortable,
+  Env,
+  TextPosition,
+  Value,
+  ValueObject,
+  Holder,
+  Quota,
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
@@ -23,6 +25,8 @@ import type { Catalog, Isolation, Store, Timestamp, Transaction } from '@themisd
  * - Queries are interleaved in time slices and are independent of each other.
  */
 export interface QueryEngine {
+  /** The working memory of `memoryBytesTotalMax`. A database also charges transactions and requests to it. */
+  readonly memory: Quota;
   /**
    * Plans and starts a query. The caller must read the returned run to its end or close it.
    *
@@ -102,7 +106,7 @@ export interface QueryIdentity {
 export interface QueryLimits {
   /** Estimated bytes that one query may hold in rows, groups, hash tables and results. */
   readonly memoryBytesMax: number;
-  /** Estimated bytes for all queries and open cursors. The query that exceeds it fails with TOO_MANY_REQUESTS. */
+  /** Estimated bytes for all queries and open cursors. A query that exceeds its share fails with TOO_MANY_REQUESTS. */
   readonly memoryBytesTotalMax: number;
   readonly runtimeMsMax: number;
   /** The maximum number of result rows. */
@@ -123,6 +127,8 @@ export interface QueryRequest {
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
+  /** The party whose share of `QueryEngine.memory` the query uses. */
+  readonly holder?: Holder | undefined;
   readonly options?: QueryOptions | undefined;
   /** An open transaction to run in. By default the query gets its own. */
   readonly transaction?: Transaction | undefined;

@@ -1,41 +1,12 @@
-import { themisError } from '@themisdb/protocol';
+import type { Lease } from '@themisdb/base';
+import { memoryExhausted, themisError } from '@themisdb/protocol';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { isRecord, recordBytes } from './materialize.ts';
 import type { Batch, MemoryMeter, Row } from './operator.ts';
 
-/** Tracks the total memory of an engine's queries, including results buffered for open cursors. */
-export class MemoryPool {
-  readonly #limit: number;
-  #used = 0;
-
-  constructor(limit: number) {
-    this.#limit = limit;
-  }
-
-  get used(): number {
-    return this.#used;
-  }
-
-  /** Only the query whose allocation exceeds the limit fails. The others continue. */
-  get isOverdrawn(): boolean {
-    return this.#used > this.#limit;
-  }
-
-  add(bytes: number): void {
-    this.#used += bytes;
-  }
-
-  refusal(): Error {
-    return themisError('TOO_MANY_REQUESTS', {
-      message: `Running queries and open cursors have reached their shared memory limit of ${this.#limit} bytes: retry when some have finished.`,
-      details: { memoryBytesTotalMax: this.#limit },
-    });
-  }
-}
-
 export class Meter implements MemoryMeter {
   readonly #limit: number;
-  readonly #pool: MemoryPool;
+  readonly #pool: Lease;
   #held = 0;
   /**
    * Bytes allocated by expressions since the last checkpoint. By the next one they are garbage or charged permanently.
@@ -44,7 +15,7 @@ export class Meter implements MemoryMeter {
   #peak = 0;
   #isClosed = false;
 
-  constructor(limit: number, pool: MemoryPool) {
+  constructor(limit: number, pool: Lease) {
     this.#limit = limit;
     this.#pool = pool;
   }
@@ -97,7 +68,7 @@ export class Meter implements MemoryMeter {
     const bytes = this.#held + this.#transient;
     if (bytes > this.#peak) this.#peak = bytes;
     if (bytes > this.#limit) throw overLimit(this.#limit);
-    if (this.#pool.isOverdrawn) throw this.#pool.refusal();
+    if (this.#pool.isOverdrawn) throw memoryExhausted(this.#pool);
   }
 }
 

@@ -129,7 +129,7 @@ function isRefusal(error: unknown): boolean {
   return (
     isThemisError(error) &&
     ['invalid', 'conflict', 'not-found'].includes(error.kind) &&
-    !['WRITE_CONFLICT', 'QUERY_KILLED', 'AQL_WARNING'].includes(error.code)
+    !['WRITE_CONFLICT', 'QUERY_KILLED', 'AQL_WARNING', 'TRANSACTION_TOO_LARGE'].includes(error.code)
   );
 }
 

@@ -1,4 +1,4 @@
-import type { Env, Value } from '@themisdb/base';
+import type { Env, Value, Holder, Quota } from '@themisdb/base';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import type { EvaluationContext } from '../runtime/contract.ts';
@@ -7,7 +7,7 @@ import { QueryLocalCache } from '../runtime/query-local-cache.ts';
 import type { InvariantList } from '../runtime/contract.ts';
 import { ReplayLog, resume, EvaluationSuspended, type Steps } from '../runtime/steps.ts';
 import type { QueryIdentity, QueryWarning } from '../contract/query-engine.ts';
-import { Meter, type MemoryPool } from './memory.ts';
+import { Meter } from './memory.ts';
 import type { Counters, Run } from './operator.ts';
 import type { Profiler } from './profile.ts';
 import { RunContext } from './run-context.ts';
@@ -22,7 +22,9 @@ export interface ExecutionOptions {
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
   readonly memoryLimit: number;
-  readonly pool: MemoryPool;
+  readonly pool: Quota;
+  /** The party whose share of `pool` the query uses. */
+  readonly holder?: Holder | undefined;
   /** On the monotonic clock; Infinity for none. */
   readonly deadlineMs: number;
   readonly maxRuntimeMs: number;
@@ -71,7 +73,7 @@ export class Execution implements Run {
     this.#options = options;
     options.scheduler.begin(options.name);
     this.transaction = options.transaction;
-    this.memory = new Meter(options.memoryLimit, options.pool);
+    this.memory = new Meter(options.memoryLimit, options.pool.lease(options.holder));
     this.batchRows = options.batchRows;
     this.profiler = options.profiler;
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;

@@ -55,7 +55,7 @@ function* regexReplace(values: readonly Value[], context: Context): Steps {
   let out = '';
   let from = 0;
   while (matcher.find()) {
-    if (context.work(matchUnits)) yield;
+    if (context.work(matchUnits(regex, text.length - from) + template.length)) yield;
     let replacement = '';
     for (const part of template) {
       replacement += typeof part === 'string' ? part : (matcher.group(part) ?? '');
@@ -95,7 +95,10 @@ function longestGroup(text: string, at: number, groups: number): string {
   return text.slice(at, end);
 }
 
-const matchUnits = 20;
+/** The work of one more match. Each search may scan the rest of the text before it settles on a match. */
+function matchUnits(regex: Regex, restLength: number): number {
+  return 20 + ((restLength * regex.programSize()) >> 8);
+}
 
 /** Captured groups are kept between the parts. */
 function* regexSplit(values: readonly Value[], context: Context): Steps {
@@ -118,7 +121,8 @@ function* splitByRegex(regex: Regex, text: string, context: Context): Steps<stri
   const matcher = regex.matcher(text);
   let from = 0;
   while (matcher.find()) {
-    if (context.work(matchUnits)) yield;
+    if (context.work(matchUnits(regex, text.length - from))) yield;
+    context.charge(40 * (1 + matcher.groupCount()));
     // An empty match at the start must not produce an empty part.
     if (
       matcher.end() === 0 ||

@@ -1,13 +1,15 @@
 import { LRUCache } from 'lru-cache';
-import { RE2JS } from 're2js';
+import { tryCompilePattern } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
 
 /** A compiled regular expression: RE2 syntax, matching in time linear in the text. */
-export type Regex = RE2JS;
+export type Regex = NonNullable<ReturnType<typeof tryCompilePattern>>;
 
 const cachedMax = 64;
-const instructionsMax = 10_000;
+const sourceLengthMax = 10_000;
+/** The work of compiling one instruction or character of a pattern. */
+const compileUnits = 100;
 /** `false` marks a pattern that does not compile. */
 const cache = new LRUCache<string, Regex | false>({ max: cachedMax });
 
@@ -20,7 +22,8 @@ export function tryRegex(
   ignoreCase: boolean,
   context: EvaluationContext,
 ): Regex | undefined {
-  const regex = pattern.length <= instructionsMax ? cached(pattern, ignoreCase) : undefined;
+  const regex =
+    pattern.length <= sourceLengthMax ? cached(pattern, ignoreCase, context) : undefined;
   if (regex === undefined) {
     context.warn('AQL_INVALID_REGEX', 'The regular expression is malformed or not supported.');
   }
@@ -45,25 +48,20 @@ export function countSearch(regex: Regex, text: string, context: EvaluationConte
   context.work(size >> 4);
 }
 
-function cached(pattern: string, ignoreCase: boolean): Regex | undefined {
+function cached(
+  pattern: string,
+  ignoreCase: boolean,
+  context: EvaluationContext,
+): Regex | undefined {
   const key = `${ignoreCase ? 'i' : 's'}${pattern}`;
   let regex = cache.get(key);
   if (regex === undefined) {
-    regex = compile(pattern, ignoreCase) ?? false;
+    regex = tryCompilePattern(withHexEscapes(pattern), ignoreCase) ?? false;
+    const size = regex === false ? sourceLengthMax : pattern.length + regex.programSize();
+    context.work(compileUnits * size);
     cache.set(key, regex);
   }
   return regex === false ? undefined : regex;
-}
-
-function compile(pattern: string, ignoreCase: boolean): Regex | undefined {
-  try {
-    const flags = ignoreCase ? RE2JS.CASE_INSENSITIVE : 0;
-    const regex = RE2JS.compile(withHexEscapes(pattern), flags);
-    return regex.programSize() > instructionsMax ? undefined : regex;
-  } catch {
-    // The query treats all compile errors alike.
-    return undefined;
-  }
 }
 
 /** Translates ICU's `\\uhhhh` escapes to RE2 syntax. */

@@ -1,4 +1,4 @@
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, indexBytes, type Value } from '@themisdb/base';
 
 // Sizes in V8 with 64-bit pointers.
 const pointer = 8;
@@ -35,14 +35,6 @@ export function valueBytes(value: Value): number {
     default:
       return 0;
   }
-}
-
-/** V8 stores an attribute named "404" in a backing array of about 1.5 times that length, up to about 1,024. */
-function indexBytes(name: string): number {
-  if (name.charCodeAt(0) > 0x39) return 0;
-  const index = Number(name);
-  if (!Number.isInteger(index) || index < 0) return 0;
-  return 160 + (index < 1024 ? index * 1.5 * pointer : 0);
 }
 
 /** The extra bytes that an object needs for numeric attribute names. */

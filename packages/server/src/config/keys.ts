@@ -193,14 +193,22 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 10_000,
     min: 1,
     max: 1_000_000,
-    summary: 'Maximum number of open connections.',
+    summary: 'Maximum number of open connections. One remote address may use nine tenths of them.',
+  },
+  'limits.streamsMax': {
+    type: 'integer',
+    default: 2000,
+    min: 1,
+    max: 1_000_000,
+    summary:
+      'Maximum number of open change streams, long polls, streamed results, imports and backups. One credential may use half of them.',
   },
   'limits.cursorsMax': {
     type: 'integer',
     default: 1000,
     min: 1,
     max: 1_000_000,
-    summary: 'Maximum number of open cursors.',
+    summary: 'Maximum number of open cursors. One credential may use half of them.',
   },
   'limits.cursorIdleMs': {
     type: 'duration',
@@ -214,7 +222,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 1000,
     min: 1,
     max: 1_000_000,
-    summary: 'Maximum number of open transactions.',
+    summary: 'Maximum number of open transactions. One credential may use half of them.',
   },
   'limits.transactionIdleMs': {
     type: 'duration',

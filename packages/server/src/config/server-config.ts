@@ -8,6 +8,7 @@ export interface ServerLimits {
   readonly requestTimeoutMs: number;
   readonly receiveTimeoutMs: number;
   readonly connectionsMax: number;
+  readonly streamsMax: number;
   readonly cursorsMax: number;
   readonly cursorIdleMs: number;
   readonly transactionsMax: number;

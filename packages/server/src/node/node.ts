@@ -9,7 +9,14 @@ import {
   MemoryFile,
   Users,
 } from '@themisdb/auth';
-import { hasCode, type Env, type Log, type InvariantError, type Network } from '@themisdb/base';
+import {
+  hasCode,
+  Quota,
+  type Env,
+  type Log,
+  type InvariantError,
+  type Network,
+} from '@themisdb/base';
 import {
   allNodes,
   Cluster,
@@ -483,6 +490,7 @@ function makeServices(
   return {
     config,
     env,
+    streams: new Quota(limits.streamsMax),
     jsonLimits: { depthMax: limits.depthMax, attributesMax: limits.attributesMax },
     database,
     data,

@@ -22,11 +22,13 @@ export interface LogLine {
 export async function startServerProcess(
   folder: string,
   flags: Readonly<Record<string, string>> = {},
+  nodeFlags: readonly string[] = [],
 ): Promise<ServerProcess> {
-  const child = spawnSource(new URL('./serve.ts', import.meta.url), [
-    folder,
-    JSON.stringify(flags),
-  ]);
+  const child = spawnSource(
+    new URL('./serve.ts', import.meta.url),
+    [folder, JSON.stringify(flags)],
+    nodeFlags,
+  );
   const ended = once(child, 'close').then(([code, signal]) => (code ?? signal) as number | string);
   const lines: string[] = [];
   const isServing = new Promise<string>((resolve) => {

@@ -1,4 +1,4 @@
-import type { Value, ValueObject } from '@themisdb/base';
+import type { Value, ValueObject, Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
@@ -322,6 +322,12 @@ export interface Transaction {
    */
   commit(): Promise<Timestamp>;
   rollback(): void;
+  /**
+   * Charges the memory of buffered writes and of the read set to `memory`, which is closed when the
+   * transaction ends. Writes that do not fit throw TRANSACTION_TOO_LARGE, or TOO_MANY_REQUESTS if they would
+   * fit on an idle server. Only the first call has an effect. Wrappers of a transaction omit this method.
+   */
+  chargeTo?(memory: Lease): void;
 }
 
 export interface RefusedRow {

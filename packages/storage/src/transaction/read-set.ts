@@ -15,6 +15,11 @@ export class ReadSet {
   #ranges: TextRange[] = [];
   readonly #open = new Set<OpenRange>();
 
+  /** The number of keys and range bounds. */
+  get size(): number {
+    return this.#keys.size + 2 * this.#ranges.length;
+  }
+
   addKey(key: KeyText): void {
     this.#keys.add(key);
     if (this.#keys.size <= keysMax) return;

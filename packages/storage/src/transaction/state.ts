@@ -1,5 +1,5 @@
-import { assert } from '@themisdb/base';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import { assert, type Lease } from '@themisdb/base';
+import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
@@ -44,6 +44,8 @@ export class TransactionState {
   #settling: Promise<void> | undefined;
   #nowMs: number | undefined;
   writes = 0;
+  /** See `Transaction.chargeTo`. */
+  memory: Lease | undefined;
 
   constructor(context: TransactionContext, options: TransactionOptions) {
     this.context = context;
@@ -103,7 +105,37 @@ export class TransactionState {
   }
 
   noteRead(text: KeyText): void {
-    this.reads?.addKey(text);
+    if (this.reads === undefined) return;
+    this.reads.addKey(text);
+    this.#charge(0);
+  }
+
+  /**
+   * Call before buffering a write of `bytes` in the log and `items` records and index entries.
+   *
+   * @throws TRANSACTION_TOO_LARGE, TOO_MANY_REQUESTS
+   */
+  mustFit(bytes: number, items: number): void {
+    const { transactionWritesMax, transactionBytesMax } = this.context.limits;
+    if (this.writes >= transactionWritesMax) throw tooLarge(`${transactionWritesMax} writes`);
+    if (this.writeBuffer.bytes + bytes > transactionBytesMax)
+      throw tooLarge(`${transactionBytesMax} bytes`);
+    this.#charge(bytes + items * itemBytes);
+  }
+
+  /** Raises the lease to the estimated size of the transaction plus `moreBytes`. */
+  #charge(moreBytes: number): void {
+    const { memory, writeBuffer, reads } = this;
+    if (memory === undefined) return;
+    const readBytes = (reads?.size ?? 0) * readKeyBytes;
+    // Each write of points is an object of its own, outside the write buffer.
+    const items = writeBuffer.items + (this.points === undefined ? 0 : this.writes);
+    const bytes = writeBuffer.bytes + items * itemBytes + readBytes + moreBytes;
+    if (bytes - memory.used < chargedTogether || memory.tryAdd(bytes - memory.used)) return;
+    // A statement's rows need memory too, so a retry is pointless well below the limit of one lease.
+    const { leaseMax, used } = memory.quota;
+    if (used - memory.used > bytes && bytes < leaseMax) throw memoryExhausted(memory);
+    throw tooLarge(`${memory.used} bytes of memory after ${this.writes} writes`);
   }
 
   addCount(collectionId: number, change: number): void {
@@ -114,7 +146,20 @@ export class TransactionState {
     assert(this.status === 'open' || this.status === 'committing', 'a transaction ends once');
     this.status = status;
     this.context.views.release(this.view);
+    this.memory?.close();
   }
+}
+
+/** The measured heap size of one buffered record or index entry, at its peak during the commit. */
+const itemBytes = 900;
+const readKeyBytes = 120;
+/** Smaller transactions, the common case, are never charged. */
+const chargedTogether = 16 * 1024;
+
+function tooLarge(what: string): Error {
+  return themisError('TRANSACTION_TOO_LARGE', {
+    message: `the transaction would hold more than ${what}; commit in smaller parts`,
+  });
 }
 
 /**

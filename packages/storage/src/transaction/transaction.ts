@@ -1,4 +1,4 @@
-import { assert, type Value, type ValueObject } from '@themisdb/base';
+import { assert, type Value, type ValueObject, type Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
@@ -280,6 +280,10 @@ export class StoreTransaction implements Transaction {
   /** The keys for which a retry needs priority. */
   get footprint(): Footprint {
     return footprintOf(this.#state, this.#state.context.keys);
+  }
+
+  chargeTo(memory: Lease): void {
+    if (this.#state.status === 'open') this.#state.memory ??= memory;
   }
 
   rollback(): void {

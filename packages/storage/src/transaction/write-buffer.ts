@@ -141,6 +141,11 @@ export class WriteBuffer {
     return this.#entries;
   }
 
+  /** The number of records and index entries that are held as objects. */
+  get items(): number {
+    return this.#records.size + this.#entries.size;
+  }
+
   get isEmpty(): boolean {
     return this.#bulk === undefined && this.#records.isEmpty && this.#entries.isEmpty;
   }
@@ -224,6 +229,10 @@ export class PendingMap<T extends { readonly text: KeyText }> {
 
   get isEmpty(): boolean {
     return this.#fresh.length === 0 && this.#byText.size === 0;
+  }
+
+  get size(): number {
+    return this.#fresh.length + this.#byText.size;
   }
 
   get(text: KeyText): T | undefined {

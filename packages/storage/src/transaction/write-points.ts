@@ -31,6 +31,7 @@ interface Target {
   readonly tags: ValueObject;
 }
 
+const pointBytes = 16;
 const pointsAtOnce = 16_384;
 
 const columns: ReadonlySet<string> = new Set(['time', 'value']);
@@ -65,6 +66,7 @@ export async function putPoints(
     targets.push(targetOf(collection, tags));
     writes.push(pieces);
   }
+  state.mustFit(pointBytes * written, targets.length);
   await ensureSeries(state, collection, targets, create);
   targets.forEach((target, i) => {
     for (const points of writes[i]!) buffer(state, collection, target, points);
@@ -109,6 +111,7 @@ export async function insertPoints(
       return { error };
     }
   });
+  state.mustFit(pointBytes * documents.length, groups.targets.length);
   await ensureSeries(state, collection, groups.targets, create);
   groups.forEach((target, points) => buffer(state, collection, target, points));
   return results;
@@ -130,6 +133,7 @@ export async function removePoints(
       return { error };
     }
   });
+  state.mustFit(pointBytes * documents.length, groups.targets.length);
   const found = new Map<Target, Points>();
   for (const { target, points } of groups.all()) {
     const there = await pointsAt(state, collection, target, points.times);
@@ -255,7 +259,7 @@ function buffer(
 ): void {
   state.points ??= new PendingPoints();
   state.points.add(state.recordKey(collection, uuid), points);
-  state.writeBuffer.bytes += 16 * points.times.length + 100;
+  state.writeBuffer.bytes += pointBytes * points.times.length + 100;
   state.writes++;
 }
 

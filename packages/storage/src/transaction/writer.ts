@@ -419,7 +419,7 @@ export class TransactionWriter {
     if (draft.mustBeNew) this.#mustBeFree(draft, pending, stored);
     const owner = recordKey.subarray(recordKey.length - ownerBytes);
     const changes = checkOwners(state, draft, owner, stored);
-    this.#mustFit(draft);
+    state.mustFit(body?.length ?? 0, 1 + changes.length);
     const committed =
       pending === undefined ? (before as CommittedRecord | undefined) : pending.committed;
     const parts = { collection, uuid, name: key, committed, before, body, cell: state.cell };
@@ -444,14 +444,6 @@ export class TransactionWriter {
     if (!isTaken) return;
     this.#state.noteRead(text!);
     throw keyExists(collection, key);
-  }
-
-  #mustFit({ body }: Draft): void {
-    const { limits } = this.#state.context;
-    if (this.#state.writes >= limits.transactionWritesMax)
-      tooLarge(`more than ${limits.transactionWritesMax} writes`);
-    if (this.#state.writeBuffer.bytes + (body?.length ?? 0) > limits.transactionBytesMax)
-      tooLarge(`more than ${limits.transactionBytesMax} bytes`);
   }
 }
 
@@ -482,12 +474,6 @@ function mustMatch(
 
 function nameOf(uuid: Uuid, key: string | undefined): string {
   return key === undefined ? `uuid ${uuid}` : `key ${JSON.stringify(key)}`;
-}
-
-function tooLarge(what: string): never {
-  throw themisError('TRANSACTION_TOO_LARGE', {
-    message: `the transaction would hold ${what}; commit in smaller parts`,
-  });
 }
 
 /** The document as stored: without derived attributes. */

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { CallContext, DuplexResponse } from '@themisdb/channel';
 import { anonymous, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
-import { tooLarge } from '../transport/body.ts';
+import { admitChunk, type BodyLimits } from '../transport/body.ts';
 import type { RequestTransport, WriteTimeout } from '../transport/request-transport.ts';
 import { decodeHead, encodeHead, noBytes, splitBody, type RequestHead } from './forward-codec.ts';
 import { Handover } from './handover.ts';
@@ -73,13 +73,12 @@ export class ForwardedTransport implements RequestTransport {
     this.#closers.delete(listener);
   }
 
-  async receive({ bytesMax }: { readonly bytesMax: number }): Promise<Uint8Array> {
+  async receive(options: BodyLimits): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     let bytes = 0;
     for await (const part of this.stream()) {
-      parts.push(part);
       bytes += part.length;
-      if (bytes > bytesMax) throw tooLarge(bytesMax);
+      parts.push(admitChunk(part, bytes, options));
     }
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts, bytes);
   }

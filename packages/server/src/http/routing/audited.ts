@@ -31,6 +31,8 @@ export async function audited(
   const facts = { ...factsOf(ctx), ...changeFacts(body) };
   await ctx.wait(audit.record(event, facts));
   try {
+    // The permission may have been withdrawn while the entry was being written.
+    if (ctx.denied !== undefined) throw ctx.denied;
     return await run();
   } catch (error) {
     const code = isThemisError(error) ? error.code : 'INTERNAL';

@@ -4,7 +4,7 @@ import { refusedOnArrival } from '@themisdb/cluster';
 import type { Authorizer } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { sendStream, sendWhole, type HttpResponse } from '../transport/response.ts';
-import type { RequestTransport } from '../transport/request-transport.ts';
+import { HttpTransport, type RequestTransport } from '../transport/request-transport.ts';
 import { countRefused } from './audited.ts';
 import { clientMap } from './client-map.ts';
 import { RequestContext } from './request-context.ts';
@@ -17,6 +17,7 @@ import { Router, type Found } from './router.ts';
 import type { Services } from './services.ts';
 import { runRoute } from './run-route.ts';
 import { credentialOf } from '../transport/credential.ts';
+import { smallBodyBytesMax } from '../transport/body.ts';
 
 export interface ListenerOptions {
   readonly services: Services;
@@ -31,7 +32,11 @@ interface Target {
   readonly metrics: RouteMetrics;
   /** Whether the route's latency is used to throttle range moves. */
   readonly isInteractive: boolean;
+  readonly bodyBytesMax: number;
 }
+
+/** A response of this length fits the socket's buffer. Channels limit their own buffers. */
+const unchargedResponseMax = 256 * 1024;
 
 const noWatch = (): void => undefined;
 
@@ -66,7 +71,12 @@ export class Listener {
       const metrics = services.metrics.forRoute(route.method, route.path);
       const template = route.takesRest === true ? route.path.replace(/\}$/, '*}') : route.path;
       const isInteractive = route.concerns === 'entity' || route.path === '/query/aql';
-      this.#router.add(route.method, template, { route, metrics, isInteractive });
+      const isSmall = route.permission === 'public' || route.body === undefined;
+      const bodyBytesMax = Math.min(
+        services.config.limits.bodyBytesMax,
+        isSmall ? smallBodyBytesMax : Infinity,
+      );
+      this.#router.add(route.method, template, { route, metrics, isInteractive, bodyBytesMax });
     }
     this.#unrouted = services.metrics.forRoute('*', 'none');
   }
@@ -90,6 +100,7 @@ export class Listener {
       if (found.type !== 'route') throw notRouted(found, ctx);
       target = found.target;
       ctx.takesStream = target.route.body?.kind === 'stream';
+      ctx.bodyBytesMax = target.bodyBytesMax;
       ctx.takesKey = target.route.headers?.includes('Idempotency-Key') === true;
       this.#checkServing(target.route);
       const principal =
@@ -191,10 +202,17 @@ export class Listener {
     const isAdmitted = ctx.principal.type !== 'anonymous' || access.snapshot.isOpen;
     const options = {
       requestId: ctx.requestId,
-      closeConnection: stopping.aborted || transport.hasLargeUnreadBody(config.limits.bodyBytesMax),
+      closeConnection: stopping.aborted || transport.hasLargeUnreadBody(ctx.bodyBytesMax),
       leaderUrl: isDirect && isAdmitted ? cluster.leaderUrl : undefined,
       shardMap: isDirect && cluster.shards.size > 1 ? clientMap(this.#services).version : undefined,
     };
+    const length = (response.body ?? response.bytes)?.length ?? 0;
+    if (
+      length > unchargedResponseMax &&
+      transport instanceof HttpTransport &&
+      response.status < 400
+    )
+      ctx.chargeResponse(length);
     if (response.stream === undefined) sendWhole(transport, response, options);
     else {
       const stallMs = config.limits.receiveTimeoutMs;

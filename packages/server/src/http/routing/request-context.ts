@@ -7,12 +7,15 @@ import {
   type Awaitable,
   type InvariantError,
   type Value,
+  type Lease,
 } from '@themisdb/base';
 import {
   denial,
   Session,
   anonymous,
   systemNamespace,
+  holderOf,
+  takeSlot,
   type Caller,
   type Authorizer,
   type IdempotencyKey,
@@ -26,7 +29,10 @@ import {
   parseJson,
   parseJsonInSteps,
   themisError,
+  chargeBody,
+  memoryExhausted,
   type Problem,
+  type ChargeBytes,
 } from '@themisdb/protocol';
 import type { AcceptedRequest } from '../../signed-requests/signed-requests.ts';
 import type { HttpResponse } from '../transport/response.ts';
@@ -42,6 +48,7 @@ import {
   type Describe,
 } from './late-commit.ts';
 import type { Services } from './services.ts';
+import { smallBodyBytesMax } from '../transport/body.ts';
 
 /** The status of NOT_IMPLEMENTED, which is not a failure of the server and is not logged. */
 const notImplementedStatus = 501;
@@ -74,6 +81,10 @@ export class RequestContext implements Caller {
   #hasEnded = false;
   #commit: CommitTimeout | undefined;
   #idempotency: IdempotencyKey | undefined;
+  #memory: Lease | undefined;
+  #streamSlot: Lease | undefined;
+  /** The limit for a body that is not streamed. Set by the listener. */
+  bodyBytesMax: number = smallBodyBytesMax;
   /** Whether the route supports Idempotency-Key. Set by the listener. */
   takesKey = false;
   /**
@@ -115,6 +126,25 @@ export class RequestContext implements Caller {
   /** The database session of the caller. */
   get session(): Session {
     return (this.#session ??= new Session(this.services.database, this));
+  }
+
+  /** The memory of the request's body and response. Anonymous callers are told apart by their address. */
+  get memory(): Lease {
+    const { principal, services, transport } = this;
+    return (this.#memory ??= services.database.queries.memory.lease(
+      principal.type === 'anonymous'
+        ? { user: '', credential: transport.address }
+        : holderOf(principal),
+    ));
+  }
+
+  /**
+   * Call before a request starts to stream or wait for as long as its client likes.
+   *
+   * @throws TOO_MANY_REQUESTS if the caller has used up its share of `limits.streamsMax`.
+   */
+  takeStreamSlot(): void {
+    this.#streamSlot ??= takeSlot(this.services.streams, this.principal, 'streams', 'close some');
   }
 
   get namespace(): string {
@@ -180,8 +210,13 @@ export class RequestContext implements Caller {
     return this.#deadlineMs - this.services.env.clock.monotonicMs();
   }
 
-  /** Call before any irreversible step. @throws REQUEST_TIMEOUT if the deadline has passed. */
+  /**
+   * Call before any irreversible step.
+   *
+   * @throws REQUEST_TIMEOUT if the deadline has passed, or the denial if the permission was withdrawn.
+   */
   checkDeadline(): void {
+    if (this.denied !== undefined) throw this.denied;
     const remainingMs = this.remainingMs();
     if (remainingMs <= 0) throw requestTimeout();
     this.#commitTimeout.begin(remainingMs);
@@ -355,7 +390,8 @@ export class RequestContext implements Caller {
   #receive(): Awaitable<Uint8Array> {
     const { env, config } = this.services;
     const receiving = this.transport.receive({
-      bytesMax: config.limits.bodyBytesMax,
+      bytesMax: this.bodyBytesMax,
+      memory: this.memory,
       receiveMs: config.limits.receiveTimeoutMs,
       now: () => env.clock.monotonicMs(),
     });
@@ -364,14 +400,15 @@ export class RequestContext implements Caller {
 
   /** Parses a JSON body. Yields to the event loop while parsing a long one. */
   parse(body: Uint8Array): Awaitable<Value> {
+    const charge = (bytes: number): void => chargeBody(this.memory, bytes);
     return body.length <= longJsonText
-      ? parseJson(body, this.services.jsonLimits)
-      : this.#parseLong(body);
+      ? parseJson(body, this.services.jsonLimits, charge)
+      : this.#parseLong(body, charge);
   }
 
-  async #parseLong(body: Uint8Array): Promise<Value> {
+  async #parseLong(body: Uint8Array, charge: ChargeBytes): Promise<Value> {
     const { jsonLimits, env } = this.services;
-    const steps = parseJsonInSteps(body, jsonLimits);
+    const steps = parseJsonInSteps(body, jsonLimits, charge);
     for (let next = steps.next(); ; next = steps.next()) {
       if (next.done === true) return next.value;
       await env.timers.yield();
@@ -386,6 +423,7 @@ export class RequestContext implements Caller {
 
   /** The body as a stream, of any type. */
   async *rawStream(): AsyncIterableIterator<Uint8Array> {
+    this.takeStreamSlot();
     this.#isStreaming = true;
     yield* this.transport.stream();
   }
@@ -400,6 +438,22 @@ export class RequestContext implements Caller {
     this.#hasEnded = true;
     this.#untilOver?.end();
     this.#untilLeft?.end();
+    this.#streamSlot?.close();
+    this.#memory?.close();
+  }
+
+  /**
+   * Charges a large response until an HTTP client has read it.
+   *
+   * @throws TOO_MANY_REQUESTS if it does not fit and the request is safe to repeat.
+   */
+  chargeResponse(bytes: number): void {
+    const { transport } = this;
+    const memory = this.memory.quota.lease(holderOf(this.principal));
+    if (this.method !== 'GET') memory.add(bytes);
+    else if (!memory.tryAdd(Math.min(bytes, memory.quota.leaseMax / 2)))
+      throw memoryExhausted(memory);
+    transport.onClose(() => memory.close());
   }
 
   #readDeadline(): number {

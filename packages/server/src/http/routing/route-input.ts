@@ -4,7 +4,7 @@ import type { z } from 'zod';
 import { jsonType } from '../transport/media-type.ts';
 import type { RequestContext } from './request-context.ts';
 import type { BodySpec, Route, RouteInput } from './route.ts';
-import { validate, validateQuery } from './validate.ts';
+import { validate, validateLong, validateQuery } from './validate.ts';
 
 /** The names of the parameters in a path, and their values, still percent-encoded. */
 export interface PathValues {
@@ -15,6 +15,8 @@ export interface PathValues {
 type Input = RouteInput<never, never>;
 
 const nothing: Readonly<Record<string, never>> = {};
+const shortBodyMax = 4096;
+const elementsMaxDefault = 100_000;
 const jsonTypes = [jsonType] as const;
 
 /**
@@ -68,10 +70,16 @@ function refuseQuery(search: string): object {
 
 function readBody(spec: BodySpec<z.ZodType>, ctx: RequestContext): Awaitable<unknown> {
   if (spec.isOptional === true && !hasBody(ctx)) return validate(spec.schema, nothing, 'body');
-  const parsed = andThen(ctx.readBody(spec.mediaTypes ?? jsonTypes), (body) => ctx.parse(body));
-  return spec.kind === 'value'
-    ? parsed
-    : andThen(parsed, (value) => validate(spec.schema, value, 'body'));
+  return andThen(ctx.readBody(spec.mediaTypes ?? jsonTypes), (body) => {
+    const parsed = ctx.parse(body);
+    if (spec.kind === 'value') return parsed;
+    const elementsMax = Math.max(elementsMaxDefault, ctx.services.config.limits.batchItemsMax);
+    return andThen(parsed, (value) =>
+      body.length <= shortBodyMax
+        ? validate(spec.schema, value, 'body')
+        : validateLong(spec.schema, value, elementsMax),
+    );
+  });
 }
 
 function hasBody(ctx: RequestContext): boolean {

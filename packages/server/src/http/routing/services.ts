@@ -6,7 +6,7 @@ import type {
   AuthState,
   Users,
 } from '@themisdb/auth';
-import type { Env, InvariantError } from '@themisdb/base';
+import type { Env, InvariantError, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
 import type { Authorizer, KeyManager, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
@@ -23,6 +23,8 @@ export interface Services {
   readonly config: ServerConfig;
   readonly env: Env;
   readonly jsonLimits: JsonLimits;
+  /** The slots of `limits.streamsMax`. */
+  readonly streams: Quota;
   /** Handlers normally use the database through the session of their request. */
   readonly database: OpenDatabase;
   /** The data of this node, for health, metrics and topology. */

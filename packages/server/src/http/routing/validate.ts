@@ -13,10 +13,52 @@ export function validate<Schema extends z.ZodType>(
   schema: Schema,
   value: unknown,
   where: 'body' | 'query',
+  isLong = false,
 ): z.output<Schema> {
-  const result = schema.safeParse(value);
+  const result = schema.safeParse(value, isLong ? stopAtFirstIssue : undefined);
   if (result.success) return result.data;
   throw fault(schema, deepest(mostHelpful(result.error.issues)), where);
+}
+
+const stopAtFirstIssue = { abortEarly: true } as z.core.ParseContext<Issue>;
+
+/**
+ * Like `validate`, for a long body. Zod cannot pause, and builds an issue for every bad element, so the
+ * number of elements that it visits is limited. Documents and parameters do not count.
+ *
+ * @throws LIMIT_EXCEEDED if the lists of the body have more than `elementsMax` elements in total.
+ */
+export function validateLong(schema: z.ZodType, value: unknown, elementsMax: number): unknown {
+  const count = countElements(schema, value, elementsMax);
+  if (count <= elementsMax) return validate(schema, value, 'body', count > 1000);
+  throw themisError('LIMIT_EXCEEDED', {
+    message: `the lists of the body have more than ${elementsMax} elements; send it in smaller parts`,
+    details: { limit: 'elements', max: elementsMax },
+  });
+}
+
+/** Counts the array elements and record entries that `schema` describes. Stops beyond `max`. */
+function countElements(schema: z.core.$ZodType, value: unknown, max: number): number {
+  if (typeof value !== 'object' || value === null) return 0;
+  const { def } = (schema as z.core.$ZodTypes)._zod;
+  let count = 0;
+  if ('innerType' in def) return countElements(def.innerType, value, max);
+  if (def.type === 'pipe') return countElements(def.in, value, max);
+  if (def.type === 'union')
+    return Math.max(...def.options.map((option) => countElements(option, value, max)));
+  if (def.type === 'object') {
+    for (const [name, inner] of Object.entries(value)) {
+      const field = Object.hasOwn(def.shape, name) ? def.shape[name] : undefined;
+      count += field === undefined ? 1 : countElements(field, inner, max);
+    }
+  } else if (def.type === 'array' || def.type === 'record') {
+    const element = def.type === 'array' ? def.element : def.valueType;
+    for (const item of Array.isArray(value) ? value : Object.values(value)) {
+      count += 1 + countElements(element, item, max);
+      if (count > max) break;
+    }
+  }
+  return count;
 }
 
 /** A misspelt name also makes the correct one missing; the unknown name is the more helpful message. */

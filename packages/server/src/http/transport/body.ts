@@ -1,8 +1,14 @@
 import type { IncomingMessage } from 'node:http';
-import { themisError } from '@themisdb/protocol';
+import type { Lease } from '@themisdb/base';
+import { chargeBody, themisError } from '@themisdb/protocol';
 
-export interface BodyOptions {
+export interface BodyLimits {
   readonly bytesMax: number;
+  /** The lease to which the body is charged as it arrives. */
+  readonly memory?: Lease | undefined;
+}
+
+export interface BodyOptions extends BodyLimits {
   /** Time limit for the whole body. A body that stops arriving runs into the timeout of the socket. */
   readonly receiveMs: number;
   readonly now: () => number;
@@ -37,27 +43,32 @@ const drainFactor = 4;
  */
 export function readBody(request: IncomingMessage, options: BodyOptions): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
+    const { bytesMax } = options;
     const chunks: Buffer[] = [];
     let bytes = 0;
     const lastMs = options.now() + options.receiveMs;
     receiving.set(request.socket, request);
-    let isTooLarge = Number(request.headers['content-length'] ?? 0) > options.bytesMax;
-    if (isTooLarge && expectsContinue(request)) return reject(tooLarge(options.bytesMax));
+    const length = Number(request.headers['content-length'] ?? 0);
+    let refusal = length > bytesMax ? tooLarge(bytesMax) : undefined;
+    if (refusal !== undefined && expectsContinue(request)) return reject(refusal);
     // A request that was already destroyed emits no more events.
     if (request.destroyed) return reject(cutOff());
     options.begin();
     const onData = (chunk: Buffer): void => {
       bytes += chunk.length;
-      if (bytes > options.bytesMax) {
-        isTooLarge = true;
+      try {
+        if (refusal === undefined) chunks.push(admitChunk(chunk, bytes, options));
+      } catch (error) {
+        refusal = error as Error;
         chunks.length = 0;
-        if (bytes > drainFactor * options.bytesMax) finish();
-      } else if (!isTooLarge) chunks.push(chunk);
+        options.memory?.add(-options.memory.used);
+      }
+      if (bytes > drainFactor * bytesMax) finish();
       if (options.now() > lastMs && !request.complete) request.socket.destroy();
     };
     const finish = (): void => {
       request.off('data', onData).off('end', finish).off('close', onClose);
-      if (isTooLarge) reject(tooLarge(options.bytesMax));
+      if (refusal !== undefined) reject(refusal);
       else resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks, bytes));
     };
     const onClose = (): void => reject(cutOff());
@@ -85,9 +96,32 @@ function cutOff(cause?: unknown): Error {
   });
 }
 
-export function tooLarge(bytesMax: number): Error {
+/**
+ * Checks and charges one chunk of a body, which has `bytes` with that chunk.
+ *
+ * @throws BODY_TOO_LARGE, TOO_MANY_REQUESTS
+ */
+export function admitChunk<Chunk extends Uint8Array>(
+  chunk: Chunk,
+  bytes: number,
+  { bytesMax, memory }: BodyLimits,
+): Chunk {
+  if (bytes > bytesMax) throw tooLarge(bytesMax);
+  if (memory !== undefined) chargeBody(memory, chunk.length + chunkBytes);
+  return chunk;
+}
+
+/** The heap size of the objects behind one chunk, which matters if a client sends single bytes. */
+const chunkBytes = 256;
+
+/** The limit for a route that needs no login or takes no body. It fits the longest password, escaped. */
+export const smallBodyBytesMax: number = 16 * 1024;
+
+function tooLarge(bytesMax: number): Error {
+  const source =
+    bytesMax === smallBodyBytesMax ? 'the limit of this route' : 'setting limits.bodyBytesMax';
   return themisError('BODY_TOO_LARGE', {
-    message: `the body is larger than ${bytesMax} bytes (setting limits.bodyBytesMax)`,
+    message: `the body is larger than ${bytesMax} bytes (${source})`,
     details: { limit: 'body', max: bytesMax },
   });
 }

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { defaultLimits, type CallContext } from '@themisdb/channel';
 import type { Principal } from '@themisdb/database';
 import { decodeRequest, encodeResponse, themisError } from '@themisdb/protocol';
-import { tooLarge } from './body.ts';
+import { admitChunk, type BodyLimits } from './body.ts';
 import type { RequestTransport } from './request-transport.ts';
 import { jsonType } from './media-type.ts';
 
@@ -19,6 +19,7 @@ export interface BufferedBytes {
   bytes: number;
 }
 
+const streamChunkBytes = 64 * 1024;
 const bufferedBytesMax = 4 * defaultLimits.messageBytesMax;
 
 /**
@@ -105,14 +106,15 @@ export class FrameTransport implements RequestTransport {
     this.#closers?.delete(listener);
   }
 
-  receive({ bytesMax }: { readonly bytesMax: number }): Uint8Array {
-    if (this.#body.length > bytesMax) throw tooLarge(bytesMax);
-    return this.#body;
+  receive(options: BodyLimits): Uint8Array {
+    return admitChunk(this.#body, this.#body.length, options);
   }
 
   // eslint-disable-next-line typescript/require-await
   async *stream(): AsyncGenerator<Uint8Array> {
-    if (this.#body.length > 0) yield this.#body;
+    // Readers do their work one chunk at a time, so a large frame is split.
+    for (let at = 0; at < this.#body.length; at += streamChunkBytes)
+      yield this.#body.subarray(at, at + streamChunkBytes);
   }
 
   hasLargeUnreadBody(): boolean {

@@ -8,7 +8,7 @@ import {
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { Env, Timers } from '@themisdb/base';
+import { Quota, type Env, type Timers } from '@themisdb/base';
 import { nameOf, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -67,6 +67,7 @@ export class HttpFront {
     const policy = new BrowserPolicy(config);
     const pipelines = new Pipelines();
     const take = (request: IncomingMessage, response: ServerResponse): void => {
+      if (!pipelines.admit(request, response)) return;
       const head = policy.headFor(request.headers);
       if (policy.takePreflight(request, response) || files.take(request, response, head)) return;
       const principal = principals.get(request.socket);
@@ -83,6 +84,7 @@ export class HttpFront {
     // count.
     server.maxHeadersCount = 0;
     server.maxConnections = config.limits.connectionsMax;
+    shareConnections(server, config.limits.connectionsMax);
     dropStalled(server, config.limits.receiveTimeoutMs);
     await bind(server, config);
     const frames = new ClientFrames({ env, handle });
@@ -166,6 +168,24 @@ function bind(server: Server, config: ServerConfig): Promise<void> {
       );
     });
     server.listen(config.port, config.host, () => resolve());
+  });
+}
+
+/**
+ * Keeps one remote address from taking every connection. Its share is large, because it may be a load
+ * balancer.
+ */
+function shareConnections(server: Server, connectionsMax: number): void {
+  const slots = new Quota(connectionsMax, 0.9);
+  // The event fires again after each declined upgrade.
+  const counted = new WeakSet<Socket>();
+  server.on('connection', (socket: Socket) => {
+    const { remoteAddress: address = '' } = socket;
+    if (counted.has(socket)) return;
+    counted.add(socket);
+    const slot = slots.lease({ user: address, credential: address });
+    if (slot.tryAdd(1)) socket.once('close', () => slot.close());
+    else socket.destroy();
   });
 }
 

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { Quota, type Lease } from '@themisdb/base';
 
 interface Entry {
   readonly response: ServerResponse;
@@ -8,6 +9,9 @@ interface Entry {
   readonly waitsFor: ServerResponse | undefined;
 }
 
+/** Node goes on reading pipelined requests while an earlier one runs, so their number needs a limit. */
+const queuedMax = 10_000;
+
 /**
  * Orders pipelined HTTP requests. Node emits them all at once and orders only the responses, so a read
  * could miss the write before it. This class lets only safe requests run concurrently (RFC 9112, section
@@ -15,6 +19,31 @@ interface Entry {
  */
 export class Pipelines {
   readonly #last = new WeakMap<Socket, Entry>();
+  /** The requests whose responses wait behind another one. */
+  readonly #queued = new Quota(queuedMax);
+  readonly #leases = new WeakMap<Socket, Lease>();
+
+  /** Counts a pipelined request. Closes the connection and returns false if it has too many of them. */
+  admit({ socket }: IncomingMessage, response: ServerResponse): boolean {
+    // Node assigns the socket once all earlier responses are sent.
+    if (response.socket !== null) return true;
+    const lease = this.#leaseOf(socket);
+    if (socket.destroyed || !lease.tryAdd(1)) {
+      socket.destroy();
+      return false;
+    }
+    response.once('socket', () => lease.add(-1));
+    return true;
+  }
+
+  #leaseOf(socket: Socket): Lease {
+    const known = this.#leases.get(socket);
+    if (known !== undefined) return known;
+    const lease = this.#queued.lease();
+    this.#leases.set(socket, lease);
+    socket.once('close', () => lease.close());
+    return lease;
+  }
 
   /** Calls `run` as soon as the earlier requests that it depends on have finished. */
   enter(request: IncomingMessage, response: ServerResponse, run: () => void): void {

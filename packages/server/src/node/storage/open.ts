@@ -137,7 +137,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     : undefined;
   const store = ranges ?? replica.store;
   cipher.keyrings.followCatalogOf(store);
-  const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * queryHeapShare);
+  const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * workingHeapShare);
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
   const queries = makeQueryEngine({ store, env, limits, onTimeSlice: options.onTimeSlice });
   return {
@@ -198,8 +198,8 @@ function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number
   return new Map([...replicas].map(([shard, { store }]) => [shard, participantOf(store)]));
 }
 
-/** The share of the heap that all queries together may use. Garbage, caches and responses need the rest. */
-const queryHeapShare = 0.4;
+/** The share of the heap for request bodies, queries and transactions. Garbage and caches need the rest. */
+const workingHeapShare = 0.5;
 
 /**
  * Estimates the size of V8's old generation. The heap limit also includes up to 192 MiB for the young

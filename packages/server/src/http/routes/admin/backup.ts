@@ -23,6 +23,7 @@ export const backupRoutes: readonly Route[] = [
     responses: { 200: { description: 'The stream.', schema: anyJson, mediaTypes: [ndjsonType] } },
     errors: ['CHANGES_TRIMMED', 'INVALID_FIELD'],
     async handle(ctx, { query }) {
+      ctx.takeStreamSlot();
       const lines = recordedBackup(ctx, query.after);
       // Read the first line now, so that an error is reported before the response starts.
       const first = await lines.next();

@@ -53,7 +53,7 @@ export const loginRoutes: readonly Route[] = [
         schema: z.object({ code: z.string(), expires: z.string() }).meta({ id: 'LoginCode' }),
       },
     },
-    errors: ['UNAUTHENTICATED'],
+    errors: ['UNAUTHENTICATED', 'TOO_MANY_REQUESTS'],
     async handle({ services, principal }) {
       const { text: code, record } = await services.users.addCode(principal);
       const expires = new Date(record.expiresMs!).toISOString();
@@ -86,7 +86,7 @@ export const loginRoutes: readonly Route[] = [
         ? users.logInByCode(body.code)
         : users.logIn(body.user, body.password, transport.address));
       // The new cookie replaces the previous one, so end that login.
-      await users.logOut(principal);
+      await users.logOut(principal, record);
       const lifeMs = record.expiresMs! - record.createdMs;
       const headers = { 'set-cookie': sessionCookie(text, lifeMs) };
       const expires = new Date(record.expiresMs!).toISOString();
@@ -99,7 +99,8 @@ export const loginRoutes: readonly Route[] = [
     path: '/auth/logout',
     runs: leader,
     summary: 'Log out: invalidate the access token of the request.',
-    description: 'API keys are not affected.',
+    description:
+      'Logins and codes that were derived from this login end with it. API keys are not affected.',
     responses: { 204: { description: 'The access token is no longer valid.' } },
     errors: [],
     async handle({ services, principal }) {

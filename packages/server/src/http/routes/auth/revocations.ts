@@ -60,9 +60,12 @@ export const revocationRoutes: readonly Route[] = [
       200: { description: 'Revoked.', schema: z.object({ serial_number: z.string() }) },
     },
     errors: [],
-    async handle({ services, principal }, { body }) {
+    async handle(ctx, { body }) {
       const serial = normalSerial(body.serial_number);
-      await services.users.revoke({ serial, who: nameOf(principal), reason: body.reason });
+      await ctx.services.users.revoke(
+        { serial, who: nameOf(ctx.principal), reason: body.reason },
+        ctx,
+      );
       return { ...json(200, { serial_number: serial }), isLeadershipConfirmed: true };
     },
   }),

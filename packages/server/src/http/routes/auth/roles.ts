@@ -52,9 +52,9 @@ export const roleRoutes: readonly Route[] = [
     body: { schema: definition },
     responses: { 200: { description: 'The created or updated role.', schema: role } },
     errors: ['LAST_ADMIN'],
-    async handle({ services }, { params, body: { permissions, summary = '' } }) {
+    async handle(ctx, { params, body: { permissions, summary = '' } }) {
       const made = { name: params['name']!, summary, permissions };
-      await services.users.putRole(made);
+      await ctx.services.users.putRole(made, ctx);
       return { ...json(200, { ...made, is_built_in: false }), isLeadershipConfirmed: true };
     },
   }),
@@ -64,8 +64,8 @@ export const roleRoutes: readonly Route[] = [
     summary: 'Remove a role that is not in use.',
     responses: { 204: { description: 'Removed.' } },
     errors: ['ROLE_NOT_FOUND', 'ROLE_IN_USE'],
-    async handle({ services }, { params }) {
-      await services.users.removeRole(params['name']!);
+    async handle(ctx, { params }) {
+      await ctx.services.users.removeRole(params['name']!, ctx);
       return { ...empty(204), isLeadershipConfirmed: true };
     },
   }),

@@ -103,8 +103,8 @@ export const userRoutes: readonly Route[] = [
     },
     responses: { 200: { description: 'The updated user.', schema: user } },
     errors: ['USER_NOT_FOUND', 'LAST_ADMIN'],
-    async handle({ services }, { params, body }) {
-      const changed = await services.users.alter(params['name']!, body);
+    async handle(ctx, { params, body }) {
+      const changed = await ctx.services.users.alter(params['name']!, body, ctx);
       return { ...json(200, userBody(changed)), isLeadershipConfirmed: isProven };
     },
   }),
@@ -117,8 +117,8 @@ export const userRoutes: readonly Route[] = [
     params: { name: 'Name of the user.' },
     responses: { 204: { description: 'Removed.' } },
     errors: ['USER_NOT_FOUND', 'LAST_ADMIN'],
-    async handle({ services }, { params }) {
-      await services.users.remove(params['name']!);
+    async handle(ctx, { params }) {
+      await ctx.services.users.remove(params['name']!, ctx);
       return { ...empty(204), isLeadershipConfirmed: isProven };
     },
   }),
@@ -162,9 +162,9 @@ export const userRoutes: readonly Route[] = [
       },
     },
     errors: ['USER_NOT_FOUND'],
-    async handle({ services }, { body }) {
+    async handle(ctx, { body }) {
       const { expires_in_ms: lifeMs, ...rest } = body;
-      const { text: key, record } = await services.users.addKey({ ...rest, lifeMs });
+      const { text: key, record } = await ctx.services.users.addKey({ ...rest, lifeMs }, ctx);
       return { ...json(201, { ...keyBody(record), key }), isLeadershipConfirmed: isProven };
     },
   }),
@@ -177,8 +177,8 @@ export const userRoutes: readonly Route[] = [
     params: { id: 'Id of the key, which is also its second part.' },
     responses: { 204: { description: 'Removed.' } },
     errors: ['USER_NOT_FOUND'],
-    async handle({ services }, { params }) {
-      await services.users.removeKey(params['id']!);
+    async handle(ctx, { params }) {
+      await ctx.services.users.removeKey(params['id']!, ctx);
       return { ...empty(204), isLeadershipConfirmed: isProven };
     },
   }),

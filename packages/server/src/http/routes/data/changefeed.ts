@@ -67,6 +67,7 @@ export const changefeedRoutes: readonly Route[] = [
       const { session } = ctx;
       let page = await readChanges(session, filter, from);
       if (wait_ms > 0 && page.changes.length === 0) {
+        ctx.takeStreamSlot();
         const waiting = waitingFor(ctx, wait_ms);
         const { signal } = waiting;
         try {
@@ -104,6 +105,7 @@ export const changefeedRoutes: readonly Route[] = [
       const filter = { limit: streamPage, collection: input.query.collection };
       const page = await readChanges(ctx.session, filter, from);
       if (ctx.method === 'HEAD') return empty(200, { 'content-type': eventStreamType });
+      ctx.takeStreamSlot();
       const stream = streamChanges(ctx, filter, page);
       return { status: 200, contentType: eventStreamType, headers: eventHeaders, stream };
     },

@@ -56,7 +56,7 @@ export const importRoutes: readonly Route[] = [
       const { config, jsonLimits: limits } = ctx.services;
       const { on_duplicate: onDuplicate = 'error', key: keyFrom } = input.query;
       const errorsMax = input.query.errors_max ?? errorsDefault;
-      const options = { onDuplicate, keyFrom, limits, errorsMax };
+      const options = { onDuplicate, keyFrom, limits, errorsMax, memory: ctx.memory };
       const importer = await beginImport(ctx.session, input.params['name']!, options);
       const describe = (error: Error): Error => importer.failure(error);
       const lineBytesMax = config.limits.bodyBytesMax;

@@ -16,13 +16,14 @@ export function pagesOrStream(ctx: RequestContext): ResultFormat<HttpResponse> {
 function pages(ctx: RequestContext): ResultFormat<HttpResponse> {
   const { cursors } = ctx.services.database;
   return {
-    begin: async (run) => pageResponse(await cursors.start(run, ctx)),
+    begin: async (run) => pageResponse(await cursors.start(run, ctx, ctx.memory.used)),
     whole: async (run) => pageText({ run, rows: await run.all(), cursor: undefined }),
     read: textResponse,
   };
 }
 
 function lines(ctx: RequestContext): ResultFormat<HttpResponse> {
+  ctx.takeStreamSlot();
   return {
     begin: (run) =>
       Promise.resolve({

@@ -1,0 +1,137 @@
+/** The party whose share of a quota a lease counts against. */
+export interface Holder {
+  readonly user: string;
+  /** One of the user's credentials, such as an API key. */
+  readonly credential: string;
+}
+
+/**
+ * A limited resource that callers share, such as bytes of memory or slots for cursors.
+ *
+ * Shares follow the dynamic threshold rule of Choudhury and Hahne (1998): a party may hold a fixed
+ * multiple of the amount that is still free. An idle resource therefore goes mostly to the first party
+ * that asks, and a few greedy parties always leave room for a modest one. The rule applies at three
+ * levels. A lone lease or credential can reach `share` of the total, and a user half of the rest as well,
+ * so that one API key does not lock out its owner.
+ *
+ * @example
+ * const slots = new Quota(1000);
+ * const lease = slots.lease({ user: 'anna', credential: keyId });
+ * if (!lease.tryAdd(1)) throw tooMany();
+ * lease.close();
+ */
+export class Quota {
+  readonly max: number;
+  /** The most that one lease can hold, even if it is the only one. */
+  readonly leaseMax: number;
+  readonly #ledger: Ledger;
+
+  /** @param share The fraction of `max` that one credential may hold, between 0 and 1 exclusive. */
+  constructor(max: number, share = 0.5) {
+    this.max = max;
+    this.leaseMax = Math.floor(max * share);
+    this.#ledger = {
+      free: max,
+      ratio: share / (1 - share),
+      users: new Tally(),
+      credentials: new Tally(),
+    };
+  }
+
+  get used(): number {
+    return this.max - this.#ledger.free;
+  }
+
+  /** Returns an empty lease. Without a holder, only the limit of a single lease applies. */
+  lease(holder?: Holder): Lease {
+    return new Lease(this, this.#ledger, holder);
+  }
+}
+
+interface Ledger {
+  free: number;
+  /** A lease or credential may hold this multiple of `free`. */
+  readonly ratio: number;
+  readonly users: Tally;
+  readonly credentials: Tally;
+}
+
+/** The amount of a quota that one request, query, transaction or connection holds. */
+export class Lease {
+  readonly quota: Quota;
+  readonly #ledger: Ledger;
+  readonly #holder: Holder | undefined;
+  #used = 0;
+  #peak = 0;
+  #isClosed = false;
+
+  /** Use `Quota.lease`. */
+  constructor(quota: Quota, ledger: Ledger, holder: Holder | undefined) {
+    this.quota = quota;
+    this.#ledger = ledger;
+    this.#holder = holder;
+  }
+
+  get used(): number {
+    return this.#used;
+  }
+
+  get peak(): number {
+    return this.#peak;
+  }
+
+  /** Whether the total, or a share that this lease counts against, is exceeded. */
+  get isOverdrawn(): boolean {
+    const { free, ratio, users, credentials } = this.#ledger;
+    // The added unit lets a party that holds nothing else take the last slot.
+    if (free < 0 || this.#used > ratio * free + 1) return true;
+    const holder = this.#holder;
+    if (holder === undefined) return false;
+    return (
+      credentials.of(holder.credential) > ratio * free + 1 ||
+      users.of(holder.user) > (2 * ratio + 1) * free + 1
+    );
+  }
+
+  /** Adds an amount without checking it. A negative amount is released. A closed lease ignores the call. */
+  add(amount: number): void {
+    if (amount === 0 || this.#isClosed) return;
+    this.#used += amount;
+    if (this.#used > this.#peak) this.#peak = this.#used;
+    this.#ledger.free -= amount;
+    if (this.#holder === undefined) return;
+    this.#ledger.users.add(this.#holder.user, amount);
+    this.#ledger.credentials.add(this.#holder.credential, amount);
+  }
+
+  /** Adds an amount if it fits. */
+  tryAdd(amount: number): boolean {
+    this.add(amount);
+    if (!this.isOverdrawn) return true;
+    this.add(-amount);
+    return false;
+  }
+
+  /** Releases everything. May be called repeatedly. */
+  close(): void {
+    this.add(-this.#used);
+    this.#isClosed = true;
+  }
+}
+
+/** Amounts by name. Zeros are swept in bulk, because most names return with the next request. */
+class Tally {
+  readonly #amounts = new Map<string, number>();
+  #sweepSize = 1024;
+
+  of(name: string): number {
+    return this.#amounts.get(name) ?? 0;
+  }
+
+  add(name: string, amount: number): void {
+    this.#amounts.set(name, this.of(name) + amount);
+    if (this.#amounts.size < this.#sweepSize) return;
+    for (const [other, held] of this.#amounts) if (held < 1) this.#amounts.delete(other);
+    this.#sweepSize = Math.max(1024, 2 * this.#amounts.size);
+  }
+}

@@ -1,0 +1,49 @@
+import { RE2JS } from 're2js';
+
+/** The limit on the size of a compiled regular expression, and on the length of its source. */
+const instructionsMax = 10_000;
+
+/**
+ * Compiles a regular expression of the RE2 syntax, which matches in time linear in the text. Returns
+ * undefined if the pattern is malformed or too large.
+ */
+export function tryCompilePattern(source: string, ignoreCase = false): RE2JS | undefined {
+  if (source.length > instructionsMax || compileCost(source) > 2 * instructionsMax)
+    return undefined;
+  try {
+    const pattern = RE2JS.compile(source, ignoreCase ? RE2JS.CASE_INSENSITIVE : 0);
+    return pattern.programSize() > instructionsMax ? undefined : pattern;
+  } catch {
+    return undefined;
+  }
+}
+
+const tokens =
+  /\\Q[^]*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[^]|\[\^?\]?(?:\[:\^?\w+:\]|\\[^]|[^\]])*\]?|\{(\d+)(?:,(\d*))?\}|[^]/g;
+
+/**
+ * Estimates the program size before compiling, because the compiler expands counted repetitions: 10 kB of
+ * `a{1000}` become more than a million instructions.
+ */
+function compileCost(source: string): number {
+  const outer: number[] = [];
+  let total = 0;
+  let last = 0;
+  for (const [token, least, most] of source.matchAll(tokens)) {
+    if (token === '(') {
+      outer.push(total);
+      total = last = 0;
+    } else if (token === ')') {
+      last = total;
+      total += outer.pop() ?? 0;
+    } else if (least !== undefined) {
+      const times = Math.max(1, Number(least), Number(most ?? 0));
+      total += last * (times - 1);
+      last *= times;
+    } else {
+      last = token.startsWith('\\Q') ? token.length : 1;
+      total += last;
+    }
+  }
+  return total;
+}

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Clock } from '@themisdb/base';
+import { retentionNowMs, type Clock } from '@themisdb/base';
 import {
   denial,
   anonymous,
@@ -80,10 +80,10 @@ export interface UsersOptions {
  */
 export class Users {
   readonly #state: AuthState;
-  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #clock: Pick<Clock, 'nowMs' | 'cluster'>;
   readonly #options: UsersOptions;
 
-  constructor(state: AuthState, clock: Pick<Clock, 'nowMs'>, options: UsersOptions) {
+  constructor(state: AuthState, clock: Pick<Clock, 'nowMs' | 'cluster'>, options: UsersOptions) {
     this.#options = options;
     this.#state = state;
     this.#clock = clock;
@@ -384,7 +384,8 @@ export class Users {
       };
       mustKnowRoles(change, details.grants);
       if (details.certificate === undefined) mustUser(change, details.user);
-      await removeTokens(change, ({ expiresMs = Infinity }) => expiresMs <= createdMs);
+      const expiredMs = retentionNowMs(this.#clock);
+      await removeTokens(change, ({ expiresMs = Infinity }) => expiresMs <= expiredMs);
       await this.#makeRoom(change, record);
       await change.put(record);
       if (!change.hasSecret)

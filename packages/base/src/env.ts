@@ -22,6 +22,28 @@ export interface Clock {
    * deadlines.
    */
   monotonicMs(): number;
+  /** Present if `nowMs` is cluster time instead of the machine's wall clock. */
+  readonly cluster?: ClusterTime;
+}
+
+/** What a node knows about its cluster time. */
+export interface ClusterTime {
+  /** False until the node has compared its clock with another server's, unless it is alone. */
+  readonly isSet: boolean;
+  /** How far a correct clock may differ from cluster time. */
+  readonly maxOffsetMs: number;
+  /** See `retentionNowMs`. */
+  retentionMs(): number;
+}
+
+export const maxClockOffsetMsDefault = 500;
+
+/**
+ * The time by which stored data expires. Use it instead of `nowMs` for whatever cannot be undone: it is never
+ * ahead of `nowMs`, and stays behind after a forward jump until that is confirmed.
+ */
+export function retentionNowMs(clock: Pick<Clock, 'nowMs' | 'cluster'>): number {
+  return clock.cluster?.retentionMs() ?? clock.nowMs();
 }
 
 export interface TimerHandle {

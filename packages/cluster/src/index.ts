@@ -54,3 +54,4 @@ export type { NodeLimits } from './state/node-limits.ts';
 export { ShardGuard, type SignedOperation } from './members/shard-guard.ts';
 export { Admissions } from './members/admissions.ts';
 export { nodeChangeOf } from './members/node-change.ts';
+export { ClusterClock, type ClockPeers, type ClockReading } from './time/cluster-clock.ts';

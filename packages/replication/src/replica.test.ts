@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { verify } from '@themisdb/storage';
-import { expectEqual, get, put, soon, strong } from './testing/group-use.ts';
+import { expectEqual, get, put, soon, strong, withTrio } from './testing/group-use.ts';
 import { SimGroup } from './testing/sim-group.ts';
 
 test('a sole member leads immediately and keeps acknowledged writes across power failures', async () => {
@@ -167,3 +167,16 @@ test('an elected replica is not the leader until it has applied all earlier comm
     expect(seen).toBeGreaterThanOrEqual(5);
   });
 });
+
+test('a replica that is elected does not lead before its node knows cluster time', () =>
+  withTrio(77, async (group, leader) => {
+    const next = 1 + (leader.nodeId % 3);
+    const cluster = { isSet: false, maxOffsetMs: 500, retentionMs: () => 0 };
+    Object.assign(group.member(next).env.clock, { cluster });
+    await leader.transferLeadership(next);
+    await group.sleep(3000);
+    await expect(put(group.replica(next), 'k', 2)).rejects.toMatchObject({ code: 'NOT_LEADER' });
+    cluster.isSet = true;
+    await group.sleep(200);
+    await put(group.replica(next), 'k', 2);
+  }));

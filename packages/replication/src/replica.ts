@@ -262,6 +262,7 @@ export class RaftReplica implements Replica {
       core.tick();
       this.#leaveJointMembers(core, nowMs);
     });
+    this.#roles.enableWrites();
   }
 
   /** Ends the lease, because the event loop was blocked. */

@@ -41,12 +41,14 @@ export class Roles {
 
   /**
    * Lets the store accept writes once every entry before this term is applied (invariant 3 in
-   * `replica.ts`). Call it after each apply.
+   * `replica.ts`) and the node knows cluster time. A sole member does not wait for that, because it needs no
+   * peer otherwise. Call it after each apply and tick.
    */
   enableWrites(): void {
-    const { state, machine, fail } = this.#context;
+    const { state, machine, env, group, fail } = this.#context;
     const { leading } = state;
     if (leading === undefined || leading.isReady || machine.applied.index < leading.index) return;
+    if (env.clock.cluster?.isSet === false && !group.isAlone) return;
     leading.isReady = true;
     this.notifyListeners();
     machine.lead(state.term).catch((error: unknown) => fail(error));

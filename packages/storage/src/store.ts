@@ -32,7 +32,7 @@ import type {
   TransactionOptions,
   PriorityLock,
 } from './contract/transaction.ts';
-import { formatTimestamp } from './format/timestamp.ts';
+import { expiredUpTo, formatTimestamp } from './format/timestamp.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import type { Participant } from './participant/participant.ts';
@@ -171,12 +171,12 @@ export class ShardStore implements Store {
   }
 
   async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
-    const { engine, keys, clock, pipeline } = this.context;
+    const { engine, keys, env, pipeline } = this.context;
     pipeline.mustBeAlive();
     const stored = await engine.get(keys.idempotencyRecord(idempotencySuffix(key)));
     if (stored === undefined) return undefined;
     const { fingerprint, body, timestamp, expires } = decodeIdempotencyRecord(stored);
-    return expires > clock.now() ? { fingerprint, body, timestamp } : undefined;
+    return expires > expiredUpTo(env.clock) ? { fingerprint, body, timestamp } : undefined;
   }
 
   readChanges(request: ChangesRequest): Promise<ChangesPage> {

@@ -5,6 +5,8 @@ import type { AuthState } from '../state/auth-state.ts';
 import { hashToken, idOfToken } from '../state/token.ts';
 import { unauthenticated, type AuthMethod, type Credential } from './method.ts';
 
+/** A login that was created further in the future is refused. */
+const futureMsMax = 3_600_000;
 /** A cached token is looked up again after this interval, which also records that it is in use. */
 const cacheMs = 1000;
 
@@ -41,7 +43,9 @@ export class ApiTokenMethod implements AuthMethod {
       this.#cachedFrom = this.#state.snapshot;
     }
     const entry = this.#cache.get(text);
-    return entry !== undefined && entry.endsMs > this.#clock.nowMs() ? entry.principal : undefined;
+    // More than `cacheMs` is left if the clock was set back.
+    const leftMs = (entry?.endsMs ?? 0) - this.#clock.nowMs();
+    return leftMs > 0 && leftMs <= cacheMs ? entry?.principal : undefined;
   }
 
   #lookUp(text: string): Principal | undefined {
@@ -54,6 +58,8 @@ export class ApiTokenMethod implements AuthMethod {
     const { expiresMs = Infinity, user: name, certificate, id: token } = record;
     const nowMs = this.#clock.nowMs();
     if (loginActivity.endOf(record) <= nowMs) return undefined;
+    // A login from a time when the clock was ahead would otherwise last that much longer.
+    if (record.kind === 'login' && record.createdMs > nowMs + futureMsMax) return undefined;
     loginActivity.note(record, nowMs);
     const principal: Principal =
       certificate === undefined

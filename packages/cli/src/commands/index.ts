@@ -68,6 +68,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Show the nodes, the leaders, and when the node certificates expire.',
     load: async () => (await import('./topology.ts')).setupTopology,
   },
+  clock: {
+    signs: true,
+    usage: 'clock [action]',
+    description: 'Show the clocks of all nodes, or confirm the time after a jump: status, confirm.',
+    load: async () => (await import('./clock.ts')).setupClock,
+  },
   audit: {
     usage: 'audit <action> [folder]',
     description: 'Read the audit log or check it for tampering: show, verify.',

@@ -14,6 +14,7 @@ import { tryClusterState, type ClusterState } from '../state/cluster-state.ts';
 import type { StateCopy } from '../state/state-copy.ts';
 import type { NodeAddress } from '../state/node-address.ts';
 import type { NodeLimits } from '../state/node-limits.ts';
+import type { ClockReading, ClusterClock } from '../time/cluster-clock.ts';
 import { ChannelTransport } from './raft-transport.ts';
 import {
   shardCall,
@@ -75,6 +76,8 @@ export class ClusterNodes {
   readonly transport: ChannelTransport;
   /** Set once the data is open. */
   service: NodeService | undefined;
+  /** Set once the node has read its clock file. Until then peers get its wall clock alone. */
+  clock: Pick<ClusterClock, 'read' | 'confirm'> | undefined;
   readonly #options: ClusterNodesOptions;
   readonly #peers: Peers;
   readonly #byId = new Map<number, Peer>();
@@ -229,6 +232,28 @@ export class ClusterNodes {
     );
   }
 
+  /** Reads the clocks of any node. With `confirm`, it first ends its hold on retention. */
+  async clockAt(
+    node: number,
+    options: CallOptions & { readonly confirm?: boolean },
+  ): Promise<ClockReading> {
+    const { confirm = false, ...call } = options;
+    if (node === this.nodeId) return this.#readClock(confirm);
+    const body = await this.#mustPeer(node).call('clock', Uint8Array.of(confirm ? 1 : 0), call);
+    const reading = JSON.parse(utf8Decode(body)) as ClockReading;
+    if (Number.isFinite(reading.wallMs)) return reading;
+    throw themisError('PROTOCOL_ERROR', { message: `node ${node} sent no time` });
+  }
+
+  async #readClock(confirm: boolean): Promise<ClockReading> {
+    if (confirm) {
+      this.#mustServe();
+      await this.clock?.confirm();
+    }
+    const wallMs = this.#options.env.clock.nowMs();
+    return this.clock?.read() ?? { wallMs, clusterMs: wallMs, holdRemainingMs: 0 };
+  }
+
   async loginsAt(node: number): Promise<UsedLogins> {
     if (node === this.nodeId) return this.service?.logins?.() ?? [];
     const body = await this.#mustPeer(node).call('logins', emptyBytes, {
@@ -287,6 +312,7 @@ export class ClusterNodes {
       call: {
         status: () => jsonOf(this.service?.status()),
         routes: async () => jsonOf(await this.#mustServe().routes?.()),
+        clock: async (body) => jsonOf(await this.#readClock(body[0] === 1)),
         logins: async () => jsonOf(await this.loginsAt(nodeId)),
         state: (body) => this.#takeState(body),
         members: (body, context) => this.#mustServe().changeMembers(body, context),

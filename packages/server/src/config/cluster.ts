@@ -44,7 +44,14 @@ export function checkCluster(
 }
 
 /** The cluster settings that also apply to a standalone node with several shards. */
-const usedAlone = ['node', 'shards', 'manageMs', 'moveLatencyMs', 'diskReserveBytes'];
+const usedAlone = [
+  'node',
+  'shards',
+  'manageMs',
+  'moveLatencyMs',
+  'diskReserveBytes',
+  'maxClockOffsetMs',
+];
 
 /** Rejects cluster settings without `cluster.node`, because the node would silently run standalone. */
 function mustBeUnused(sources: Readonly<Record<string, string>>): void {

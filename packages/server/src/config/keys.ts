@@ -1,3 +1,4 @@
+import { maxClockOffsetMsDefault } from '@themisdb/base';
 import { roles, shardsMax } from '@themisdb/cluster';
 import { defaultTiming } from '@themisdb/replication';
 import { processesMax } from './process-ids.ts';
@@ -458,6 +459,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 600_000,
     summary:
       'Leader lease: how long the leader may serve reads after contact with a majority, without another leadership check. 0 checks on every read. Leases assume that all node clocks run at about the same rate.',
+  },
+  'cluster.maxClockOffsetMs': {
+    type: 'duration',
+    default: maxClockOffsetMsDefault,
+    min: 10,
+    max: 60_000,
+    summary:
+      'How far the clock of a machine may differ from cluster time before the node reports it. The node keeps serving, by cluster time. Timestamps from clients may lead cluster time by this much plus 3 s.',
   },
   'cluster.leaderWaitMs': {
     type: 'duration',

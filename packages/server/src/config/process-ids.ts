@@ -12,6 +12,11 @@ export function processNodeId(node: number, process: number): number {
   return process * stride + node;
 }
 
+/** Returns the number of the node to which a process belongs. */
+export function nodeOfProcess(nodeId: number, processes: number | 'auto'): number {
+  return processes === 1 || processes === 'auto' ? nodeId : nodeId % stride;
+}
+
 /** Returns the node IDs of all processes of a node. */
 export function nodeIdsOf(node: number, processes: number | 'auto'): readonly number[] {
   if (processes === 1 || processes === 'auto') return [node];

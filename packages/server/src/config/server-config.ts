@@ -87,6 +87,7 @@ export interface ClusterConfig extends ManagerSettings {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly leaseMs: number;
+  readonly maxClockOffsetMs: number;
   readonly leaderWaitMs: number;
   readonly snapshotBytesPerSecond: number;
 }

@@ -1,3 +1,4 @@
+import type { ClusterClock } from '@themisdb/cluster';
 import type { DatabaseDeps } from '@themisdb/database';
 import type { KvStats } from '@themisdb/kv';
 import type { Replica } from '@themisdb/replication';
@@ -7,6 +8,8 @@ import type { WalStats } from '@themisdb/wal';
 
 /** The open data of this node: the components of the database, its replicas and statistics. */
 export interface NodeData extends DatabaseDeps {
+  /** Cluster time; the same object as `env.clock`. */
+  readonly clock: ClusterClock;
   /**
    * This node's replica of each shard, by shard number. On a standalone node, each is a single-member
    * Raft group.

@@ -37,6 +37,7 @@ import { themisError, version } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { watchCertificates } from './certificate-watch.ts';
 import { keepLoginsAlive } from './keep-logins-alive.ts';
+import { openClock } from './open-clock.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { externalMetadata, ShardedNode, type ShardedNodeDeps } from './cluster/sharded-node.ts';
 import { checkCluster } from '../config/cluster.ts';
@@ -210,6 +211,7 @@ export class DatabaseNode {
       const data = await openData(config.data, {
         ...opening,
         env,
+        clock: await openClock(config, env, nodes),
         rootKeys: readEncryptionKeys(config),
         cacheBytes: config.cacheBytes,
         indexMemoryBytes: config.indexMemoryBytes,
@@ -223,8 +225,8 @@ export class DatabaseNode {
       shards ??= new ShardAccess({ env, nodes, replicas: data.shards, leaderWaitMs });
       const audit =
         config.engine === 'memory'
-          ? await AuditLog.on(new MemoryFile().open, env)
-          : await AuditLog.open(env);
+          ? await AuditLog.on(new MemoryFile().open, data.env)
+          : await AuditLog.open(data.env);
       endWhenReplicaFails(data.shards.values(), env, onReplicaFailed);
       watchdog?.start();
       return new DatabaseNode({

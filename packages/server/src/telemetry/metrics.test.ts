@@ -37,6 +37,8 @@ function metricsOf(...given: readonly ReplicaStatus[]): Record<string, number> {
     transactions: none,
   } as unknown as OpenDatabase;
   const data = {
+    clock: { offsetMs: 0, heldMs: 0, nowMs: () => 0 },
+    store: { lastCommit: 0n },
     stats: { wal: () => counts, engine: () => counts },
     shards: new Map(given.map((each, n) => [n + 1, { status: () => each }])),
   } as unknown as NodeData;
@@ -55,6 +57,7 @@ test('a follower reports its position and its lag behind the commit index', () =
     applied_index: 38,
     last_index: 45,
     lag_entries: 3,
+    is_quiesced: 0,
     members: 3,
   });
 });

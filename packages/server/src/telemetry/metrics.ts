@@ -4,6 +4,7 @@ import type { Cluster } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
 import type { ReplicaStatus } from '@themisdb/replication';
 import type { CertificateFolder } from '../env/certificate-folder.ts';
+import { msOfTimestamp } from '@themisdb/storage';
 import type { NodeData } from '../contract/node-data.ts';
 import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-history.ts';
 import { watchCaches } from './cache-metrics.ts';
@@ -184,6 +185,7 @@ export class ServerMetrics {
       entities: () => stats.engine().cache,
       results: () => queries.resultCache,
     });
+    this.#watchClock(parts.data);
     this.#watchShards(parts.data.shards, parts.cluster);
     registry.gauge(
       'themis_process_start_time_seconds',
@@ -194,6 +196,25 @@ export class ServerMetrics {
       process.memoryUsage.rss(),
     );
     registry.counted('themis_process_cpu_seconds_total', 'CPU time, user and system.', cpuSeconds);
+  }
+
+  #watchClock({ clock, store }: NodeData): void {
+    const { registry } = this;
+    registry.gauge(
+      'themis_clock_offset_seconds',
+      'How far the clock of this machine is ahead of cluster time; negative if it is behind.',
+      () => clock.offsetMs / 1000,
+    );
+    registry.gauge(
+      'themis_retention_held_seconds',
+      'How far retention is held behind cluster time, after downtime or a jump of the clock.',
+      () => clock.heldMs / 1000,
+    );
+    registry.gauge(
+      'themis_version_lead_seconds',
+      'How far the newest version is ahead of cluster time. More than a few seconds shows that the time was wrong.',
+      () => Math.max(0, msOfTimestamp(store.lastCommit) - clock.nowMs()) / 1000,
+    );
   }
 
   /** With several shards there is a series for each, with the label `shard`. */
@@ -237,6 +258,11 @@ export class ServerMetrics {
       'themis_raft_lag_entries',
       'Entries committed but not yet applied on this node.',
       each(({ commitIndex, appliedIndex }) => Math.max(0, commitIndex - appliedIndex)),
+    );
+    registry.gauge(
+      'themis_raft_is_quiesced',
+      'Whether the replica is idle and has stopped its Raft heartbeats.',
+      each(({ isQuiesced }) => (isQuiesced ? 1 : 0)),
     );
     registry.gauge(
       'themis_raft_members',

@@ -35,6 +35,8 @@ const timing = {
 export interface TestClusterOptions {
   /** Replaces or wraps a node's disk. */
   readonly diskOf?: (id: number, real: Disk) => Disk;
+  /** How far a node's wall clock is ahead. It is called at every reading. */
+  readonly clockErrorMs?: (id: number) => number;
   /** Secures the cluster. Test clients then act as operators, and the network cannot be partitioned. */
   readonly certificates?: TestCertificates;
 }
@@ -109,7 +111,9 @@ export class TestCluster {
     const config = this.#config(node, this.nodes, { ...secured, ...flags });
     mkdirSync(config.data, { recursive: true });
     const real = makeNodeEnv({ dataRoot: config.data, log: silentLog });
-    const env = { ...real, disk: this.#options.diskOf?.(node.id, real.disk) ?? real.disk };
+    const nowMs = (): number => real.clock.nowMs() + (this.#options.clockErrorMs?.(node.id) ?? 0);
+    const clock = { ...real.clock, nowMs };
+    const env = { ...real, clock, disk: this.#options.diskOf?.(node.id, real.disk) ?? real.disk };
     node.failed = undefined;
     const onReplicaFailed = (status: ReplicaStatus): void => void (node.failed = status);
     node.running = await startServer(config, {

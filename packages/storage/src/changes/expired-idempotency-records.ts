@@ -1,6 +1,7 @@
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import { keyText } from '../format/keys.ts';
+import { expiredUpTo } from '../format/timestamp.ts';
 import type { BuiltCommand, ShardState } from '../mvcc/shard-state.ts';
 import { decodeIdempotencyRecord } from './idempotency-records.ts';
 
@@ -16,11 +17,12 @@ export class ExpiredIdempotencyRecords {
   }
 
   async run(): Promise<void> {
-    const { engine, keys, clock, views } = this.#context;
+    const { engine, keys, env, views } = this.#context;
+    const now = expiredUpTo(env.clock);
     const view = views.hold();
     try {
       const gte = keys.idempotencyExpiry(0n, new Uint8Array(0));
-      const lt = keys.idempotencyExpiry(clock.now(), new Uint8Array(0));
+      const lt = keys.idempotencyExpiry(now, new Uint8Array(0));
       const snapshot = view.snapshot();
       for await (const batch of engine.scan({ gte, lt }, { snapshot, batchEntries: deletesMax })) {
         const suffixes = batch.map(({ key }) => key.subarray(gte.length));
@@ -33,7 +35,7 @@ export class ExpiredIdempotencyRecords {
           const idempotencyRecord = idempotencyRecords[i];
           return (
             idempotencyRecord !== undefined &&
-            decodeIdempotencyRecord(idempotencyRecord).expires <= clock.now()
+            decodeIdempotencyRecord(idempotencyRecord).expires <= now
           );
         });
         await this.#deleteRecords(

@@ -1,6 +1,5 @@
-import { assert } from '@themisdb/base';
+import { assert, maxClockOffsetMsDefault, retentionNowMs, type Clock } from '@themisdb/base';
 import { setU64 } from './codec/integers.ts';
-import type { Clock } from '@themisdb/base';
 import type { Timestamp } from '../contract/transaction.ts';
 
 const counterBits = 16n;
@@ -18,15 +17,27 @@ export function msOfTimestamp(timestamp: Timestamp): number {
   return Number(timestamp >> counterBits);
 }
 
-/** The maximum clock skew that is tolerated between nodes. */
-const clockSkewMsMax = 10_000;
+/**
+ * How far ahead of the clock a read timestamp limit is set, so that it rarely needs to be written. A new
+ * leader's timestamps can start that far ahead.
+ */
+export const readLimitLeadMs = 3000;
 
 /**
- * Whether a timestamp is further ahead than clock skew can explain. It may still be a real version, if a
- * leader's clock runs fast.
+ * Whether a timestamp leads cluster time by more than correct clocks can explain. From a client, such a
+ * timestamp must not move a clock. It may still be a real version, if the time was wrong before.
  */
-export function isFarAhead(readTimestamp: Timestamp, clock: Pick<Clock, 'nowMs'>): boolean {
-  return readTimestamp > timestampOfMs(clock.nowMs() + clockSkewMsMax);
+export function isFarAhead(
+  readTimestamp: Timestamp,
+  clock: Pick<Clock, 'nowMs' | 'cluster'>,
+): boolean {
+  const offsetMs = clock.cluster?.maxOffsetMs ?? maxClockOffsetMsDefault;
+  return readTimestamp > timestampOfMs(clock.nowMs() + offsetMs + readLimitLeadMs);
+}
+
+/** The timestamp up to which data has expired. The hybrid clock will not do: it keeps any jump for good. */
+export function expiredUpTo(clock: Clock): Timestamp {
+  return timestampOfMs(retentionNowMs(clock));
 }
 
 /** Sixteen lower-case hexadecimal digits: `_rev` and ETag. */
@@ -46,8 +57,8 @@ export function timestampBytes(timestamp: bigint): Uint8Array {
 }
 
 /**
- * A hybrid logical clock (Kulkarni et al. 2014). It follows the wall clock but never goes backwards: a
- * counter advances while the wall clock stalls or jumps back. After a restart, pass it the earlier
+ * A hybrid logical clock (Kulkarni et al. 2014). It follows cluster time but never goes backwards: a
+ * counter advances while that stalls or jumps back. After a restart, pass it the earlier
  * timestamps through `observe`.
  *
  * In a sharded database, each shard issues only timestamps congruent to its number modulo 1024, so no

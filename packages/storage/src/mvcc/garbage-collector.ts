@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert, retentionNowMs } from '@themisdb/base';
 import { tokenOf } from '@themisdb/sharding';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges } from '../format/change-codec.ts';
@@ -54,7 +54,7 @@ export class GarbageCollector {
   }
 
   #ago(ms: number): Timestamp {
-    return timestampOfMs(Math.max(0, this.#context.env.clock.nowMs() - ms));
+    return timestampOfMs(Math.max(0, retentionNowMs(this.#context.env.clock) - ms));
   }
 
   async #collectHistory(): Promise<void> {

@@ -2,13 +2,10 @@ import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
 import { metaName } from '../format/keys.ts';
-import { timestampBytes, timestampOfMs } from '../format/timestamp.ts';
+import { readLimitLeadMs, timestampBytes, timestampOfMs } from '../format/timestamp.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { ParticipantContext } from './context.ts';
 import { exceedsReadLimit } from './rules.ts';
-
-/** How far ahead of the wall clock the limit is set, so that it rarely needs to be written. */
-const aheadMs = 3000;
 
 /**
  * An upper bound on the read timestamps that this shard has served. A new leader does not know about
@@ -48,7 +45,7 @@ export class ReadTimestampLimit {
 
   async #write(readTimestamp: Timestamp): Promise<void> {
     const { env, pipeline, keys } = this.#context;
-    const ahead = timestampOfMs(env.clock.nowMs() + aheadMs);
+    const ahead = timestampOfMs(env.clock.nowMs() + readLimitLeadMs);
     const readLimit = readTimestamp > ahead ? readTimestamp : ahead;
     const build = (timestamp: Timestamp): BuiltCommand => {
       const command = new CommandWriter(timestamp, 64);

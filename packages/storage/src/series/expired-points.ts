@@ -1,3 +1,4 @@
+import { retentionNowMs } from '@themisdb/base';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import { CommandWriter } from '../format/command.ts';
 import { rangeOf, space } from '../format/keys.ts';
@@ -24,9 +25,9 @@ export class ExpiredPoints {
 
   async run(): Promise<void> {
     const { env, views } = this.#context;
-    const nowMs = env.clock.nowMs();
-    if (nowMs < this.#nextMs) return;
-    this.#nextMs = nowMs + everyMs;
+    if (env.clock.monotonicMs() < this.#nextMs) return;
+    this.#nextMs = env.clock.monotonicMs() + everyMs;
+    const nowMs = retentionNowMs(env.clock);
     const { catalog } = views.current;
     for (const namespace of catalog.namespaces())
       for (const collection of catalog.collections(namespace))

@@ -1,6 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import { idempotencySuffix, decodeIdempotencyRecord } from '../changes/idempotency-records.ts';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
+import { expiredUpTo } from '../format/timestamp.ts';
 import { CommandWriter } from '../format/command.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
 import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
@@ -71,12 +72,12 @@ export async function findIdempotencyRecord(
   state: TransactionState,
   key: string,
 ): Promise<IdempotencyRecord | undefined> {
-  const { keys, engine, clock } = state.context;
+  const { keys, engine, env } = state.context;
   const stored = await engine.get(keys.idempotencyRecord(idempotencySuffix(key)), {
     snapshot: state.snapshot(),
   });
   const idempotencyRecord = stored && decodeIdempotencyRecord(stored);
-  if (idempotencyRecord !== undefined && idempotencyRecord.expires > clock.now()) {
+  if (idempotencyRecord !== undefined && idempotencyRecord.expires > expiredUpTo(env.clock)) {
     const { fingerprint, body, timestamp } = idempotencyRecord;
     return { fingerprint, body, timestamp };
   }

@@ -1,4 +1,4 @@
-import { assert, type Lease } from '@themisdb/base';
+import { assert, retentionNowMs, type Lease } from '@themisdb/base';
 import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
@@ -86,7 +86,7 @@ export class TransactionState {
 
   /** The time against which the transaction evaluates retention, fixed at first use. */
   get nowMs(): number {
-    return (this.#nowMs ??= this.context.env.clock.nowMs());
+    return (this.#nowMs ??= retentionNowMs(this.context.env.clock));
   }
 
   mustBeOpen(): void {

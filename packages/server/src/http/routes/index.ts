@@ -1,5 +1,6 @@
 import type { Route } from '../routing/route.ts';
 import { userRoutes } from './auth/users.ts';
+import { clockRoutes } from './admin/clock.ts';
 import { clusterRoutes } from './admin/cluster.ts';
 import { rebalanceRoutes } from './admin/rebalance.ts';
 import { auditRoutes } from './admin/audit.ts';
@@ -60,6 +61,7 @@ export const routes: readonly Route[] = [
   ...roleRoutes,
   ...revocationRoutes,
   ...clusterRoutes,
+  ...clockRoutes,
   ...scalingRoutes,
   ...rebalanceRoutes,
   ...jobRoutes,

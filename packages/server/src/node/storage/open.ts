@@ -2,6 +2,7 @@ import { getHeapStatistics } from 'node:v8';
 import { tmpdir, totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { MemoryBudget, type Env, type Log } from '@themisdb/base';
+import { ClusterClock } from '@themisdb/cluster';
 import {
   DocumentCipher,
   makeDatabase,
@@ -54,6 +55,8 @@ export interface OpenOptions {
 }
 
 export interface OpenDataOptions extends OpenOptions {
+  /** Cluster time, opened but not started. Default: that of a server that is alone. */
+  readonly clock?: ClusterClock | undefined;
   /** Makes this node a member of a cluster. Without it, the node runs standalone. */
   readonly member?: MemberOptions | undefined;
   /**
@@ -112,7 +115,10 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const cipher = new DocumentCipher(given.rootKeys);
   const options = { ...given, rules: given.rules ?? cipher.rules(collectionRules) };
   const isMemory = options.engine === 'memory';
-  const env = envOf(path, options);
+  const machine = envOf(path, options);
+  const disk = isMemory ? undefined : machine.disk;
+  const clock = options.clock ?? (await ClusterClock.open({ env: machine, disk }));
+  const env = { ...machine, clock };
   if (!isMemory) await mustFitProcesses(env.disk, 1);
   const openEngine = async (): Promise<KvEngine> =>
     isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0);
@@ -140,8 +146,10 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * workingHeapShare);
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
   const queries = makeQueryEngine({ store, env, limits, onTimeSlice: options.onTimeSlice });
+  await clock.start();
   return {
     env,
+    clock,
     store,
     shards,
     replica,
@@ -157,7 +165,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     close: async () => {
       if (store !== replica.store) await store.close();
       await Promise.all([...shards.values()].map((shard) => shard.close()));
-      for (const part of [wal, engine]) await part.close();
+      for (const part of [clock, wal, engine]) await part.close();
     },
   };
 }

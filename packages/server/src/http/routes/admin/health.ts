@@ -16,6 +16,13 @@ const place = {
 } as const;
 const health = z.object({
   status: z.enum(['ok', 'starting', 'stopping', 'failed', 'no-leader', 'catching-up']),
+  clock_offset_ms: z.int().optional().meta({
+    description:
+      'Present if the clock of this machine differs from cluster time by more than `cluster.maxClockOffsetMs`. The node stays ready.',
+  }),
+  retention_held_ms: z.int().optional().meta({
+    description: 'Present while retention is held back after downtime or a jump of the clock.',
+  }),
 });
 
 export const healthRoutes: readonly Route[] = [
@@ -77,9 +84,15 @@ function readiness(ctx: RequestContext, isVerbose: boolean): HttpResponse {
       ? cluster.readiness
       : 'failed';
   const isReady = status === 'ok';
-  if (!isVerbose) return json(isReady ? 200 : 503, { status });
-  return json(isReady ? 200 : 503, {
+  const { isOffset, offsetMs, heldMs } = data.clock;
+  const body = {
     status,
+    ...(isOffset ? { clock_offset_ms: offsetMs } : {}),
+    ...(heldMs > 0 ? { retention_held_ms: heldMs } : {}),
+  };
+  if (!isVerbose) return json(isReady ? 200 : 503, body);
+  return json(isReady ? 200 : 503, {
+    ...body,
     store: database.store.stats(),
     log: data.stats.wal(),
     engine: data.stats.engine(),

@@ -1,0 +1,78 @@
+import { readTextFile, replaceTextFile, type Disk } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+
+const file = 'clock.json';
+
+interface Stored {
+  readonly trustedMs: number;
+  /** The running time for which cluster time has been ahead of the trusted time. */
+  readonly heldMs: number;
+}
+
+/** A jump is trusted once the node has run for this share of it: 30 hours for 30 days. */
+const jumpPerHeld = 24;
+
+/**
+ * Holds retention back after the time has jumped forward. A node cannot tell a wrong clock from downtime,
+ * and a majority of clocks can be wrong too, so it keeps a *trusted time* that advances only while the node
+ * runs, by the monotonic clock. Data expires by the lower of trusted time and cluster time.
+ *
+ * The trusted time catches up when the node has run for 1/24 of the gap, or when an operator confirms the
+ * time. It follows the time backwards at once. A crash loses the progress since the last `save`, which only
+ * prolongs the hold.
+ */
+export class RetentionHold {
+  /** The trusted time when the monotonic clock was 0. Undefined until a new node first knows the time. */
+  #originMs: number | undefined;
+  /** The monotonic time since which cluster time has been ahead. Negative if that began in an earlier run. */
+  #heldSinceMs: number;
+
+  private constructor(monotonicMs: number, { trustedMs, heldMs = 0 }: Partial<Stored>) {
+    this.#originMs = trustedMs === undefined ? undefined : trustedMs - monotonicMs;
+    this.#heldSinceMs = monotonicMs - heldMs;
+  }
+
+  /**
+   * Reads the state that `save` wrote, if any.
+   *
+   * @throws FORMAT_UNKNOWN if the file is damaged.
+   */
+  static async open(disk: Disk | undefined, monotonicMs: number): Promise<RetentionHold> {
+    const text = disk && (await readTextFile(disk, file));
+    try {
+      return new RetentionHold(monotonicMs, text === undefined ? {} : parse(text));
+    } catch (cause) {
+      const message = `the file ${file} in the data folder is damaged: make sure that the clock is correct, then delete the file`;
+      throw themisError('FORMAT_UNKNOWN', { message, cause });
+    }
+  }
+
+  trustedMs(monotonicMs: number): number | undefined {
+    return this.#originMs === undefined ? undefined : this.#originMs + monotonicMs;
+  }
+
+  /** The running time until `nowMs` is trusted. */
+  remainingMs(nowMs: number, monotonicMs: number): number {
+    const gapMs = nowMs - (this.trustedMs(monotonicMs) ?? nowMs);
+    return Math.max(0, gapMs / jumpPerHeld - (monotonicMs - this.#heldSinceMs));
+  }
+
+  /** Sets the trusted time, and starts the count for any remaining gap anew. */
+  trust(nowMs: number, monotonicMs: number): void {
+    this.#originMs = nowMs - monotonicMs;
+    this.#heldSinceMs = monotonicMs;
+  }
+
+  async save(disk: Disk, monotonicMs: number): Promise<void> {
+    const trustedMs = this.trustedMs(monotonicMs);
+    const heldMs = monotonicMs - this.#heldSinceMs;
+    if (trustedMs !== undefined)
+      await replaceTextFile(disk, file, JSON.stringify({ trustedMs, heldMs }));
+  }
+}
+
+function parse(text: string): Stored {
+  const { trustedMs, heldMs } = JSON.parse(text) as Stored;
+  if (![trustedMs, heldMs].every(Number.isFinite)) throw new TypeError('a time is not a number');
+  return { trustedMs, heldMs };
+}

@@ -56,9 +56,8 @@ export class Cluster {
     this.leaderWaitMs = leaderWaitMs;
     this.requests = new RequestRouter({
       clock: env.clock,
-      leadership: this.leadership,
+      shards,
       ids: this.ids,
-      isSharded: () => this.#manager !== undefined,
       leaderWaitMs,
     });
   }

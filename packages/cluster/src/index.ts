@@ -38,7 +38,6 @@ export { OwnedIds, type Owner } from './requests/owned-ids.ts';
 export {
   mayHaveTakenEffect,
   refusedOnArrival,
-  revealsState,
   unknownOutcome,
   wasRefusedOnArrival,
 } from './requests/outcome.ts';
@@ -55,3 +54,5 @@ export { ShardGuard, type SignedOperation } from './members/shard-guard.ts';
 export { Admissions } from './members/admissions.ts';
 export { nodeChangeOf } from './members/node-change.ts';
 export { ClusterClock, type ClockPeers, type ClockReading } from './time/cluster-clock.ts';
+
+export { firstReplicaOf } from './shards/first-replica.ts';

@@ -35,7 +35,6 @@ test('equal editions mean equal content, while leaders change and ranges move', 
     let repeats = 0;
     const readers = stores.map((store) =>
       every(10, async () => {
-        await store.refresh();
         const t = store.begin({ readOnly: true });
         await timers.sleep(prng.float() * 20);
         const collectionVersion = await t.collectionVersion(workplace.collection);

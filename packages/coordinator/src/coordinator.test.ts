@@ -17,8 +17,6 @@ test('documents are spread over the shards and read as one collection', async ()
     const counts = [...stores.values()].map((each) => each.approximateCount(books));
     expect(counts.reduce((a, b) => a + b)).toBe(200);
     expect(Math.min(...counts)).toBeGreaterThan(20);
-
-    await store.refresh();
     const t = store.begin();
     const { indexes } = store.catalog().find('default', 'books')!;
     expect(await t.count(books)).toBe(200);
@@ -31,8 +29,6 @@ test('documents are spread over the shards and read as one collection', async ()
     await t.update(books, idOf(books, 'b7'), doc({ year: 1 }));
     await t.remove(books, idOf(books, 'b8'));
     await t.commit();
-
-    await store.refresh();
     const after = store.begin({ readOnly: true });
     expect(plain(await after.get(books, idOf(books, 'b7')))).toEqual({ _key: 'b7', year: 1 });
     expect(await after.get(books, idOf(books, 'b8'))).toBeUndefined();
@@ -44,7 +40,6 @@ test('documents are spread over the shards and read as one collection', async ()
 test('a transaction whose writes cancel out commits', async () => {
   await withShards(1, 2, async ({ store }) => {
     const books = await store.createCollection('default', { name: 'books' });
-    await store.refresh();
     const t = store.begin({ isolation: 'snapshot' });
     await t.insert(books, doc({ _key: 'b' }));
     await t.remove(books, idOf(books, 'b'));

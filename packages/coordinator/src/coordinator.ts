@@ -1,46 +1,42 @@
-import { hasCode, type Env, type TimerHandle, type Value, type ValueObject } from '@themisdb/base';
-import { themisError, type Uuid } from '@themisdb/protocol';
-import { loadTokenHash, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
+
+import { sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
 import {
-  waitUntil,
+  attemptsMaxDefault,
+  runTransaction,
   type AlterableSpec,
   type AnalyzerInfo,
-  type Catalog,
   type ChangesPage,
   type ChangesRequest,
-  type ResumeToken,
   type CollectionInfo,
   type CollectionSpec,
   type GraphInfo,
   type GraphSpec,
+  type IdempotencyRecord,
   type IndexInfo,
   type IndexSpec,
   type IndexStatistics,
-  type RefreshOptions,
-  type IdempotencyRecord,
-  type RulesFactory,
+  type PriorityLock,
+  type ResumeToken,
+  type RowEncoder,
+  type RowEncoderOptions,
   type Shard,
-  type ShardSnapshot,
   type Store,
   type StoreStats,
   type Timestamp,
   type Transaction,
   type TransactionOptions,
-  type PriorityLock,
 } from '@themisdb/storage';
 import {
-  idempotencySuffix,
   buildIndex,
-  catalogNumber,
   claimOf,
-  decodeIdempotencyRecord,
   isFarAhead,
-  ReadView,
-  ReadViews,
+  KeyFilters,
+  KeySpace,
+  metaName,
   SchemaChanges,
   StoreTransaction,
   type CatalogView,
-  type PriorityHolder,
   type ShardStore,
   type TransactionContext,
 } from '@themisdb/storage/internal';
@@ -48,225 +44,205 @@ import { readDistributedChanges } from './changes/change-feed.ts';
 import { ChangeWatch } from './changes/change-watch.ts';
 import { tokenOfVersion, versionOfToken } from './changes/version-position.ts';
 import { Resolver } from './commit/resolver.ts';
-import { splitByShard } from './commit/split.ts';
+import { TransactionCommitter } from './commit/transaction-committer.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
-import { distributedContext } from './context.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
-import type { DistributedSnapshot } from './read/engine.ts';
-import { Fragments } from './read/fragments.ts';
-import { MapOfStates } from './read/map-of-states.ts';
-import { renewSnapshots } from './read/moment-renewal.ts';
-import { NearShard } from './read/near-shard.ts';
-import { SnapshotProvider } from './read/snapshot-provider.ts';
+import {
+  allOrFirstError,
+  DistributedView,
+  viewOf,
+  type DistributedViewDeps,
+} from './read/distributed-view.ts';
+import { collectionVersionOnShards, DistributedEngine, scanCached } from './read/engine.ts';
+import { Fragments, runOnShards } from './read/fragments.ts';
+import { DistributedReader } from './read/reader.ts';
+import type { ShardStates } from './read/shard-states.ts';
+import { highest, SnapshotProvider } from './read/snapshot-provider.ts';
 import { statisticsOver } from './read/statistics.ts';
-import { CatalogCopies } from './schema/catalog-copies.ts';
+import { SchemaCommitter } from './schema/schema-committer.ts';
 
 export interface CoordinatorOptions {
   readonly env: Env;
-  /** Which shard has which tokens when the database is created. */
+  /** The best guess of the shard map. The shards correct it. */
   readonly map: ShardMap;
-  /** False on a node that came later: `map` is only a guess then. Default: true. */
-  readonly isMapKnown?: boolean | undefined;
-  /** Ways to the leaders of all shards. */
+  /** The routes to the leaders of all shards. */
   readonly shards: ReadonlyMap<number, Shard>;
-  /** This node's replicas of them. */
+  /** This node's replicas. Shard 1 must be among them, because it holds the catalog. */
   readonly stores: ReadonlyMap<number, Store>;
-  readonly rules?: RulesFactory | undefined;
-  /**
-   * Waits until this node's replica of shard 1 has applied the commit with this timestamp. Default: it leads, and has.
-   */
-  readonly catchUp?: ((timestamp: Timestamp) => Promise<void>) | undefined;
+  /** Keeps this node's replica of shard 1 current. Default: that replica is the only one. */
+  readonly firstReplica?: FirstReplica | undefined;
 }
 
-const schemaRetryMs = 20;
+export interface FirstReplica {
+  /** Whether no other node has a replica of shard 1. */
+  readonly isAlone: boolean;
+  /** Waits until the replica has applied `timestamp`, or by default all acknowledged commits. */
+  catchUp(timestamp?: Timestamp): Promise<void>;
+}
+
 const backOffMsMax = 20;
-const catalogAttemptsMax = 50;
 
 /**
- * All data of a database with several shards: reads them at one moment, and commits transactions over them. It does
- * what `ShardStore` does on one shard by the same code, over an engine that spans them.
+ * All shards of a database as one `Store`, whether there is one shard or a thousand. A transaction runs the
+ * same code as on a single shard, over an engine that routes each key to its owner. See `DistributedView`
+ * for reads, `TwoPhaseCommit` for commits and `SchemaCommitter` for schema changes.
  *
- * The catalogue is the same on every shard. Shard 1 is asked first: its leader makes the changes, one at a time.
+ * @example
+ * const store = new Coordinator({ env, map, shards, stores });
+ * await runTransaction(store, {}, (transaction) => transaction.insert(users, document));
  */
 export class Coordinator implements Store {
+  readonly fragments: Fragments;
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
-  readonly #replicas: Map<number, ShardStore>;
-  readonly #copies: CatalogCopies;
-  readonly #schema: SchemaChanges;
+  readonly #replicas = new Map<number, ShardStore>();
   readonly #first: ShardStore;
-  readonly #views: ReadViews;
   readonly #snapshots: SnapshotProvider;
-  readonly #maps: MapOfStates;
+  readonly #viewDeps: DistributedViewDeps;
   readonly #twoPhaseCommit: TwoPhaseCommit;
   readonly #resolver: Resolver;
-  readonly #renewal: TimerHandle;
   readonly #changes: ChangeWatch;
+  readonly #schema: SchemaChanges;
   readonly #context: TransactionContext;
-  readonly fragments: Fragments;
-  #lastCommit: Timestamp = 0n;
+  /** The shards whose log is known to record their ring ranges. */
+  readonly #recordedOwners = new Set<number>();
+  #lastSeen: Timestamp = 0n;
+  #openCount = 0;
 
-  private constructor(
-    options: CoordinatorOptions,
-    parts: { readonly tokenOf: (uuid: string) => bigint },
-  ) {
-    const { env, map, isMapKnown = true } = options;
-    this.#options = options;
+  constructor(options: CoordinatorOptions) {
+    const { env, map } = options;
     const shards = (this.#shards = new Map(options.shards));
-    const stores = (this.#replicas = new Map(options.stores as ReadonlyMap<number, ShardStore>));
-    this.#first = stores.get(1)!;
-    const { catalog } = this.#first.context.views.current;
-    this.#maps = new MapOfStates(isMapKnown ? map : undefined);
-    const first = new ReadView({ snapshot: notRefreshed }, { index: 0, timestamp: 0n, catalog });
-    this.#views = new ReadViews(first);
-    this.#snapshots = new SnapshotProvider({
+    const first = (this.#first = options.stores.get(1) as ShardStore);
+    const snapshots = (this.#snapshots = new SnapshotProvider({ env, shards, map }));
+    const twoPhaseCommit = (this.#twoPhaseCommit = new TwoPhaseCommit({ env, shards }));
+    this.#options = options;
+    this.#viewDeps = {
       env,
       shards,
-      views: this.#views,
-      maps: this.#maps,
-      catalogOf: (states) => this.#catalogAt(states.get(1)!),
-    });
-    this.#twoPhaseCommit = new TwoPhaseCommit({ env, shards });
+      snapshots,
+      catalog: () => this.catalog(),
+      syncCatalog: () => this.syncCatalog(),
+      observe: (timestamp) => this.#observe(timestamp),
+    };
+    this.#context = this.#makeContext(
+      new TransactionCommitter({ first, snapshots, twoPhaseCommit }),
+    );
+    this.#schema = this.#makeSchema(new SchemaCommitter({ env, shards, first, snapshots }));
     this.#changes = new ChangeWatch(shards);
-    this.#resolver = new Resolver({ env, shards, stores });
-    this.#resolver.start();
-    this.#renewal = renewSnapshots({ env, snapshots: this.#snapshots, views: this.#views, stores });
-    this.#context = distributedContext({
-      ...options,
-      ...parts,
-      views: this.#views,
-      local: this.#first.context,
-      commit: async (state) => {
-        const parts = splitByShard(state.snapshot() as DistributedSnapshot, state);
-        // The transaction removed again all that it had inserted.
-        if (parts.size === 0) return { index: 0, timestamp: state.view.timestamp };
-        const timestamp = await this.#twoPhaseCommit.commit(parts);
-        this.#snapshots.observe(timestamp);
-        if (timestamp > this.#lastCommit) this.#lastCommit = timestamp;
-        return { index: 0, timestamp };
+    this.#resolver = new Resolver({ env, shards, stores: this.#replicas });
+    this.fragments = new Fragments({
+      shardCount: () => this.shardMap.shards.length,
+      beginOn: (states, catalog) => {
+        const view = new DistributedView(this.#viewDeps, { readOnly: true }, catalog);
+        view.borrow(states);
+        return this.#beginOn(view, { readOnly: true });
       },
     });
-    this.fragments = new Fragments(this.#context, shards.size);
-    for (const store of this.#stores) store.participant.fragments = this.fragments;
-    const { context } = this.#first;
-    const count = (id: number): number => this.#countOf(id);
-    const refresh = async (): Promise<void> => this.refresh();
-    this.#copies = new CatalogCopies({ env, shards, first: this.#first, look: () => this.#look() });
-    this.#schema = new SchemaChanges({
-      indexKinds: context.indexKinds,
-      ids: context.ids,
-      catalog: () => context.views.current.catalog,
-      isLeading: () => context.pipeline.isLeading,
-      commit: (step) => this.#copies.commitStep(step),
-      fillIndex: (index, onProgress) =>
-        buildIndex({ context: this.#context, count, refresh }, index, onProgress),
-      indexLoaded: async (index) => {
-        await Promise.all(this.#stores.map((store) => store.context.inMemoryIndexes.loaded(index)));
-      },
-    });
+    for (const store of options.stores.values()) this.addReplica(store);
   }
 
-  static async open(options: CoordinatorOptions): Promise<Coordinator> {
-    return new Coordinator(options, { tokenOf: await loadTokenHash() });
-  }
-
-  refresh({ asOf, sinceMs }: RefreshOptions = {}): Promise<void> | undefined {
-    return this.#snapshots.refresh(asOf, sinceMs);
-  }
-
-  /** The number of shards that are read, whether they own tokens or not. */
+  /** The number of shards, including those that own no tokens. */
   get shardCount(): number {
     return this.#shards.size;
   }
 
-  /** Reads one more shard from now on. `store` is this node's replica of it. */
-  addShard(shard: Shard, store: Store): void {
-    const replica = store as ShardStore;
+  /** The owners of the ring ranges as this node last saw them. See `refreshMap`. */
+  get shardMap(): ShardMap {
+    return this.#snapshots.map;
+  }
+
+  /** Asks all shards which ring ranges they own. */
+  refreshMap(): Promise<void> {
+    return this.#snapshots.refreshMap();
+  }
+
+  /** Includes one more shard from now on. */
+  addShard(shard: Shard): void {
     this.#shards.set(shard.id, shard);
-    this.#replicas.set(shard.id, replica);
-    replica.participant.fragments = this.fragments;
-    this.fragments.shards = this.#shards.size;
     this.#changes.wakeAll();
   }
 
-  near(uuids: Iterable<Uuid>): NearShard | undefined {
-    const shards = this.#shards;
-    const map = this.shardMap;
-    let owner: number | undefined;
-    const tokens: bigint[] = [];
-    for (const uuid of uuids) {
-      tokens.push(this.#context.tokenOf(uuid));
-      const shard = map.shardOf(tokens.at(-1)!);
-      if (shard !== (owner ??= shard)) return undefined;
-    }
-    if (owner === undefined) return undefined;
-    return new NearShard({
-      shard: shards.get(owner)!,
-      tokens,
-      map,
-      maps: this.#maps,
-      context: this.#context,
-      all: this,
-      // After a change all shards are read once, so that `catalog()` is never older than what a transaction sees.
-      catalogOf: (number) =>
-        catalogNumber(this.#views.current.catalog) === number
-          ? this.#first.context.catalogs.withNumber(number)
-          : undefined,
-    });
-  }
-
-  /** Which shard has which tokens, as of the last moment that was found. */
-  get shardMap(): ShardMap {
-    return this.#snapshots.map ?? this.#options.map;
+  /** Registers a replica that this node has opened. */
+  addReplica(store: Store): void {
+    const replica = store as ShardStore;
+    replica.participant.fragments = this.fragments;
+    this.#replicas.set(replica.participant.id, replica);
   }
 
   /**
-   * Moves a range of tokens between two shards while everything is served, and tells of each step. To be left or
-   * repeated at any time: what is moved stays moved. `stepBytes` is asked before each step for the size to aim at.
-   * The first move to a shard that was added later needs the leader of shard 1, and every node must know that shard.
+   * Moves a ring range between two shards while it is served, and yields after each step. The caller may
+   * stop or repeat the move at any time. Every node must know the target shard.
+   *
+   * @param stepBytes Returns the size that the next step should have, in bytes.
    */
   async *moveRange(
     move: RangeMove,
     { stepBytes }: { readonly stepBytes?: () => number } = {},
   ): AsyncGenerator<MoveStep, void> {
     const { env } = this.#options;
-    const shards = this.#shards;
-    if (!this.shardMap.shards.includes(move.to))
-      await this.#schema.hold(() => this.#copies.takeIntoUse(move.to));
     const mover = new RangeMover({
       env,
-      shards,
+      shards: this.#shards,
       context: this.#context,
-      ownedBy: (shard, state) => this.#maps.ownedBy(shard, state),
-      catalogOf: (number) => this.#catalogWith(number),
-      commit: async (parts, primaryShard) => {
-        const timestamp = await this.#twoPhaseCommit.commit(parts, primaryShard);
-        this.#snapshots.observe(timestamp);
-        return timestamp;
-      },
+      commit: (writeSets, primaryShard) => this.#twoPhaseCommit.commit(writeSets, primaryShard),
     });
     for (;;) {
-      const moved = await mover.step(move, stepBytes?.());
-      if (moved === undefined) return;
-      yield moved;
+      const step = await mover.step(move, stepBytes?.());
+      if (step === undefined) return await this.refreshMap();
+      yield step;
       await env.timers.sleep(0);
     }
   }
 
-  /** See `RetryPriority`. Each step of a move makes such a transaction begin again. */
+  /**
+   * Makes every shard record its ring ranges in its log. Until then they follow from the initial number of
+   * shards, which a node that joins later does not know.
+   */
+  async recordOwners(): Promise<void> {
+    if (this.#recordedOwners.size === this.#shards.size) return;
+    const snapshot = await this.#snapshots.take();
+    try {
+      const record = async ([id, shard]: [number, Shard]): Promise<void> => {
+        if (this.#recordedOwners.has(id)) return;
+        const state = snapshot.at(id);
+        const [stored] = await state.get([new KeySpace(id).meta(metaName.ownedRanges)]);
+        if (stored === undefined && state.owned.length > 0)
+          await shard.commit(claimOf(state.owned));
+        this.#recordedOwners.add(id);
+      };
+      await allOrFirstError([...this.#shards].map(record));
+    } finally {
+      snapshot.release();
+    }
+  }
+
+  /** See `RetryPriority`. Each step of a range move makes such a transaction start again. */
   get repeatedScanMs(): number | undefined {
     return this.#context.retryPriority.repeatedScanMs;
   }
 
-  /** The catalogue of the current moment. */
-  catalog(): Catalog {
-    return this.#views.current.catalog;
+  catalog(): CatalogView {
+    return this.#first.context.views.current.catalog;
+  }
+
+  syncCatalog(): Promise<void> | undefined {
+    const { firstReplica } = this.#options;
+    return firstReplica === undefined || firstReplica.isAlone ? undefined : firstReplica.catchUp();
   }
 
   begin(options: TransactionOptions = {}): Transaction {
-    const { asOf } = options;
-    if (asOf !== undefined) for (const store of this.#stores) store.checkReadTimestamp(asOf);
+    if (this.#isSelfContained) return this.#first.begin(options);
+    this.#first.context.pipeline.mustTakeMore();
     return new StoreTransaction(this.#context, options);
+  }
+
+  async beginSnapshot(options: TransactionOptions = {}): Promise<Transaction> {
+    if (this.#isSelfContained) return this.#first.begin(options);
+    const isOnFirst = this.shardCount === 1 && options.asOf === undefined;
+    return this.#beginOn(
+      await (isOnFirst ? this.#pinnedView(options) : this.#snapshotView(options)),
+      options,
+    );
   }
 
   async acquirePriority(
@@ -274,14 +250,12 @@ export class Coordinator implements Store {
     before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock> {
-    if (before !== undefined) {
-      // Others run on other nodes and know nothing of turns: two that meet again and again must get apart.
+    if (before !== undefined && !this.#isSelfContained) {
+      // Priority is local to a node, so transactions on two nodes need a random delay to separate.
       const { timers, random } = this.#options.env;
       await timers.sleep(random.float() * backOffMsMax);
     }
-    const { footprint } = conflicted as StoreTransaction;
-    const holder = before as PriorityHolder | undefined;
-    return this.#context.retryPriority.take(footprint, holder, waitUntil(signal));
+    return this.#first.acquirePriority(conflicted, before, signal);
   }
 
   createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
@@ -321,16 +295,15 @@ export class Coordinator implements Store {
   }
 
   createAnalyzer(namespace: string, name: string, definition: ValueObject): Promise<AnalyzerInfo> {
-    return this.#schema.createAnalyzer(namespace, name, definition);
+    return this.#change((schema) => schema.createAnalyzer(namespace, name, definition));
   }
 
   dropAnalyzer(namespace: string, name: string): Promise<void> {
-    return this.#schema.dropAnalyzer(namespace, name);
+    return this.#change((schema) => schema.dropAnalyzer(namespace, name));
   }
 
-  /** Rows are sorted by shard as documents. */
-  rowEncoder(): undefined {
-    return undefined;
+  rowEncoder(collection: CollectionInfo, options?: RowEncoderOptions): RowEncoder | undefined {
+    return this.#first.rowEncoder(collection, options);
   }
 
   approximateCount(collection: CollectionInfo): number {
@@ -338,6 +311,7 @@ export class Coordinator implements Store {
   }
 
   indexStatistics(index: IndexInfo): IndexStatistics {
+    if (this.#isSelfContained) return this.#first.indexStatistics(index);
     const parts = this.#held.map((store) => store.indexStatistics(index));
     return statisticsOver(parts, (here) => this.#estimate(here));
   }
@@ -350,50 +324,48 @@ export class Coordinator implements Store {
   }
 
   async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
-    await this.refresh();
-    const { engine, keys, clock } = this.#context;
-    const view = this.#views.hold();
-    try {
-      const stored = await engine.get(keys.idempotencyRecord(idempotencySuffix(key)), {
-        snapshot: view.snapshot(),
-      });
-      if (stored === undefined) return undefined;
-      const { fingerprint, body, timestamp, expires } = decodeIdempotencyRecord(stored);
-      return expires > clock.now() ? { fingerprint, body, timestamp } : undefined;
-    } finally {
-      this.#views.release(view);
-    }
+    const find = (transaction: Transaction): Promise<IdempotencyRecord | undefined> =>
+      transaction.findIdempotencyRecord(key);
+    return (await runTransaction(this, { readOnly: true }, find)).result;
   }
 
   async readChanges(request: ChangesRequest): Promise<ChangesPage> {
-    await this.refresh();
-    const view = this.#views.hold();
-    try {
-      return await readDistributedChanges(this.#context, view, request);
-    } finally {
-      this.#views.release(view);
+    for (let attempt = 1; ; attempt++) {
+      const view = await this.#snapshotView({ readOnly: true });
+      try {
+        return await readDistributedChanges(this.#context, view, request);
+      } catch (error) {
+        // A pinned state was lost with its leader.
+        if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
+      } finally {
+        view.release();
+      }
     }
   }
 
   async waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void> {
     const { version, n } = versionOfToken(token);
-    // Within a transaction there is more to read already.
+    // A token inside a transaction has more changes after it.
     if (n === Infinity) await this.#changes.wait(version, signal);
   }
 
-  changesEnd(): ResumeToken {
-    return tokenOfVersion({ version: this.#views.current.timestamp, n: Infinity });
+  async changesEnd(transaction?: Transaction): Promise<ResumeToken> {
+    const reader = transaction ?? (await this.beginSnapshot({ readOnly: true }));
+    const version = reader.readTimestamp;
+    if (transaction === undefined) reader.rollback();
+    return tokenOfVersion({ version, n: Infinity });
   }
 
-  /** Reading asks all shards, so only what is still to come is unknown. */
+  /** A read of the feed asks all shards, so only a token from the future is out of reach. */
   hasReached(token: ResumeToken): boolean {
     const { version } = versionOfToken(token);
     return version <= this.lastCommit || !isFarAhead(version, this.#options.env.clock);
   }
 
+  /** At or above every version that this node has read or written. */
   get lastCommit(): Timestamp {
-    const { timestamp } = this.#views.current;
-    return timestamp > this.#lastCommit ? timestamp : this.#lastCommit;
+    const { lastCommit } = this.#first;
+    return lastCommit > this.#lastSeen ? lastCommit : this.#lastSeen;
   }
 
   stats(): StoreStats {
@@ -402,7 +374,8 @@ export class Coordinator implements Store {
     return {
       commits: sum('commits'),
       conflicts: sum('conflicts'),
-      transactionsOpen: this.#views.openCount,
+      transactionsOpen:
+        this.#openCount + (this.#isSelfContained ? this.#first.stats().transactionsOpen : 0),
       appliedIndex: sum('appliedIndex'),
       flushedIndex: sum('flushedIndex'),
     };
@@ -415,59 +388,135 @@ export class Coordinator implements Store {
   /** The shards stay open. */
   close(): Promise<void> {
     this.#resolver.stop();
-    this.#renewal.cancel();
     this.#changes.wakeAll();
-    this.#views.close();
+    this.#snapshots.close();
     return Promise.resolve();
   }
 
-  async #catalogAt({ index, timestamp }: ShardSnapshot): Promise<CatalogView> {
-    await this.#options.catchUp?.(timestamp);
-    const catalog = this.#first.context.catalogs.at(index);
-    if (catalog !== undefined) return catalog;
-    throw themisError('SNAPSHOT_TOO_OLD', {
-      message: 'the catalogue of that moment is not known any more: ask for a newer one',
-    });
-  }
-
   /**
-   * Has every shard remember which tokens it owns. Until then that follows from the number of shards at the beginning,
-   * which a node that comes later does not know.
+   * Whether this process holds the only replica of the only shard. Its state is then always current, so a
+   * transaction can use it without routing or validation. This is the default deployment.
    */
-  async rememberOwners(): Promise<void> {
-    const { states, map } = await this.#look();
-    const parts = map.shards
-      .filter((shard) => states.get(shard)!.owned === undefined)
-      .map((shard) => [shard, claimOf(map.rangesOf(shard))] as const);
-    if (parts.length > 0) await this.#twoPhaseCommit.commit(new Map(parts));
+  get #isSelfContained(): boolean {
+    return (
+      this.#shards.size === 1 &&
+      (this.#options.firstReplica?.isAlone ?? true) &&
+      this.#first.participant.isLocal
+    );
   }
 
-  async #look(): Promise<DistributedSnapshot> {
-    await this.refresh();
-    return this.#views.current.snapshot() as DistributedSnapshot;
-  }
-
-  async #catalogWith(number: number): Promise<CatalogView> {
-    for (let attempt = 1; ; attempt++) {
-      const catalog = this.#first.context.catalogs.withNumber(number);
-      if (catalog !== undefined) return catalog;
-      // This node has not heard of the last change yet.
-      if (attempt === catalogAttemptsMax)
-        throw themisError('WRITE_CONFLICT', { message: 'the catalogue is being changed' });
-      await this.#options.env.timers.sleep(schemaRetryMs);
+  /** Returns a view of the only shard, which a follower may serve. */
+  async #pinnedView(options: TransactionOptions): Promise<DistributedView> {
+    const view = new DistributedView(this.#viewDeps, options, this.catalog());
+    try {
+      await view.pin();
+      await view.validate();
+      view.catalog = await this.#catalogAt(view.fixed!);
+      return view;
+    } catch (error) {
+      view.release();
+      throw error;
     }
   }
 
-  /** Its leader changes the catalogue for all. */
+  /** Returns a view of a new snapshot, with the catalog as of that snapshot. */
+  async #snapshotView(options: TransactionOptions): Promise<DistributedView> {
+    const { asOf = 0n, after = 0n, arrivedMs, maxLagMs = 0 } = options;
+    const sinceMs = arrivedMs === undefined ? undefined : arrivedMs - maxLagMs;
+    const snapshot = await this.#snapshots.take({ atLeast: highest([asOf, after]), sinceMs });
+    try {
+      const view = new DistributedView(this.#viewDeps, options, await this.#catalogAt(snapshot));
+      view.adopt(snapshot);
+      return view;
+    } catch (error) {
+      snapshot.release();
+      throw error;
+    }
+  }
+
+  /** Without shard 1 the local catalog is used, and the shards check the version of each definition. */
+  async #catalogAt(snapshot: ShardStates): Promise<CatalogView> {
+    const state = snapshot.states.get(1);
+    if (state === undefined) return this.catalog();
+    if (this.#first.lastCommit < state.timestamp)
+      await this.#options.firstReplica?.catchUp(state.timestamp);
+    return this.#first.context.catalogs.at(state.index) ?? this.catalog();
+  }
+
+  #beginOn(view: DistributedView, options: TransactionOptions): Transaction {
+    this.#openCount++;
+    const views = { ...this.#context.views, hold: () => view };
+    return new StoreTransaction({ ...this.#context, views }, options);
+  }
+
+  #observe(timestamp: Timestamp): void {
+    if (timestamp > this.#lastSeen) this.#lastSeen = timestamp;
+  }
+
+  #makeContext(committer: TransactionCommitter): TransactionContext {
+    const home = this.#first.context;
+    const { env, keys, limits, clock, tokenOf, retryPriority, keyMaker, arena, indexKinds } = home;
+    return {
+      env,
+      keys,
+      limits,
+      clock,
+      tokenOf,
+      retryPriority,
+      keyMaker,
+      arena,
+      home,
+      engine: new DistributedEngine(),
+      indexReader: new DistributedReader({ indexKinds, keys }),
+      views: {
+        hold: (options) => {
+          this.#openCount++;
+          return new DistributedView(this.#viewDeps, options, this.catalog());
+        },
+        release: (view) => {
+          this.#openCount--;
+          viewOf(view.snapshot()).release();
+        },
+      },
+      // Each shard applies its own key filters.
+      keyFilters: new KeyFilters(),
+      encoderOf: (index) => home.encoderOf(index),
+      rulesOf: (collection) => home.rulesOf(collection),
+      shard: undefined,
+      mustBeAlive: () => home.mustBeAlive(),
+      visibleUpTo: () => undefined,
+      runOnShards,
+      collectionVersionOnShards,
+      scanCached,
+      commit: async (state) => {
+        const timestamp = await committer.commit(state);
+        this.#observe(timestamp);
+        return { index: 0, timestamp };
+      },
+    };
+  }
+
+  #makeSchema(committer: SchemaCommitter): SchemaChanges {
+    const { context } = this.#first;
+    const count = (id: number): number => this.#countOf(id);
+    return new SchemaChanges({
+      indexKinds: context.indexKinds,
+      ids: context.ids,
+      catalog: () => this.catalog(),
+      isLeading: () => context.pipeline.isLeading,
+      commit: (step) => committer.commit(step),
+      fillIndex: (index, onProgress) =>
+        buildIndex({ context: this.#context, count }, index, onProgress),
+      indexLoaded: async (index) => {
+        await Promise.all(this.#held.map((store) => store.context.inMemoryIndexes.loaded(index)));
+      },
+    });
+  }
+
+  /** Schema changes run on the leader of shard 1. */
   async #change<Result>(change: (schema: SchemaChanges) => Promise<Result>): Promise<Result> {
     this.#first.context.pipeline.mustLead();
-    const result = await change(this.#schema).catch(async (error: unknown) => {
-      // The caller may want to look at what is there already.
-      if (hasCode(error, 'COLLECTION_EXISTS')) await this.refresh();
-      throw error;
-    });
-    await this.refresh();
-    return result;
+    return await change(this.#schema);
   }
 
   #countOf(collectionId: number): number {
@@ -480,21 +529,17 @@ export class Coordinator implements Store {
     return [...this.#replicas.values()];
   }
 
-  /** The shards that own tokens, and of which this node holds something. */
+  /** This node's replicas that hold data. */
   get #held(): readonly ShardStore[] {
-    const { shards } = this.shardMap;
     return this.#stores.filter(
-      ({ context }) => context.pipeline.applied.index > 0 && shards.includes(context.keys.shard),
+      ({ context, participant }) =>
+        context.pipeline.applied.index > 0 && participant.owned.length > 0,
     );
   }
 
-  /** What is known of the shards here, taken for all: hashes spread entities evenly over the tokens. */
+  /** Extrapolates from the local replicas to all shards, because hashing spreads entities evenly. */
   #estimate(here: number): number {
-    const held = this.#held.flatMap(({ context }) => this.shardMap.rangesOf(context.keys.shard));
+    const held = this.#held.flatMap(({ participant }) => participant.owned);
     return here === 0 ? 0 : Math.round(here * (Number(tokensEnd) / Number(sizeOf(held))));
   }
-}
-
-function notRefreshed(): never {
-  throw new Error('refresh() comes before begin()');
 }

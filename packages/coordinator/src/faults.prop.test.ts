@@ -1,3 +1,4 @@
+import { runTransaction } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -33,7 +34,7 @@ const faultyMs = 20_000;
 /** These are sent once: nobody knows whether a lost one was done. */
 const sentOnce: readonly (keyof Shard)[] = ['commit', 'prepare', 'decide'];
 /** They hold something for their caller. */
-const neverLost: readonly (keyof Shard)[] = ['latest', 'open', 'openNow'];
+const neverLost: readonly (keyof Shard)[] = ['latest', 'open', 'read'];
 
 /** A node that runs transactions; its replicas are others'. */
 class FaultyNode {
@@ -98,7 +99,10 @@ class Follower {
   #after: ResumeToken | undefined;
 
   async read(store: Store, limit: number): Promise<boolean> {
-    const { changes, next, hasMore } = await store.readChanges({ after: this.#after, limit });
+    const after = this.#after;
+    const { changes, next, hasMore } = await store.readChanges({ after, limit });
+    // A node that has died can still finish a read from the states that it had pinned.
+    if (after !== this.#after) return true;
     this.changes.push(...changes);
     this.#after = next;
     return hasMore;
@@ -132,16 +136,18 @@ async function* versionsIn(transaction: Transaction, id: number): AsyncGenerator
 }
 
 async function checkFragments(store: Store): Promise<void> {
-  await store.refresh();
-  const transaction = store.begin({ readOnly: true });
+  await runTransaction(store, { readOnly: true }, compareFragments);
+}
+
+async function compareFragments(transaction: Transaction): Promise<void> {
+  await transaction.pin();
   for (const collection of transaction.catalog.collections('default')) {
     const [whole, parts]: [string[], string[]] = [[], []];
     for await (const batch of versionsIn(transaction, collection.id)) whole.push(...batch);
-    for (const { rows } of transaction.runOnShards(collection, collection.id))
+    for (const { rows } of await transaction.runOnShards(collection, collection.id))
       for await (const batch of rows) parts.push(...(batch as string[]));
     expect(parts.sort().join()).toBe(whole.sort().join());
   }
-  transaction.rollback();
 }
 
 interface Outcome {
@@ -181,7 +187,9 @@ async function moveRanges(
 
 async function runFaults(env: SimEnv): Promise<Outcome> {
   const { prng, timers } = env;
-  const groups = await Promise.all(shards.map((id) => ShardGroup.open(env, id, nodes)));
+  const groups = await Promise.all(
+    shards.map((id) => ShardGroup.open(env, id, nodes, shards.length)),
+  );
   let endMs = 0;
   const isFaulty = (): boolean => env.clock.monotonicMs() < endMs;
   const open = (node: number): Promise<FaultyNode> =>

@@ -1,3 +1,3 @@
-export { Coordinator, type CoordinatorOptions } from './coordinator.ts';
+export { Coordinator, type CoordinatorOptions, type FirstReplica } from './coordinator.ts';
 export { openLocalShards, type LocalShards } from './local-shards.ts';
 export { stepBytesMax, type MoveStep, type RangeMove } from './moves/range-mover.ts';

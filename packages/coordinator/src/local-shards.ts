@@ -10,19 +10,19 @@ import { Coordinator } from './coordinator.ts';
 
 /** Opens several shards on one engine and one log, each without replicas, and the store over them. */
 export async function openLocalShards(
-  options: Omit<OpenStoreOptions, 'shard' | 'spans'>,
+  options: Omit<OpenStoreOptions, 'shard' | 'initialRanges'>,
   count: number,
   map: ShardMap = equalArcs(count),
 ): Promise<LocalShards> {
   const stores = new Map<number, Store>();
   const shards = new Map<number, Shard>();
   for (let shard = 1; shard <= count; shard++) {
-    const store = await openStore({ ...options, shard, isSharded: true });
+    const store = await openStore({ ...options, shard, initialRanges: map.rangesOf(shard) });
     stores.set(shard, store);
     shards.set(shard, participantOf(store));
   }
-  const { env, rules } = options;
-  const store = await Coordinator.open({ env, map, shards, stores, rules });
+  const { env } = options;
+  const store = new Coordinator({ env, map, shards, stores });
   const close = async (): Promise<void> => {
     await store.close();
     for (const each of stores.values()) await each.close();

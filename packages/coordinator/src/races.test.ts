@@ -31,7 +31,7 @@ interface Race {
 async function race(body: (race: Race) => Promise<void>): Promise<void> {
   const env = makeSimEnv(1);
   await env.run(async () => {
-    const groups = await Promise.all([1, 2, 3].map((id) => ShardGroup.open(env, id, 2)));
+    const groups = await Promise.all([1, 2, 3].map((id) => ShardGroup.open(env, id, 2, 3)));
     const holds = new Map<keyof Shard, (goOn: () => void) => void>();
     const carry = async <Result>(
       name: keyof Shard,
@@ -47,6 +47,7 @@ async function race(body: (race: Race) => Promise<void>): Promise<void> {
     const { participant } = groups[0]!.replicas[0]!.store;
     const decide = participant.decide.bind(participant);
     participant.decide = (...given) => carry('decide', () => decide(...given));
+
     const begin = participant.expect.bind(participant);
     participant.expect = () => carry('expect', begin);
     const books = await store.createCollection('default', { name: 'books' });
@@ -124,7 +125,6 @@ test('a shard that takes two ranges in the same instant owns both', () =>
     }
     for (const goOn of goOns) goOn();
     await Promise.all(moves);
-    await store.refresh();
     expect(tokens.map((token) => store.shardMap.shardOf(token))).toEqual([3, 3]);
   }));
 
@@ -139,7 +139,6 @@ test('a shard that takes a range in the instant in which the catalogue changes k
     goOns.push(await second);
     for (const goOn of goOns) goOn();
     await Promise.all([moving, creating]);
-    await store.refresh();
     expect(store.shardMap.shardOf(token)).toBe(1);
     expect(store.catalog().findAnalyzer('default', 'plain')).toBeDefined();
   }));
@@ -193,7 +192,6 @@ test('of two transactions that each miss what the other writes, one is refused: 
       ]);
     await runTransaction(store, {}, putPoint);
     await env.timers.sleep(10);
-    await store.refresh();
     const [writer, reader] = [store.begin(), store.begin()];
     const series = (await allOf(reader.scan(cpu)))[0]!.uuid;
     const [a, b] = keysOn(otherShard(tokenOf(series)), books) as [string, string];
@@ -217,7 +215,8 @@ test('a read does not wait for ever for a transaction whose deciding shard is si
     for (const _key of keys) await transaction.insert(books, doc({ _key }));
     const committing = isCommitted(transaction);
     const held = await Promise.all(silent);
-    await expect(store.refresh()).rejects.toMatchObject({
+    const read = runTransaction(store, { readOnly: true }, (t) => t.count(books));
+    await expect(read).rejects.toMatchObject({
       code: 'NO_LEADER',
       details: { shard: 2 },
     });

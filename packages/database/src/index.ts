@@ -81,3 +81,5 @@ export {
   rollbackTransaction,
 } from './transactions/transactions.ts';
 export { KeyManager } from './encryption/key-rotation.ts';
+
+export { idempotencyRecordKey } from './idempotency/idempotency.ts';

@@ -1,22 +1,21 @@
-import { Cancellation, type Env, type Value, type Holder, type Quota } from '@themisdb/base';
+import {
+  Cancellation,
+  hasCode,
+  type Env,
+  type Value,
+  type Holder,
+  type Quota,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   retryOnConflict,
+  validatedError,
   waitUntil,
-  type TransactionSource,
   type Store,
   type Timestamp,
   type Transaction,
+  type TransactionSource,
 } from '@themisdb/storage';
-import { openResults } from './exec/chain.ts';
-import { Profiler, profileOf } from './exec/profile.ts';
-import { Execution } from './exec/run.ts';
-import { HeldMemory } from './exec/memory.ts';
-import type { QueryScheduler } from './exec/query-scheduler.ts';
-import { valueBytes } from './runtime/value-bytes.ts';
-import { finalRevisions } from './final-revisions.ts';
-import { explanationValue } from './optimizer/explain.ts';
-import type { Prepared } from './planner.ts';
 import type {
   Explanation,
   QueryIdentity,
@@ -27,7 +26,16 @@ import type {
   QueryWarning,
   RunningQuery,
 } from './contract/query-engine.ts';
+import { openResults } from './exec/chain.ts';
+import { HeldMemory } from './exec/memory.ts';
+import { profileOf, Profiler } from './exec/profile.ts';
+import type { QueryScheduler } from './exec/query-scheduler.ts';
+import { Execution } from './exec/run.ts';
+import { finalRevisions } from './final-revisions.ts';
+import { explanationValue } from './optimizer/explain.ts';
+import type { Prepared } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
+import { valueBytes } from './runtime/value-bytes.ts';
 
 /** A request's options, validated and capped by the engine's limits. */
 export interface QuerySettings {
@@ -250,7 +258,6 @@ export class ActiveQuery implements QueryRun {
       const options = {
         attemptsMax: settings.conflictRetriesMax + 1,
         signal: () => this.#timeout(),
-        sinceMs: request.arrivedMs ?? this.#deps.startMs,
       };
       return await retryOnConflict(this.#deps.store, options, (begin, attempt) => {
         if (attempt > 1) {
@@ -316,34 +323,55 @@ export class ActiveQuery implements QueryRun {
     return finalRevisions(values, provisionalVersion, this.#commitTimestamp);
   }
 
-  async *#deliver(execution: Execution): AsyncIterableIterator<Value[]> {
-    const { batchSize } = this.#deps.settings;
-    let pending: Value[] = [];
-    // A batch stays charged until the consumer requests the next one.
-    const held = new HeldMemory(execution.memory);
+  /** Runs a query that only reads. Until its first batch has left, a conflict makes it start again. */
+  async *#deliver(first: Execution): AsyncIterableIterator<Value[]> {
+    const { request, settings } = this.#deps;
+    const { batchSize } = settings;
+    // The caller validates its own transaction, and a strict read is validated as a whole.
+    const isOwn = request.transaction === undefined;
+    const mayStream = request.consistency?.isStrict !== true;
     this.#busy = true;
     try {
-      const computed = this.#values(execution);
-      const cached = this.#deps.cached?.batches(execution, computed, (flight) =>
-        this.#waitFor(flight),
-      );
-      for await (const batch of cached ?? computed) {
-        this.#checkRows(this.#rows + pending.length + batch.length);
-        held.charge(batch.reduce((sum: number, value) => sum + 8 + valueBytes(value), 0));
-        pending = pending.length === 0 ? batch : pending.concat(batch);
-        while (pending.length >= batchSize) {
-          const ready = pending.length === batchSize ? pending : pending.slice(0, batchSize);
-          pending = ready === pending ? [] : pending.slice(batchSize);
-          yield this.#handOver(ready);
-          this.#resume();
-          if (pending.length === 0) held.release();
+      for (let execution = first; ; execution = this.#restartRead()) {
+        const transaction = this.#transaction!;
+        let pending: Value[] = [];
+        // A batch stays charged to the query until the consumer asks for the next one.
+        const held = new HeldMemory(execution.memory);
+        try {
+          const computed = this.#values(execution);
+          const cached = this.#deps.cached?.batches(execution, computed, (flight) =>
+            this.#waitFor(flight),
+          );
+          for await (const batch of cached ?? computed) {
+            this.#checkRows(this.#rows + pending.length + batch.length);
+            held.charge(batch.reduce((sum: number, value) => sum + 8 + valueBytes(value), 0));
+            pending = pending.length === 0 ? batch : pending.concat(batch);
+            while (mayStream && pending.length >= batchSize) {
+              if (isOwn) await this.#stabilize(transaction);
+              const ready = pending.length === batchSize ? pending : pending.slice(0, batchSize);
+              pending = ready === pending ? [] : pending.slice(batchSize);
+              yield this.#handOver(ready);
+              this.#resume();
+              if (pending.length === 0) held.release();
+            }
+          }
+          const validating = isOwn ? transaction.validate() : undefined;
+          if (validating !== undefined) await validating;
+        } catch (thrown) {
+          const error = isOwn ? await validatedError(transaction, thrown) : thrown;
+          const mayRestart =
+            isOwn && this.#rows === 0 && this.#conflictRetries < settings.conflictRetriesMax;
+          if (mayRestart && hasCode(error, 'WRITE_CONFLICT')) continue;
+          throw error;
         }
+        for (let i = 0; i < pending.length; i += batchSize) {
+          yield this.#handOver(
+            pending.length <= batchSize ? pending : pending.slice(i, i + batchSize),
+          );
+          this.#resume();
+        }
+        return this.#end('finished');
       }
-      if (pending.length > 0) {
-        yield this.#handOver(pending);
-        this.#resume();
-      }
-      this.#end('finished');
     } catch (error) {
       this.#end('failed');
       throw error;
@@ -351,6 +379,21 @@ export class ActiveQuery implements QueryRun {
       this.#busy = false;
       this.#end('finished');
     }
+  }
+
+  /** Rows that have left cannot be taken back, so the reads that follow them must not conflict. */
+  async #stabilize(transaction: Transaction): Promise<void> {
+    const pinning = this.#rows === 0 ? transaction.pin() : undefined;
+    if (pinning !== undefined) await pinning;
+    const validating = transaction.validate();
+    if (validating !== undefined) await validating;
+  }
+
+  #restartRead(): Execution {
+    this.#transaction!.rollback();
+    const attempt = ++this.#conflictRetries + 1;
+    this.#prepared = this.#deps.prepareAgain();
+    return this.#newExecution((options) => this.#deps.store.begin({ ...options, attempt }));
   }
 
   async *#deliverValues(values: readonly Value[]): AsyncIterableIterator<Value[]> {

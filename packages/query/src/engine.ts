@@ -96,9 +96,8 @@ class Engine implements QueryEngine {
       this.#trees,
       options.indexKinds ?? indexKinds,
     );
-    const { fragments } = options.store;
-    if (fragments !== undefined)
-      fragments.runner = (transaction, fragment) => this.#runFragment(transaction, fragment);
+    options.store.fragments.runner = (transaction, fragment) =>
+      this.#runFragment(transaction, fragment);
   }
 
   /** Runs a query fragment on behalf of the coordinating node, which may be this node. */
@@ -120,9 +119,7 @@ class Engine implements QueryEngine {
     const startMs = clock.monotonicMs();
     const settings = this.#settings(request, startMs);
     const { store } = this.#options;
-    const asked = { asOf: request.options?.asOf, sinceMs: request.arrivedMs ?? startMs };
-    const moment = request.transaction === undefined ? store.refresh(asked) : undefined;
-    if (moment !== undefined) await moment;
+
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
     const prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
@@ -281,7 +278,7 @@ class Engine implements QueryEngine {
         message: 'A query that reads a past snapshot (asOf) cannot modify data.',
       });
     }
-    const options = { isolation, asOf, readOnly: !plan.modifies };
+    const options = { ...request.consistency, isolation, asOf, readOnly: !plan.modifies };
     const begun = begin === undefined ? this.#options.store.begin(options) : begin(options);
     return request.authorize === undefined ? begun : request.authorize(begun);
   }

@@ -72,7 +72,7 @@ export class Planner {
     this.#trees = trees;
     this.#cache = new LRUCache({ max: Math.max(limits.cachedPlansMax, 1) });
     this.statistics = {
-      shards: store.fragments?.shards ?? 1,
+      shards: store.fragments.shards,
       approximateCount: (collection) => store.approximateCount(collection),
       indexStatistics: (index) => store.indexStatistics(index),
       estimateSearch: (index, query) => store.estimateSearch(index, query),

@@ -31,6 +31,7 @@ export {
   attemptsMaxDefault,
   retryOnConflict,
   runTransaction,
+  validatedError,
   type TransactionSource,
   type CommittedRun,
   type RetryOptions,
@@ -56,3 +57,15 @@ export {
 export { entryForm } from './log/entries.ts';
 export { ownedPrefixBytes } from './format/keys.ts';
 export { determinesPrefix, prefixOfAttribute } from './catalog/shard-key.ts';
+
+export type * from './participant/shard.ts';
+export {
+  decodeWriteSet,
+  emptyWriteSet,
+  encodeWriteSet,
+  type ShardWriteSet,
+} from './participant/write-set.ts';
+export { idempotencyToken } from './changes/idempotency-records.ts';
+export { isFarAhead } from './format/timestamp.ts';
+export { wholeRing } from './format/owned-ranges.ts';
+export { revealsState } from './contract/errors.ts';

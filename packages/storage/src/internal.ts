@@ -1,6 +1,14 @@
 // The parts of a shard that `@themisdb/coordinator` reuses to run a transaction over many shards.
 // No other package imports this entry point.
+export { moved } from './participant/preconditions.ts';
+export { decodeAnalyzers } from './catalog/analyzers.ts';
+export { decodeEntry } from './catalog/catalog-codec.ts';
+export { type CatalogEntry, CatalogView } from './catalog/catalog.ts';
+export { decodeGraphs } from './catalog/graphs.ts';
 export { IndexKinds } from './catalog/index-kinds.ts';
+export { SchemaChanges } from './catalog/schema-changes.ts';
+export { type SchemaStep, encodeStep, entriesOfStep } from './catalog/schema-step.ts';
+export { passedOverMax } from './changes/change-log.ts';
 export { type FoundChange, findChange, withDocuments } from './changes/describe-changes.ts';
 export { idempotencySuffix, decodeIdempotencyRecord } from './changes/idempotency-records.ts';
 export { notAToken } from './changes/log-position.ts';
@@ -20,23 +28,44 @@ export {
   ownerOf,
   changeOfKey,
   transactionOf,
+  isMeta,
+  idAtEnd,
   type KeyText,
   keyText,
   keyBytes,
   type TextRange,
 } from './format/keys.ts';
-export { type Ownership, decodeOwnership, withRange } from './format/owned-ranges.ts';
+export {
+  type Ownership,
+  decodeOwnership,
+  withRange,
+  isWholeRing,
+  hasToken,
+  coversRanges,
+} from './format/owned-ranges.ts';
 export { CommittedRecord } from './format/record.ts';
 export { decodeRetained } from './format/retained.ts';
-export { noShard, tokenOfKey, onShard, textOnShard, partsOfRange } from './format/ring-keys.ts';
-export { isFarAhead, HybridClock } from './format/timestamp.ts';
+export {
+  virtualShard,
+  tokenOfKey,
+  onShard,
+  textOnShard,
+  partsOfRange,
+  ringRangeOf,
+} from './format/ring-keys.ts';
+export { isFarAhead } from './format/timestamp.ts';
+export { ownerOfEntry } from './index/entries.ts';
 export { mergeEdges } from './index/memory/adjacency.ts';
 export { hitOrder } from './index/memory/hit-order.ts';
 export { type IndexReader, type EntityChange } from './index/memory/index-reader.ts';
-export { type StoreContext } from './log/context.ts';
+export { type KeyRange } from './index/range.ts';
+export { PartCollector } from './log/entries.ts';
 export { KeyFilters } from './mvcc/key-filter.ts';
-export { ReadView, ReadViews } from './mvcc/read-views.ts';
+export { type PagedBatch } from './mvcc/paged-scan.ts';
+export { type TransactionView } from './mvcc/read-views.ts';
 export { Prepared, type Decision } from './participant/prepared-transactions.ts';
+export { wasRefused } from './participant/rules.ts';
+export { type FragmentHost } from './participant/state-reader.ts';
 export {
   encodeTransfer,
   claimOf,
@@ -45,30 +74,16 @@ export {
   readsOfTransfer,
 } from './participant/transfer.ts';
 export {
-  type ShardWriteSet,
   type RecordWrite,
   type EntryWrite,
   sinceNothing,
-  emptyWriteSet,
   writesAnything,
-  encodeWriteSet,
+  indexOfEntry,
 } from './participant/write-set.ts';
-export { type TransactionContext } from './transaction/context.ts';
-export { buildIndex } from './transaction/index-build.ts';
-export { type PriorityHolder, RetryPriority } from './transaction/retry-priority.ts';
-export { catalogNumber } from './catalog/catalog-number.ts';
-export { CatalogView } from './catalog/catalog.ts';
-export { cachedRules } from './catalog/rules.ts';
-export { SchemaChanges } from './catalog/schema-changes.ts';
-export { type SchemaStep, encodeStep } from './catalog/schema-step.ts';
-export { passedOverMax } from './changes/change-log.ts';
-export { EntryEncoder, ownerOfEntry } from './index/entries.ts';
-export { PartCollector } from './log/entries.ts';
-export { wasRefused } from './participant/rules.ts';
-export { type PinnedState } from './participant/state-reader.ts';
 export { type PointWrites } from './series/pending-points.ts';
 export { ShardStore } from './store.ts';
-export { BodyArena } from './transaction/document.ts';
-export { KeyMaker } from './transaction/key-maker.ts';
+export { type TransactionContext } from './transaction/context.ts';
+export { buildIndex } from './transaction/index-build.ts';
+export { ReadSet } from './transaction/read-set.ts';
 export { TransactionState } from './transaction/state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';

@@ -11,6 +11,7 @@ import type {
   StateMachine,
 } from './contract/command-log.ts';
 import { metaName, rangeOf } from './format/keys.ts';
+import { isWholeRing } from './format/owned-ranges.ts';
 import type { StoreContext } from './log/context.ts';
 import { readPrepared, recover } from './log/recovery.ts';
 import { sharedFlush } from './log/shared-flush.ts';
@@ -56,14 +57,14 @@ export class ShardMachine implements StateMachine {
 
   async lead(): Promise<void> {
     this.#context.pipeline.lead();
-    // In a sharded database, `Coordinator` removes unfinished indexes on all shards at once.
-    if (this.#context.pipeline.states !== undefined) return;
+    // A shard may change the catalog alone only if no other shard owns data.
+    if (this.#context.keys.shard !== 1 || !isWholeRing(this.#participant.owned)) return;
     await this.#removeUnfinishedIndexes();
   }
 
   follow(state: { readonly leader: number | undefined; readonly committedIndex: number }): void {
     this.#context.pipeline.follow(state.leader, state.committedIndex);
-    this.#participant.lose();
+    this.#participant.stepDown();
   }
 
   apply(entries: readonly LogEntry[]): Promise<void> {

@@ -12,9 +12,11 @@ import type { IndexInfo } from './contract/catalog.ts';
 import type { StateMachine } from './contract/command-log.ts';
 import type { IdSource } from './contract/id-source.ts';
 import type { IndexKind } from './contract/index-kind.ts';
+import type { OwnedRanges } from './contract/shard.ts';
 import type { RulesFactory, Store } from './contract/store.ts';
 import { KeySpace, space } from './format/keys.ts';
 import { defaultLimits, type StoreLimits } from './format/limits.ts';
+import { isWholeRing, wholeRing } from './format/owned-ranges.ts';
 import { HybridClock } from './format/timestamp.ts';
 import { EntryEncoder } from './index/entries.ts';
 import { InMemoryIndexes } from './index/memory/in-memory-indexes.ts';
@@ -33,8 +35,10 @@ import { ReadView, ReadViews } from './mvcc/read-views.ts';
 import { RecentWrites } from './mvcc/recent-writes.ts';
 import { defaultRetention, type Retention } from './mvcc/shard-state.ts';
 import { Participant } from './participant/participant.ts';
+import { ownedIn } from './participant/preconditions.ts';
 import { PreparedTransactions } from './participant/prepared-transactions.ts';
-import { locksOfChange } from './participant/proposals.ts';
+import { metadataLocks } from './participant/proposals.ts';
+import { RecentStates } from './participant/recent-states.ts';
 import { SchemaWriter } from './participant/schema-writer.ts';
 import { Sealer } from './series/sealer.ts';
 import { ShardStore } from './store.ts';
@@ -55,11 +59,8 @@ export interface OpenMachineOptions {
   readonly indexKinds?: readonly IndexKind[] | undefined;
   /** The source of ids shared by all shards. Default: the store's own counters. */
   readonly ids?: IdSource | undefined;
-  /**
-   * Whether this is one of several shards. If so, the last few seconds of states are kept, so that all
-   * shards can be read at one timestamp. Default false.
-   */
-  readonly isSharded?: boolean | undefined;
+  /** The ring ranges that the shard owned when the database was created. Default: the whole ring. */
+  readonly initialRanges?: OwnedRanges | undefined;
   readonly limits?: Partial<StoreLimits> | undefined;
   readonly retention?: Partial<Retention> | undefined;
   /** Bytes logged between automatic checkpoints. Default 64 MiB. */
@@ -137,7 +138,7 @@ export async function openMachine(
   const checkpointer = new Checkpointer(context, every);
   const changes = new ChangeLog(context, await lastChange(engine, keys));
   const participant = new Participant(context, changes);
-  if (options.isSharded === true) pipeline.states = participant.states;
+
   pipeline.onApplied((last) => {
     if (last !== undefined) changes.noteApplied(last);
     checkpointer.runWhenDue();
@@ -158,10 +159,12 @@ function makeContext(
     readonly recovered: Recovered;
   },
 ): StoreContext {
-  const { env, engine, isSharded = false } = options;
+  const { env, engine, initialRanges = wholeRing } = options;
   const { keys, tokenOf, recovered } = parts;
   const { applied, catalog, counters, membership } = recovered;
-  const clock = new HybridClock(env.clock, isSharded ? keys.shard : undefined);
+  const clock = new HybridClock(env.clock, () =>
+    isWholeRing(ownedIn(whole, views.current.catalog)) ? undefined : keys.shard,
+  );
   clock.observe(applied.timestamp);
   clock.observe(recovered.readLimit);
   const { index, timestamp } = applied;
@@ -172,10 +175,11 @@ function makeContext(
   const indexKinds = new IndexKinds(options.indexKinds);
   const encoders = new WeakMap<IndexInfo, EntryEncoder>();
   // Pipeline and sealer work on the context they are part of.
-  const context: Omit<StoreContext, 'pipeline' | 'sealer' | 'shard' | 'indexReader'> & {
+  const context: Omit<StoreContext, 'pipeline' | 'sealer' | 'shard' | 'home' | 'indexReader'> & {
     pipeline?: CommitPipeline;
     sealer?: Sealer;
     shard?: StoreContext;
+    home?: StoreContext;
     indexReader?: IndexReader;
   } = {
     env,
@@ -198,11 +202,20 @@ function makeContext(
     ids: new StoredIds(recovered.ids),
     retained: { current: recovered.retained },
     conflicts: 0,
-    prepared: new PreparedTransactions((part) => locksOfChange(whole, part)),
+    prepared: new PreparedTransactions({
+      keys,
+      catalog: () => whole.pipeline.catalog,
+      metadataLocks: (writeSet) => metadataLocks(whole, writeSet),
+    }),
+    recentStates: new RecentStates(views, env),
+    initialRanges,
     catalogs,
     mustBeAlive: () => whole.pipeline.mustBeAlive(),
     visibleUpTo: (readTimestamp) => whole.pipeline.visibleUpTo(readTimestamp),
-    commit: (state) => whole.pipeline.submit(new TransactionProposal(whole, state)),
+    commit: (state) => {
+      clock.observe(state.after);
+      return whole.pipeline.submit(new TransactionProposal(whole, state));
+    },
     indexKinds,
     inMemoryIndexes: new InMemoryIndexes({
       env,
@@ -222,7 +235,7 @@ function makeContext(
     rulesOf: cachedRules(options.rules, views),
   };
   const whole = context as StoreContext;
-  context.shard = whole;
+  context.shard = context.home = whole;
   context.indexReader = new InMemoryReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);

@@ -2,7 +2,7 @@ import type { Value, ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { IndexProgress, SchemaChanges } from './catalog/schema-changes.ts';
 import type { ChangeLog } from './changes/change-log.ts';
-import { idempotencySuffix, decodeIdempotencyRecord } from './changes/idempotency-records.ts';
+import { decodeIdempotencyRecord, idempotencySuffix } from './changes/idempotency-records.ts';
 import type {
   AlterableSpec,
   AnalyzerInfo,
@@ -15,7 +15,6 @@ import type {
   IndexSpec,
   IndexStatistics,
 } from './contract/catalog.ts';
-import type { Shard } from './contract/shard.ts';
 import type {
   ChangesPage,
   ChangesRequest,
@@ -25,12 +24,12 @@ import type {
 } from './contract/store.ts';
 import type {
   IdempotencyRecord,
+  PriorityLock,
   RowEncoder,
   RowEncoderOptions,
   Timestamp,
   Transaction,
   TransactionOptions,
-  PriorityLock,
 } from './contract/transaction.ts';
 import { expiredUpTo, formatTimestamp } from './format/timestamp.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
@@ -47,6 +46,7 @@ export class ShardStore implements Store {
   readonly #checkpointer: Checkpointer;
   readonly participant: Participant;
   readonly schema: SchemaChanges;
+  readonly fragments: Store['fragments'] = { shards: 1, runner: undefined };
 
   constructor(
     context: StoreContext,
@@ -78,7 +78,11 @@ export class ShardStore implements Store {
     return new StoreTransaction(this.context, options);
   }
 
-  refresh(): undefined {
+  beginSnapshot(options?: TransactionOptions): Promise<Transaction> {
+    return Promise.resolve().then(() => this.begin(options));
+  }
+
+  syncCatalog(): undefined {
     return undefined;
   }
 
@@ -192,8 +196,8 @@ export class ShardStore implements Store {
     return this.#changes.last.timestamp;
   }
 
-  changesEnd(): ResumeToken {
-    return this.#changes.end();
+  changesEnd(): Promise<ResumeToken> {
+    return Promise.resolve(this.#changes.end());
   }
 
   hasReached(token: ResumeToken): boolean {
@@ -223,15 +227,14 @@ export class ShardStore implements Store {
     await this.#checkpointer.close();
     this.#changes.close();
     await this.context.inMemoryIndexes.close();
+    this.context.recentStates.clear();
     this.context.views.close();
     this.context.pages.close();
   }
 }
 
-/** Returns the shard's participant in distributed transactions. */
-export function participantOf(
-  store: Store,
-): Shard & Pick<ShardStore['participant'], 'checkTransfer'> {
+/** Returns the side of a shard's store that coordinators call. */
+export function participantOf(store: Store): Participant {
   return (store as ShardStore).participant;
 }
 

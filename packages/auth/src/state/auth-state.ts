@@ -7,7 +7,6 @@ import type {
   Principal,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
-import type { Store } from '@themisdb/storage';
 import type { RevocationRecord } from './auth-records.ts';
 import { AuthSnapshot } from './auth-snapshot.ts';
 import { AuthStore } from './auth-store.ts';
@@ -16,8 +15,6 @@ import { LoginActivity } from './login-activity.ts';
 export interface AuthStateOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly database: OpenDatabase;
-  /** This node's replica of the first shard, which holds the catalog. */
-  readonly replica: Store;
   /** The idle time after which a login expires (setting `limits.loginIdleMs`). */
   readonly loginIdleMs: number;
   /** Whether the server has certificates. If so, it requires authentication even before it has users. */
@@ -26,8 +23,6 @@ export interface AuthStateOptions {
   readonly isCutOff: () => boolean;
   /** Called for each certificate that is revoked while this node runs. */
   readonly onRevoked: (revocation: RevocationRecord) => void;
-  /** Resolves when this node has applied all committed writes. */
-  readonly catchUp: () => Promise<unknown>;
 }
 
 /** The interval at which this node polls for changes made on other nodes. */
@@ -72,7 +67,7 @@ export class AuthState {
   constructor(options: AuthStateOptions) {
     this.#options = options;
     this.#startedMs = options.env.clock.nowMs();
-    this.store = new AuthStore(options.database, options.replica, options.isSecured);
+    this.store = new AuthStore(options.database, options.isSecured);
     this.#snapshot = new AuthSnapshot(options.isSecured);
     this.#confirmedMs = options.env.clock.monotonicMs();
     this.loginActivity = new LoginActivity(options.loginIdleMs, (id) => this.#snapshot.token(id));
@@ -128,11 +123,12 @@ export class AuthState {
   catchUp(): Promise<void> {
     if (this.#nextCatchUp !== undefined) return this.#nextCatchUp;
     const next = this.#lastCatchUp.then(async () => {
-      const { env, catchUp } = this.#options;
+      const { env, database } = this.#options;
       if (this.hasJustCaughtUp) await env.timers.sleep(catchUpMs - this.#sinceCaughtUpMs);
       // This catch-up may miss changes committed from now on, so later callers need a new one.
       this.#nextCatchUp = undefined;
-      await catchUp();
+      await database.store.syncCatalog();
+      await this.store.version(0);
       await this.refresh();
       this.#caughtUpMs = env.clock.monotonicMs();
     });

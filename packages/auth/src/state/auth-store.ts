@@ -8,8 +8,13 @@ import {
   type OpenDatabase,
 } from '@themisdb/database';
 import { parseJson, themisError } from '@themisdb/protocol';
-import { runTransaction, type Store, type StoredRecord, type Transaction } from '@themisdb/storage';
-import { AuthSnapshot } from './auth-snapshot.ts';
+import {
+  runTransaction,
+  type RunOptions,
+  type StoredRecord,
+  type Timestamp,
+  type Transaction,
+} from '@themisdb/storage';
 import type {
   AuthRecord,
   RevocationRecord,
@@ -17,6 +22,7 @@ import type {
   TokenRecord,
   UserRecord,
 } from './auth-records.ts';
+import { AuthSnapshot } from './auth-snapshot.ts';
 import { homeKey, homeTokensEnd } from './home-key.ts';
 
 const collectionName = 'access';
@@ -41,7 +47,7 @@ export interface AuthChange {
  */
 export class AuthStore {
   readonly #open: OpenDatabase;
-  readonly #replica: Store;
+  #lastChange: Timestamp = 0n;
   readonly #database: Database;
   readonly #isSecured: boolean;
   /** A document that every change rewrites, so that other nodes can detect changes with one point read. */
@@ -51,8 +57,7 @@ export class AuthStore {
    * @param isSecured Whether the server has certificates. If so, operators can administer it without any
    * user.
    */
-  constructor(open: OpenDatabase, replica: Store, isSecured: boolean) {
-    this.#replica = replica;
+  constructor(open: OpenDatabase, isSecured: boolean) {
     this.#open = open;
     this.#isSecured = isSecured;
     this.#database = makeDatabase(open, systemNamespace);
@@ -60,23 +65,35 @@ export class AuthStore {
 
   /** The ID of the collection; undefined until the first change creates it. */
   get collectionId(): number | undefined {
-    // Check the local replica first: a sharded store returns the catalog of its last read, which may be
-    // stale.
-    return (
-      this.#replica.catalog().find(systemNamespace, collectionName) ??
-      this.#open.store.catalog().find(systemNamespace, collectionName)
-    )?.id;
+    return this.#open.store.catalog().find(systemNamespace, collectionName)?.id;
   }
 
-  /** Returns a value that changes with every write, at the cost of one point read. */
-  async version(): Promise<string | undefined> {
-    const found = await this.#database.collection(collectionName).get(this.#versionKey);
-    return found?._rev;
+  /**
+   * Returns a value that changes with every write. It costs one point read.
+   * @param maxLagMs The tolerated staleness. By default the local replica is read, even without a leader.
+   */
+  async version(maxLagMs: number = Infinity): Promise<string | undefined> {
+    const { result } = await runTransaction(
+      this.#open.store,
+      this.#reading(maxLagMs),
+      async (transaction) => {
+        const collection = transaction.catalog.find(systemNamespace, collectionName);
+        return collection && (await transaction.get(collection, this.#versionKey))?.version;
+      },
+    );
+    return result?.toString();
+  }
+
+  /** Later reads must see the changes that this node has made. */
+  #reading(maxLagMs: number): RunOptions {
+    return { readOnly: true, maxLagMs, after: this.#lastChange };
   }
 
   async read(): Promise<AuthSnapshot> {
-    const { result } = await runTransaction(this.#open.store, { readOnly: true }, (transaction) =>
-      this.#stored(transaction),
+    const { result } = await runTransaction(
+      this.#open.store,
+      this.#reading(Infinity),
+      (transaction) => this.#stored(transaction),
     );
     return this.#snapshotOf(recordsOf(result.rows));
   }
@@ -133,6 +150,7 @@ export class AuthStore {
       await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
       return result;
     });
+    if (committed.timestamp > this.#lastChange) this.#lastChange = committed.timestamp;
     return committed.result;
   }
 
@@ -147,7 +165,7 @@ export class AuthStore {
     const rows: StoredRecord[] = [];
     for await (const batch of transaction.scan(
       collection,
-      isAtHome ? { tokensEnd: homeTokensEnd } : {},
+      isAtHome ? { ringRanges: [{ start: 0n, end: homeTokensEnd }] } : {},
     ))
       rows.push(...batch);
     return { rows, isAtHome };

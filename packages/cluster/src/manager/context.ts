@@ -17,7 +17,7 @@ export interface ManagerContext {
   readonly shards: ReadonlyMap<number, Leadership>;
   readonly ranges: Pick<
     Coordinator,
-    'shardMap' | 'shardCount' | 'refresh' | 'rememberOwners' | 'moveRange'
+    'shardMap' | 'shardCount' | 'refreshMap' | 'recordOwners' | 'moveRange'
   >;
   readonly copy: StateCopy;
   /** Absent in a cluster without certificates. */

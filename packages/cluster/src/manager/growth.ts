@@ -60,7 +60,7 @@ export async function prepareNode(
 ): Promise<void> {
   const { nodes, ranges, keeper } = context;
   await mustBeFit(context, id, wait);
-  await ranges.rememberOwners();
+  await ranges.recordOwners();
   const state = await keeper.change((before) => ({
     ...before,
     shards: Math.max(before.shards, ranges.shardCount),
@@ -105,7 +105,7 @@ export async function addShard(
     });
     if (initialVoters.length === 0)
       throw moveRefused('no node with the role shard has room for another shard: add a node first');
-    await ranges.rememberOwners();
+    await ranges.recordOwners();
     await keeper.change((state) =>
       withSignedRequest(
         state.shards < shard ? { ...state, shards: shard, initialVoters } : state,

@@ -68,7 +68,7 @@ export class JobRun {
     let end: Partial<Job> = {};
     try {
       for (const move of this.#moves) await this.#move(move, signal, onStep);
-      await this.#context.ranges.refresh();
+      await this.#context.ranges.refreshMap();
       end = { state: 'done', done: 1, endedMs: this.#context.env.clock.nowMs() };
     } finally {
       if (end.state === 'done' || this.#moved.tokens > 0n) await this.#store(end);
@@ -137,7 +137,7 @@ export class JobRun {
     const first = shards.get(1)!;
     if (!first.isLeading) throw first.notLeader();
     if (env.clock.monotonicMs() - this.#reportedMs < reportMs) return;
-    const [nodes] = await Promise.all([survey(), this.#store({}), ranges.refresh()]);
+    const [nodes] = await Promise.all([survey(), this.#store({}), ranges.refreshMap()]);
     await this.#checkAuthorized();
     nodes.mustHaveRoom(target);
     this.#throttle.observe(nodes.p99Ms);

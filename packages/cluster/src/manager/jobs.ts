@@ -153,7 +153,7 @@ export class Jobs {
     const state = await keeper.read();
     const job = runningJob(state);
     if (job === undefined || state.isPaused) return;
-    await ranges.refresh();
+    await ranges.refreshMap();
     this.#run = new JobRun(this.#context, job, this.#usualMs);
     try {
       await this.#run.execute(signal, () => (this.task.problem = undefined));

@@ -93,7 +93,7 @@ export class Manager {
    */
   async plan(wanted: Resharding): Promise<readonly RangeMove[]> {
     const { ranges, nodes } = this.#context;
-    const [seen] = await Promise.all([this.#survey(), ranges.refresh()]);
+    const [seen] = await Promise.all([this.#survey(), ranges.refreshMap()]);
     const sparesFirst = !seen.responses.every(
       (status) =>
         hasRole(status, 'shard') && mayHold(nodes.limitsOf(status.id), 1, ranges.shardMap.ranges),
@@ -144,7 +144,7 @@ export class Manager {
     const { keeper, ranges, settings } = this.#context;
     const seen = await this.#survey();
     if (await this.#handOver(seen)) return;
-    await ranges.rememberOwners();
+    await ranges.recordOwners();
     const state = await keeper.change((before) => this.#tidied(before, seen));
     while (ranges.shardCount < settings.shards)
       await this.addShard(ranges.shardCount + 1, { timeoutMs: addShardMsMax, signal });

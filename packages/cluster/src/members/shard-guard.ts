@@ -28,7 +28,7 @@ export interface ShardGuardDeps {
   readonly settings: ManagerSettings;
   readonly nodes: ClusterNodes;
   readonly shards: ReadonlyMap<number, Leadership>;
-  readonly ranges: Pick<Coordinator, 'shardMap' | 'refresh'>;
+  readonly ranges: Pick<Coordinator, 'shardMap' | 'refreshMap'>;
   readonly copy: StateCopy;
   readonly admissions: Admissions;
   /**
@@ -76,7 +76,7 @@ export class ShardGuard {
     const gainsNothing = type === 'add-learner' && this.#holders(shard).includes(nodeId);
     if (comes !== undefined && !gainsNothing) await this.checkAdmitted(shard, comes);
     if (shard === 1) return;
-    if (members.some((id) => nodes.limitsOf(id).tokens)) await ranges.refresh();
+    if (members.some((id) => nodes.limitsOf(id).tokens)) await ranges.refreshMap();
     const owned = ranges.shardMap.rangesOf(shard);
     if (comes !== undefined) {
       if (members.includes(comes) && mayHold(nodes.limitsOf(comes), shard, owned)) return;

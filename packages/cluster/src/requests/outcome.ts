@@ -12,27 +12,6 @@ export const inconclusiveCodes = [
   'NOT_LEADER',
 ] as const;
 
-const silentKinds: ReadonlySet<string> = new Set([
-  'unavailable',
-  'timeout',
-  'internal',
-  'corruption',
-  'exhausted',
-]);
-const silentCodes: ReadonlySet<string> = new Set([
-  'QUERY_KILLED',
-  'WRITE_CONFLICT',
-  'REQUEST_CANCELLED',
-]);
-
-/**
- * Whether an error reveals something about the data, as ENTITY_NOT_FOUND does. Such errors need a
- * leadership check.
- */
-export function revealsState(error: unknown): boolean {
-  return isThemisError(error) && !silentKinds.has(error.kind) && !silentCodes.has(error.code);
-}
-
 /** Whether the error reports earlier commits, which prove leadership just as a successful commit does. */
 export function listsCommits(error: unknown): boolean {
   return isThemisError(error) && error.details['committed'] !== undefined;

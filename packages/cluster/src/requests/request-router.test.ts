@@ -35,7 +35,6 @@ function requestOf(facts: Partial<ClusterRequest<TestResponse>>): ClusterRequest
 function routerOf(
   leader: number,
   confirm: () => Promise<void> = () => Promise.resolve(),
-  isSharded = false,
 ): RequestRouter {
   const leadership = {
     replica: { nodeId: 1, isAlone: false, awaitReadable: () => Promise.resolve() },
@@ -45,14 +44,14 @@ function routerOf(
     awaitChange: () => Promise.resolve(),
     begin: () => Promise.resolve(1),
     confirm,
+    setLeaderHint: () => undefined,
     notLeader: () => themisError('NOT_LEADER', { message: 'm' }),
   } as unknown as Leadership;
   return new RequestRouter({
-    leadership,
+    shards: new Map([[1, leadership]]),
     ids: new OwnedIds(1, 'AAAA'),
     clock: { nowMs: () => 0, monotonicMs: () => 0 },
     leaderWaitMs: 10_000,
-    isSharded: () => isSharded,
   });
 }
 
@@ -165,7 +164,7 @@ describe('a node that was deposed without noticing', () => {
   });
 });
 
-test('with shards, a repeated commit is not called lost as long as it cannot be fenced off', async () => {
+test('a repeated commit is not called lost as long as it cannot be fenced off', async () => {
   const unreached = themisError('CONNECTION_FAILED', { message: 'm', details: { sent: false } });
   const request = requestOf({ isKeyed: true, forward: () => Promise.reject(unreached) });
   const commit: Owned<TestResponse> = {
@@ -175,10 +174,8 @@ test('with shards, a repeated commit is not called lost as long as it cannot be 
     findStoredResponse: (otherwise) => Promise.reject(otherwise),
     fence: () => Promise.reject(themisError('NO_LEADER', { message: 'm' })),
   };
-  expect(await outcomeOf(routerOf(3).atOwner(request, commit))).toBe('TRANSACTION_LOST');
-  expect(await outcomeOf(routerOf(3, undefined, true).atOwner(request, commit))).toBe(
-    'UNKNOWN_OUTCOME',
-  );
+
+  expect(await outcomeOf(routerOf(3).atOwner(request, commit))).toBe('UNKNOWN_OUTCOME');
 });
 
 test.each([undefined, 3])(

@@ -1,28 +1,22 @@
 import { assert, hasCode, isThemisError, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { ReadMode } from '@themisdb/replication';
-import { formatTimestamp } from '@themisdb/storage';
+import { formatTimestamp, revealsState } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import {
   inconclusiveCodes,
-  mayHaveTakenEffect,
   listsCommits,
-  revealsState,
+  mayHaveTakenEffect,
   unknownOutcome,
   wasRefusedOnArrival,
 } from './outcome.ts';
 import type { OwnedIds } from './owned-ids.ts';
-import { readOptionsOf, type ClusterResponse, type ClusterRequest } from './request.ts';
+import { readOptionsOf, type ClusterRequest, type ClusterResponse } from './request.ts';
 
 export interface RequestRouterOptions {
   readonly clock: Env['clock'];
-  readonly leadership: Leadership;
+  /** The leadership of each shard. */
+  readonly shards: ReadonlyMap<number, Leadership>;
   readonly ids: OwnedIds;
-  /**
-   * Whether any node can commit, through the shard leaders. Otherwise only the leader commits. Default
-   * false.
-   */
-  readonly isSharded?: (() => boolean) | undefined;
   /** The longest time a request waits for a leader, or for this node to catch up. */
   readonly leaderWaitMs: number;
 }
@@ -78,63 +72,45 @@ export class RequestRouter {
   }
 
   /**
-   * Waits until reads on this node satisfy all `modes`. Returns undefined if there is nothing to wait
-   * for, which saves an `await` for point reads on a single node.
-   * @throws NO_LEADER; INVALID_FIELD for a commit token that a single node never issued.
-   */
-  awaitFresh(
-    request: Pick<ClusterRequest<never>, 'remainingMs' | 'presence'>,
-    modes: readonly ReadMode[],
-  ): Promise<unknown> | undefined {
-    const { replica } = this.#options.leadership;
-    if (replica.isAlone) {
-      for (const mode of modes) mustHaveIssued(mode, replica.store.lastCommit);
-      return undefined;
-    }
-    if (modes.length === 0) return undefined;
-    const options = readOptionsOf(request, this.#options.leaderWaitMs);
-    return Promise.all(modes.map((mode) => replica.awaitReadable(mode, options)));
-  }
-
-  /**
-   * Runs the request on the leader, waiting for an election and retrying where that is safe.
+   * Runs the request on the leader of shard 1, which confirms its leadership before it responds. Waits for an
+   * election if necessary, and retries until the outcome is known.
    * @throws NO_LEADER, UNKNOWN_OUTCOME, or the error of `request.run`.
    */
   async atLeader<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
   ): Promise<Response> {
-    const { leadership } = this.#options;
-    if (request.forwardedBy !== undefined) {
-      if (!leadership.isLeading) throw leadership.notLeader();
-      return this.#asLeader(request);
-    }
-    const before: Attempts = { unknown: undefined };
-    try {
-      return await this.#untilKnown(request, before);
-    } catch (error) {
-      throw hasCode(error, ...inconclusiveCodes) ? (before.unknown ?? error) : error;
-    }
+    const leadership = this.#options.shards.get(1)!;
+    const run = (): Promise<Response> => this.#asLeader(request);
+    if (request.forwardedBy === undefined) return await this.#routed(request, { leadership, run });
+    if (!leadership.isLeading) throw leadership.notLeader();
+    return await run();
   }
 
   /**
-   * Runs the request on this node, which any node can do in a sharded database. Only catalog changes are
-   * forwarded, to the leader of shard 1. Like `atLeader`, retries attempts that certainly had no effect.
+   * Runs a request that reads and writes through the coordinator, on the leader of `shard`. That saves RPCs, but
+   * any node could run it, and its transactions check leadership themselves. Retries like `atLeader`.
+   *
+   * @param shard Undefined runs the request on this node.
    */
-  async anywhere<Response extends ClusterResponse>(
+  async nearShard<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
+    shard: number | undefined,
   ): Promise<Response> {
-    const { clock, leadership, leaderWaitMs } = this.#options;
-    const endMs = clock.monotonicMs() + Math.min(request.remainingMs(), leaderWaitMs);
-    for (;;) {
-      try {
-        return await request.run();
-      } catch (error) {
-        if (!hasCode(error, 'NOT_LEADER') || !request.isRepeatable) throw error;
-        if (request.forwardedBy !== undefined || clock.monotonicMs() >= endMs) throw error;
-      }
-      const isElsewhere = leadership.leader !== undefined && !leadership.isLeading;
-      if (isElsewhere) return this.atLeader(request);
-      await leadership.awaitChange(retryMs, request.signal);
+    if (request.forwardedBy !== undefined) return await request.run();
+    const leadership = shard === undefined ? undefined : this.#options.shards.get(shard);
+    if (leadership?.replica.isAlone === true) return await request.run();
+    return await this.#routed(request, { leadership, run: () => request.run() });
+  }
+
+  async #routed<Response extends ClusterResponse>(
+    request: ClusterRequest<Response>,
+    target: Target<Response>,
+  ): Promise<Response> {
+    const before: Attempts = { unknown: undefined };
+    try {
+      return await this.#untilKnown(request, target, before);
+    } catch (error) {
+      throw hasCode(error, ...inconclusiveCodes) ? (before.unknown ?? error) : error;
     }
   }
 
@@ -165,23 +141,26 @@ export class RequestRouter {
 
   async #untilKnown<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
+    { leadership, run }: Target<Response>,
     before: Attempts,
   ): Promise<Response> {
-    const { clock, leadership, leaderWaitMs } = this.#options;
+    const { clock, shards, leaderWaitMs } = this.#options;
+    const first = shards.get(1)!;
+    const { nodeId } = first.replica;
     const endMs = clock.monotonicMs() + Math.min(request.remainingMs(), leaderWaitMs);
     for (;;) {
       assert(
         before.unknown === undefined || request.isKeyed,
         'invariant 2: an unknown outcome is retried only with an idempotency key',
       );
-      const leader = await leadership.awaitLeader(
-        endMs - clock.monotonicMs(),
-        () => request.signal,
-      );
-      if (leader === undefined) throw this.#noLeader();
-      const outcome = await (leader === leadership.replica.nodeId
-        ? this.#tryLocally(request)
-        : this.#tryRemotely(request, leader));
+      const leader =
+        leadership === undefined
+          ? nodeId
+          : await leadership.awaitLeader(endMs - clock.monotonicMs(), () => request.signal);
+      if (leader === undefined) throw this.#noLeader(leadership!);
+      const outcome = await (leader === nodeId
+        ? this.#tryLocally(run)
+        : this.#tryRemotely(request, leader, leadership!));
       if (outcome.type === 'response') return outcome.response;
       if (outcome.type === 'refused') {
         const { response, error } = outcome;
@@ -195,15 +174,16 @@ export class RequestRouter {
       }
       if (!request.isRepeatable) throw unknownOutcome(outcome.error);
       if (clock.monotonicMs() >= endMs) throw before.unknown ?? outcome.error;
-      await leadership.awaitChange(retryMs, request.signal);
+      leadership?.setLeaderHint(undefined);
+      await (leadership ?? first).awaitChange(retryMs, request.signal);
     }
   }
 
   async #tryLocally<Response extends ClusterResponse>(
-    request: ClusterRequest<Response>,
+    run: () => Promise<Response>,
   ): Promise<Outcome<Response>> {
     try {
-      return { type: 'response', response: await this.#asLeader(request) };
+      return { type: 'response', response: await run() };
     } catch (error) {
       if (hasCode(error, 'UNKNOWN_OUTCOME')) return { type: 'unknown', error };
       if (!hasCode(error, 'NOT_LEADER')) throw error;
@@ -215,7 +195,8 @@ export class RequestRouter {
   async #asLeader<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
   ): Promise<Response> {
-    const { leadership, leaderWaitMs } = this.#options;
+    const { shards, leaderWaitMs } = this.#options;
+    const leadership = shards.get(1)!;
     if (leadership.replica.isAlone) return await request.run();
     const term = await leadership.begin(readOptionsOf(request, leaderWaitMs));
     const confirm = (): Promise<void> =>
@@ -234,6 +215,7 @@ export class RequestRouter {
   async #tryRemotely<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
     leader: number,
+    leadership: Leadership,
   ): Promise<Outcome<Response>> {
     assert(request.forwardedBy === undefined, 'invariant 1: a request is forwarded at most once');
     try {
@@ -249,7 +231,7 @@ export class RequestRouter {
       if (request.isClientGone) throw error;
       if (mayHaveTakenEffect(error)) return { type: 'unknown', error: unknownOutcome(error) };
       if (!hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT', 'REQUEST_CANCELLED')) throw error;
-      return { type: 'not-done', error: this.#noLeader(error) };
+      return { type: 'not-done', error: this.#noLeader(leadership, error) };
     }
   }
 
@@ -278,38 +260,33 @@ export class RequestRouter {
     owned: Owned<Response>,
     error: Error,
   ): Promise<Response> {
-    const { leadership, leaderWaitMs, ids, isSharded } = this.#options;
     const unknown = hasCode(error, 'UNKNOWN_OUTCOME') ? error : unknownOutcome(error);
     // A commit that outlives its request still locks the key, so the lookup would block.
     if (request.remainingMs() <= 0) throw unknown;
-    try {
-      const options = readOptionsOf(request, leaderWaitMs);
-      await leadership.replica.awaitReadable({ type: 'strong' }, options);
-    } catch (failure) {
-      throw isThemisError(failure) ? unknown : failure;
-    }
-    if (isSharded?.() === true) {
-      if (hasCode(error, 'TRANSACTION_NOT_FOUND')) return owned.findStoredResponse(error);
-      // The commit may still be in flight to a shard leader even though its owner has crashed.
-      return owned.fence().catch((failure: unknown) => {
-        const isSettled = hasCode(failure, 'TRANSACTION_LOST', 'IDEMPOTENCY_MISMATCH');
-        throw isSettled || !isThemisError(failure) ? failure : unknown;
-      });
-    }
-    const owner = ids.find(owned.id);
-    // The owner may still be committing if it leads. If it no longer leads, any commit it made is
-    // visible here by now.
-    const mayCommitStill = owner.type === 'node' && owner.node === leadership.leader;
-    return owned.findStoredResponse(mayCommitStill ? unknown : error);
+    // The commit may be on its way to the leader of a shard even after its owner has died.
+    const isEnded = hasCode(error, 'TRANSACTION_NOT_FOUND');
+    return (isEnded ? owned.findStoredResponse(error) : owned.fence()).catch((failure: unknown) => {
+      const isSettled =
+        failure === error || hasCode(failure, 'TRANSACTION_LOST', 'IDEMPOTENCY_MISMATCH');
+      throw isSettled || !isThemisError(failure) ? failure : unknown;
+    });
   }
 
-  #noLeader(cause?: Error): Error {
-    const why = cause === undefined ? 'no node leads' : cause.message;
+  #noLeader({ replica }: Leadership, cause?: Error): Error {
+    const { shard } = replica.status();
+    const why = cause === undefined ? '' : ` (${cause.message})`;
     return themisError('NO_LEADER', {
-      message: `${why}; gave up waiting at the limit set by X-Request-Timeout and cluster.leaderWaitMs (${this.#options.leaderWaitMs} ms)`,
+      message: `no leader of shard ${shard} could be reached${why} within X-Request-Timeout and cluster.leaderWaitMs (${this.#options.leaderWaitMs} ms); see themisdb topology`,
+      details: { shard },
       ...(cause === undefined ? {} : { cause }),
     });
   }
+}
+
+/** The node that should run a request, and how it does so. Without a leadership, that is this node. */
+interface Target<Response> {
+  readonly leadership: Leadership | undefined;
+  readonly run: () => Promise<Response>;
 }
 
 interface Attempts {
@@ -331,15 +308,6 @@ function lost({ of }: Pick<Owned<never>, 'of'>, why: string): Error {
     : themisError('TRANSACTION_LOST', {
         message: `the transaction is lost and will not commit: ${why}; begin it again`,
       });
-}
-
-/**
- * A single node can never catch up with a commit token beyond its last commit, so it rejects the token
- * immediately.
- */
-function mustHaveIssued(mode: ReadMode, lastCommit: bigint): void {
-  if (mode.type === 'atLeast' && mode.timestamp > lastCommit)
-    throw tokenAhead(mode.timestamp, lastCommit);
 }
 
 /** The error for a commit token that this database cannot have issued. */

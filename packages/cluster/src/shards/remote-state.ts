@@ -1,143 +1,142 @@
-import { emptyBytes, hasCode, type Value } from '@themisdb/base';
+import { hasCode, type Value } from '@themisdb/base';
+import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import {
-  openValue,
-  type EdgeLists,
-  type EdgeRequest,
-  type ShardSnapshot,
-  type RecordHit,
-  type SearchRequest,
-  type Timestamp,
+import type {
+  EdgeLists,
+  EdgeRequest,
+  OwnedRanges,
+  RecordHit,
+  SchemaVersions,
+  SearchRequest,
+  ShardSnapshot,
+  Timestamp,
 } from '@themisdb/storage';
-import type { ShardCalls } from '../nodes/shard-calls.ts';
-import { decodeValues, encodeShardRequest, type OpenedBody } from './shard-codec.ts';
+import type { NodeCalls } from './node-calls.ts';
 import {
-  decodeEdges,
-  decodeEntries,
-  decodeHits,
-  decodeNumbers,
-  encodeStreamRequest,
-  type StreamRequest,
-} from './stream-codec.ts';
+  chunks,
+  type ArgumentOf,
+  type Method,
+  type Page,
+  type ResultOf,
+  type StateHandle,
+} from './shard-rpc.ts';
+import * as c from './codecs.ts';
 
-type Entries = ReturnType<typeof decodeEntries>;
-type ScanArguments = Parameters<ShardSnapshot['scan']>;
+type StreamMethod = keyof typeof chunks;
 
-/** The state of a shard at a moment, held by another node. */
+/** The location of a state that another node has pinned. */
+export interface RemotePin {
+  readonly calls: NodeCalls;
+  readonly node: number;
+  readonly shard: number;
+  readonly handle: StateHandle;
+  isReleased?: boolean;
+}
+
+/** Reads a state that another node has pinned. See `ShardSnapshot`. */
 export class RemoteState implements ShardSnapshot {
-  readonly #nodes: ShardCalls;
-  readonly #place: { readonly node: number; readonly shard: number };
-  readonly #opened: OpenedBody;
+  readonly index: number;
+  readonly timestamp: Timestamp;
+  readonly historyStart: Timestamp;
+  readonly owned: OwnedRanges;
+  readonly #pin: RemotePin;
+  readonly #on: { readonly state: number; readonly schema: SchemaVersions };
 
-  constructor(
-    nodes: ShardCalls,
-    place: { readonly node: number; readonly shard: number },
-    opened: OpenedBody,
-  ) {
-    this.#nodes = nodes;
-    this.#place = place;
-    this.#opened = opened;
+  constructor(pin: RemotePin, schema: SchemaVersions = new Map()) {
+    const { handle } = pin;
+    this.index = handle.index;
+    this.timestamp = handle.timestamp;
+    this.historyStart = handle.historyStart;
+    this.owned = handle.owned;
+    this.#pin = pin;
+    this.#on = { state: handle.state, schema };
   }
 
-  get index(): number {
-    return this.#opened.index;
+  withSchema(schema: SchemaVersions): ShardSnapshot {
+    return new RemoteState(this.#pin, schema);
   }
 
-  get timestamp(): Timestamp {
-    return this.#opened.timestamp;
+  get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    return this.#call('get', { ...this.#on, keys }) as Promise<(Uint8Array | undefined)[]>;
   }
 
-  get catalog(): number {
-    return this.#opened.catalog;
+  edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {
+    return this.#call('edges', { ...this.#on, collection, request });
   }
 
-  get owned(): ShardSnapshot['owned'] {
-    return this.#opened.owned;
-  }
-
-  async get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    const { state } = this.#opened;
-    try {
-      return decodeValues(await this.#call(encodeShardRequest({ type: 'get', state, keys })));
-    } catch (error) {
-      throw asLost(error);
-    }
-  }
-
-  async *scan(
-    { gte, lt }: ScanArguments[0],
-    { reverse = false, limit = 0, batchEntries = 256 }: ScanArguments[1],
-  ): AsyncGenerator<Entries> {
-    const { state } = this.#opened;
-    const chunks = this.#stream({
-      type: 'scan',
-      state,
-      gte: gte ?? emptyBytes,
-      lt: lt ?? emptyBytes,
-      reverse,
-      limit,
-      batchEntries,
-    });
-    for await (const chunk of chunks) yield decodeEntries(chunk);
+  async *scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[]> {
+    for await (const chunk of this.#stream('scan', {
+      ...this.#on,
+      range: { ...options, ...range },
+    }))
+      yield c.decode(chunks.scan, chunk) as KvEntry[];
   }
 
   async *search(index: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void> {
-    const { state } = this.#opened;
-    const chunks = this.#stream({ type: 'search', state, index, request });
-    for await (const chunk of chunks) yield decodeHits(chunk);
+    for await (const chunk of this.#stream('search', { ...this.#on, index, request }))
+      yield c.decode(chunks.search, chunk);
   }
 
   async *measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void> {
-    const { state } = this.#opened;
-    for await (const chunk of this.#stream({ type: 'measure', state, index, query })) {
-      const numbers = decodeNumbers(chunk);
+    for await (const chunk of this.#stream('measure', { ...this.#on, index, query })) {
+      const numbers = c.decode(chunks.measure, chunk);
       if (numbers.length > 0) return numbers;
       yield;
     }
     return [];
   }
 
-  async edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {
-    const { state } = this.#opened;
-    let lists: EdgeLists = [];
-    for await (const chunk of this.#stream({ type: 'edges', state, collection, request }))
-      lists = decodeEdges(chunk);
-    return lists;
+  async *run(collection: number, fragment: Value): AsyncGenerator<Value, void> {
+    for await (const chunk of this.#stream('run', { ...this.#on, collection, fragment }))
+      yield c.decode(chunks.run, chunk);
   }
 
-  async *run(fragment: Value): AsyncGenerator<Value, void> {
-    const { state } = this.#opened;
-    for await (const chunk of this.#stream({ type: 'run', state, fragment }))
-      yield openValue(chunk, 'what a shard gave');
+  confirm(): Promise<void> {
+    return this.#call('confirm', this.#on.state);
   }
 
   release(): void {
-    const { state } = this.#opened;
-    // If this does not arrive, the other node gives the state up after a while.
-    this.#call(encodeShardRequest({ type: 'release', state })).catch(() => undefined);
+    const pin = this.#pin;
+    if (pin.isReleased !== true) pin.calls.release(pin.node, pin.handle.state);
+    pin.isReleased = true;
   }
 
-  async *#stream(request: StreamRequest): AsyncGenerator<Uint8Array, void> {
-    const { node, shard } = this.#place;
+  /** Fetches one page ahead, so that the other node works while the caller processes a page. */
+  async *#stream<Name extends StreamMethod>(
+    method: Name,
+    argument: ArgumentOf<Name>,
+  ): AsyncGenerator<Uint8Array, void> {
+    let page: Page = await this.#call(method, argument);
     try {
-      yield* this.#nodes.streamShard(node, shard, encodeStreamRequest(request));
-    } catch (error) {
-      throw asLost(error);
+      while (page.cursor !== 0) {
+        const next = this.#call('next', page.cursor);
+        next.catch(() => undefined);
+        yield* page.chunks;
+        page = await next;
+      }
+      yield* page.chunks;
+    } finally {
+      if (page.cursor !== 0) this.#pin.calls.release(this.#pin.node, page.cursor);
     }
   }
 
-  #call(body: Uint8Array): Promise<Uint8Array> {
-    const { node, shard } = this.#place;
-    return this.#nodes.callShard(node, shard, body);
+  async #call<Name extends Method>(
+    method: Name,
+    argument: ArgumentOf<Name>,
+  ): Promise<ResultOf<Name>> {
+    try {
+      return await this.#pin.calls.call(this.#pin, method, argument);
+    } catch (error) {
+      if (!hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT', 'SHUTTING_DOWN')) throw error;
+      throw pinLost(`node ${this.#pin.node} cannot be reached (${error.message})`, error);
+    }
   }
 }
 
-/** Nothing was done; whoever reads has to begin again at another moment. */
-function asLost(error: unknown): unknown {
-  if (!hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT')) return error;
-  return themisError('NOT_LEADER', {
-    message: `a shard that was being read cannot be reached: ${error.message}`,
-    details: { leader: null },
-    cause: error,
+/** The error for a pinned state that no longer exists. The transaction can only start again. */
+export function pinLost(why: string, cause?: Error): Error {
+  return themisError('WRITE_CONFLICT', {
+    message: `the state that the transaction was reading is lost, because ${why}; run it again`,
+    ...(cause && { cause }),
   });
 }

@@ -1,38 +1,43 @@
-import { hasCode, utf8Decode, type Env } from '@themisdb/base';
+import { hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { DecideOptions, ShardSnapshot, Outcome, Shard, Timestamp } from '@themisdb/storage';
+import type {
+  DecideRequest,
+  Outcome,
+  ReadRequest,
+  ReadResult,
+  Shard,
+  ShardSnapshot,
+  ShardWriteSet,
+  Timestamp,
+} from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
-import type { ShardCalls } from '../nodes/shard-calls.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
-import {
-  decodeOpened,
-  decodeOutcome,
-  decodeTimestamp,
-  encodeShardRequest,
-  type ShardRequest,
-} from './shard-codec.ts';
+import type { NodeCalls } from './node-calls.ts';
 import { RemoteState } from './remote-state.ts';
+import type { ArgumentOf, Method, ResultOf, StateHandle } from './shard-rpc.ts';
 
 export interface ShardClientOptions {
   readonly clock: Env['clock'];
-  readonly nodes: ShardCalls;
+  readonly calls: NodeCalls;
   readonly leadership: Leadership;
-  /** The shard as this node leads it, when it does. */
+  /** This node's replica. */
   readonly local: Shard;
-  /** How long to look for a leader. */
+  /** The longest time that a call looks for a leader. */
   readonly leaderWaitMs: number;
 }
 
 const retryMs = 20;
 const callMsMin = 100;
+/** These methods are not sent again if their outcome is unknown. */
+const notIdempotent: ReadonlySet<Method> = new Set(['commit', 'prepare', 'decide']);
+const never: AbortSignal = new AbortController().signal;
 
 /**
- * A shard wherever its leader is. What was certainly not done is tried again, at the next leader if need be, until
- * `leaderWaitMs` are over: then NO_LEADER, which names the shard.
+ * Sends each call to the leader of a shard, wherever that is. A call that certainly had no effect is retried,
+ * also at a new leader. After `leaderWaitMs` it fails with a NO_LEADER that names the shard.
  */
 export class ShardClient implements Shard {
   readonly #options: ShardClientOptions;
-  readonly #never = new AbortController().signal;
   #outage: Error | undefined;
 
   constructor(options: ShardClientOptions) {
@@ -43,142 +48,152 @@ export class ShardClient implements Shard {
     return this.#options.local.id;
   }
 
+  get isLocal(): boolean {
+    return this.#options.leadership.isLeading;
+  }
+
   get outage(): Error | undefined {
     return this.#options.leadership.leader === undefined ? this.#outage : undefined;
   }
 
+  read(request: ReadRequest): Promise<ReadResult> {
+    const { local, leadership } = this.#options;
+    const atLeader = (): Promise<ReadResult> =>
+      this.#call(
+        'read',
+        request,
+        (shard) => shard.read(request),
+        ({ handle, values }, node) => ({
+          state: this.#remote(node, handle),
+          values: values as ReadResult['values'],
+        }),
+      );
+    const { freshness } = request;
+    if (freshness?.prefersLocal !== true || !leadership.isMember) return atLeader();
+    // A strong read needs a leader in any case, and a replica that is catching up would delay it.
+    const isBehind = leadership.leader === undefined || !leadership.hasCaughtUp;
+    if (freshness.maxLagMs === 0 && isBehind) return atLeader();
+    return local.read(request).catch((error: unknown) => {
+      if (hasCode(error, 'NOT_LEADER')) return atLeader();
+      throw hasCode(error, 'NO_LEADER') && error.details['shard'] === undefined
+        ? this.#noLeader(error)
+        : error;
+    });
+  }
+
+  open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
+    return this.#call(
+      'open',
+      { readTimestamp, absent },
+      (shard) => shard.open(readTimestamp, absent),
+      (handle, node) => this.#remote(node, handle),
+    );
+  }
+
+  validate(reads: ShardWriteSet): Promise<void> {
+    return this.#call('validate', reads, (shard) => shard.validate(reads), same);
+  }
+
   latest(): Promise<Timestamp> {
-    return this.#ask({ type: 'latest' }, (shard) => shard.latest(), decodeTimestamp);
-  }
-
-  open(readTimestamp: Timestamp): Promise<ShardSnapshot> {
-    const { nodes } = this.#options;
-    return this.#ask<ShardSnapshot>(
-      { type: 'open', readTimestamp },
-      (shard) => shard.open(readTimestamp),
-      (body, node) => new RemoteState(nodes, { node, shard: this.id }, decodeOpened(body)),
-    );
-  }
-
-  openNow(readTimestamp: Timestamp = 0n): Promise<ShardSnapshot | undefined> {
-    const { nodes } = this.#options;
-    return this.#ask<ShardSnapshot | undefined>(
-      { type: 'open-now', readTimestamp },
-      (shard) => shard.openNow(readTimestamp === 0n ? undefined : readTimestamp),
-      (body, node) =>
-        body.length === 0
-          ? undefined
-          : new RemoteState(nodes, { node, shard: this.id }, decodeOpened(body)),
-    );
+    return this.#call('latest', undefined, (shard) => shard.latest(), same);
   }
 
   changed(after: Timestamp): Promise<Timestamp> {
-    const request = { type: 'changed', readTimestamp: after } as const;
-    return this.#ask(request, (shard) => shard.changed(after), decodeTimestamp);
+    return this.#call('changed', after, (shard) => shard.changed(after), same);
   }
 
-  commit(writeSet: Uint8Array): Promise<Timestamp> {
-    return this.#ask(
-      { type: 'commit', writeSet },
-      (shard) => shard.commit(writeSet),
-      decodeTimestamp,
-      once,
-    );
+  commit(writeSet: ShardWriteSet): Promise<Timestamp> {
+    return this.#call('commit', writeSet, (shard) => shard.commit(writeSet), same);
   }
 
   expect(): Promise<string> {
-    return this.#ask({ type: 'expect' }, (shard) => shard.expect(), utf8Decode);
+    return this.#call('expect', undefined, (shard) => shard.expect(), same);
   }
 
-  prepare(id: string, primaryShard: number, writeSet: Uint8Array): Promise<Timestamp> {
-    const request = { type: 'prepare', id, primaryShard, writeSet } as const;
-    return this.#ask(
-      request,
+  prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
+    const argument = { id, primaryShard, writeSet };
+    return this.#call(
+      'prepare',
+      argument,
       (shard) => shard.prepare(id, primaryShard, writeSet),
-      decodeTimestamp,
-      once,
+      same,
     );
   }
 
-  decide(id: string, writeSet: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
-    const request = { type: 'decide', id, writeSet, decision } as const;
-    return this.#ask(
-      request,
-      (shard) => shard.decide(id, writeSet, decision),
-      decodeTimestamp,
-      once,
-    );
+  decide(id: string, decision: DecideRequest): Promise<Timestamp> {
+    return this.#call('decide', { id, ...decision }, (shard) => shard.decide(id, decision), same);
   }
 
   commitPrepared(id: string, version: Timestamp): Promise<boolean> {
-    const request = { type: 'commitPrepared', id, version } as const;
-    return this.#ask(
-      request,
+    return this.#call(
+      'commitPrepared',
+      { id, version },
       (shard) => shard.commitPrepared(id, version),
-      (body) => body[0] === 1,
+      same,
     );
   }
 
   abort(id: string): Promise<void> {
-    return this.#ask({ type: 'abort', id }, (shard) => shard.abort(id), nothing);
+    return this.#call('abort', id, (shard) => shard.abort(id), same);
   }
 
   outcome(id: string): Promise<Outcome> {
-    return this.#ask({ type: 'outcome', id }, (shard) => shard.outcome(id), decodeOutcome);
+    return this.#call('outcome', id, (shard) => shard.outcome(id), same);
   }
 
   forget(ids: readonly string[]): Promise<void> {
-    return this.#ask({ type: 'forget', ids }, (shard) => shard.forget(ids), nothing);
+    return this.#call('forget', ids, (shard) => shard.forget(ids), same);
   }
 
-  /** `repeats`: whether it may be sent again when nobody knows whether it was done. */
-  async #ask<Result>(
-    request: ShardRequest,
-    here: (shard: Shard) => Promise<Result>,
-    read: (body: Uint8Array, node: number) => Result,
-    repeats: Repeats = often,
+  async #call<Name extends Method, Result>(
+    method: Name,
+    argument: ArgumentOf<Name>,
+    locally: (shard: Shard) => Promise<Result>,
+    fromRemote: (result: ResultOf<Name>, node: number) => Result,
   ): Promise<Result> {
-    const { clock, leadership, local, leaderWaitMs } = this.#options;
+    const { clock, calls, leadership, local, leaderWaitMs } = this.#options;
+    const isOnce = notIdempotent.has(method);
     const endMs = clock.monotonicMs() + leaderWaitMs;
     for (;;) {
-      const restMs = endMs - clock.monotonicMs();
-      const leader = await leadership.awaitLeader(restMs, () => this.#never);
-      if (leader === undefined) throw (this.#outage = this.#noLeader());
+      const node = await leadership.awaitLeader(endMs - clock.monotonicMs(), () => never);
+      if (node === undefined) throw (this.#outage = this.#noLeader());
       this.#outage = undefined;
       try {
-        if (leader === leadership.replica.nodeId) return await here(local);
-        // A leader that was removed while it is asked may not answer.
-        const callMs = repeats === once ? restMs : Math.max(restMs / 2, callMsMin);
-        return read(await this.#call(leader, request, callMs), leader);
+        if (node === leadership.replica.nodeId) return await locally(local);
+        // A leader that is removed during the call may never respond, so a retry needs time of its own.
+        const leftMs = endMs - clock.monotonicMs();
+        const callMs = Math.max(isOnce ? leftMs : leftMs / 2, callMsMin);
+        return fromRemote(
+          await calls.call({ node, shard: this.id }, method, argument, callMs),
+          node,
+        );
       } catch (error) {
-        const isNotDone = hasCode(error, 'NOT_LEADER', 'NO_LEADER');
-        if (!isNotDone && mayHaveTakenEffect(error) && repeats === once)
-          throw unknownOutcome(error);
-        const isPassing = isNotDone || hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT');
-        if (!isPassing) throw error;
+        // This NO_LEADER is about the primary shard of a transaction in doubt.
+        if (hasCode(error, 'NO_LEADER') && error.details['shard'] !== undefined) throw error;
+        const hadNoEffect = hasCode(error, 'NOT_LEADER', 'NO_LEADER');
+        if (!hadNoEffect && isOnce && mayHaveTakenEffect(error)) throw unknownOutcome(error);
+        if (!hadNoEffect && !hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT')) throw error;
         if (clock.monotonicMs() >= endMs) throw this.#noLeader(error as Error);
         leadership.setLeaderHint(undefined);
-        await leadership.awaitChange(retryMs, this.#never);
+        await leadership.awaitChange(retryMs, never);
       }
     }
   }
 
-  #call(node: number, request: ShardRequest, deadlineMs: number): Promise<Uint8Array> {
-    const { nodes } = this.#options;
-    return nodes.callShard(node, this.id, encodeShardRequest(request), { deadlineMs });
+  #remote(node: number, handle: StateHandle): ShardSnapshot {
+    return new RemoteState({ calls: this.#options.calls, node, shard: this.id, handle });
   }
 
   #noLeader(cause?: Error): Error {
+    const why = cause === undefined ? '' : ` (${cause.message})`;
     return themisError('NO_LEADER', {
-      message: `no leader of shard ${this.id} could be reached within ${this.#options.leaderWaitMs} ms${cause === undefined ? '' : `: ${cause.message}`}; most of its nodes have to be running and connected, see themisdb topology`,
+      message: `no leader of shard ${this.id} could be reached within ${this.#options.leaderWaitMs} ms${why}; a majority of its replicas must be running and connected, see themisdb topology`,
       details: { shard: this.id },
-      ...(cause === undefined ? {} : { cause }),
+      ...(cause && { cause }),
     });
   }
 }
 
-type Repeats = 'once' | 'often';
-const once = 'once';
-const often = 'often';
-
-function nothing(): void {}
+function same<Result>(result: Result): Result {
+  return result;
+}

@@ -1,45 +1,59 @@
-import type { ShardSnapshot, Shard } from '@themisdb/storage';
+import type { Shard, ShardSnapshot } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
-import { decodeOpened, encodeShardRequest } from './shard-codec.ts';
+import { decode } from './codecs.ts';
+import { encodeRequest, methods } from './shard-rpc.ts';
 import { ShardServer } from './shard-server.ts';
 
-const open = encodeShardRequest({ type: 'open-now', readTimestamp: 0n });
 const from = (nodeId: number) => ({ peer: { nodeId, clusterId: 'test', role: 'node' } });
+
+/** A shard whose states are numbered from 1, and that reports their release. */
+function shardsWith(released: number[]): ReadonlyMap<number, Shard> {
+  let opened = 0;
+  const open = async (): Promise<Partial<ShardSnapshot>> => {
+    const index = ++opened;
+    const state: Partial<ShardSnapshot> = {
+      index,
+      timestamp: 1n,
+      historyStart: 0n,
+      owned: [],
+      get: async () => [],
+      withSchema: () => state as ShardSnapshot,
+      release: () => released.push(index),
+    };
+    return state;
+  };
+  return new Map([[1, { open } as unknown as Shard]]);
+}
+
+async function open(server: ShardServer, node: number): Promise<number> {
+  const request = encodeRequest('open', { readTimestamp: 0n, absent: [] });
+  return decode(methods.open[1], await server.call(1, request, from(node))).state;
+}
+
+function get(server: ShardServer, state: number): Promise<unknown> {
+  return server.call(1, encodeRequest('get', { state, schema: new Map(), keys: [] }), from(2));
+}
 
 test('a state that was opened before a restart is gone, and not mistaken for a new one', async () => {
   const env = makeSimEnv(1);
-  const held: Partial<ShardSnapshot> = { index: 1, timestamp: 1n, catalog: 1, get: async () => [] };
-  const shards = new Map([[1, { openNow: async () => held } as Shard]]);
-  const { state } = decodeOpened(await new ShardServer(shards, env).call(1, open, from(2)));
-  const restarted = new ShardServer(shards, env);
-  await restarted.call(1, open, from(2));
-  const get = encodeShardRequest({ type: 'get', state, keys: [] });
-  await expect(restarted.call(1, get, from(2))).rejects.toThrow('its node was restarted');
+  const state = await open(new ShardServer(shardsWith([]), env), 2);
+  const restarted = new ShardServer(shardsWith([]), env);
+  await open(restarted, 2);
+  await expect(get(restarted, state)).rejects.toThrow('its node was restarted');
 });
 
 test('the states of a node that went away are released, unless it comes back and reads on', async () => {
   const env = makeSimEnv(1);
   const released: number[] = [];
-  let opened = 0;
-  const openNow = async (): Promise<Partial<ShardSnapshot>> => {
-    const index = ++opened;
-    return {
-      index,
-      timestamp: 1n,
-      catalog: 1,
-      get: async () => [],
-      release: () => released.push(index),
-    };
-  };
-  const server = new ShardServer(new Map([[1, { openNow } as Shard]]), env);
+  const server = new ShardServer(shardsWith(released), env);
   await env.run(async () => {
-    await server.call(1, open, from(2));
-    await server.call(1, open, from(3));
-    const { state } = decodeOpened(await server.call(1, open, from(2)));
+    await open(server, 2);
+    await open(server, 3);
+    const state = await open(server, 2);
     server.peerDown(2);
     await env.timers.sleep(1000);
-    await server.call(1, encodeShardRequest({ type: 'get', state, keys: [] }), from(2));
+    await get(server, state);
     await env.timers.sleep(40_000);
   });
   expect(released).toEqual([1]);

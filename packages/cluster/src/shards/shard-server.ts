@@ -1,55 +1,65 @@
-import { emptyBytes, utf8Encode, type Env } from '@themisdb/base';
+import { emptyBytes, isThemisError, utf8Encode, type Env } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
-import { themisError } from '@themisdb/protocol';
-import { sealValue, type ShardSnapshot, type Shard } from '@themisdb/storage';
+import { errorToBody, themisError } from '@themisdb/protocol';
+import type { SchemaVersions, Shard, ShardSnapshot } from '@themisdb/storage';
 import type { ShardService } from '../nodes/shard-calls.ts';
+import { pinLost } from './remote-state.ts';
 import {
-  decodeShardRequest,
-  encodeOpened,
-  encodeOutcome,
-  encodeTimestamp,
-  encodeValues,
-  type ShardRequest,
-} from './shard-codec.ts';
-import {
-  decodeStreamRequest,
-  encodeEdges,
-  encodeEntries,
-  encodeHits,
-  encodeNumbers,
-  type StreamRequest,
-} from './stream-codec.ts';
+  batchRequest,
+  batchResults,
+  chunks,
+  methodOf,
+  methods,
+  type ArgumentOf,
+  type BatchResult,
+  type Method,
+  type Page,
+  type ResultOf,
+  type StateHandle,
+} from './shard-rpc.ts';
+import * as c from './codecs.ts';
 
-/** A state that nobody reads for so long is given up: the node that held it may be gone. */
+/** A state or cursor that is unused for this long is released, because its owner may have crashed. */
 const idleMsMax = 10 * 60_000;
-/** The same after the connection to that node broke. A state keeps the engine from giving up what was deleted since. */
+/** The same limit after the connection to its owner broke. */
 const orphanMsMax = 30_000;
+/** A page ends after this many chunks or bytes. A small result fits into one page, together with its end. */
+const pageChunksMax = 4;
+const pageBytesMax: number = 64 * 1024;
 
+type Cursor = AsyncGenerator<Uint8Array, void>;
+
+/** A state or a cursor that is kept for another node. */
 interface Held {
   readonly node: number;
   readonly state: ShardSnapshot;
+  readonly cursor?: Cursor;
+  /** For a cursor: the id of its state. */
+  readonly stateId?: number;
   usedMs: number;
 }
 
-/** Answers what other nodes ask the shards that this one leads. */
+type Handlers = {
+  readonly [Name in Method]: (
+    argument: ArgumentOf<Name>,
+    from: { readonly node: number; readonly shard: number },
+  ) => Promise<ResultOf<Name>>;
+};
+
+/** Serves the calls of other nodes to the shards of this node. See `NodeCalls` for the other side. */
 export class ShardServer implements ShardService {
   readonly #shards: ReadonlyMap<number, Shard>;
-  readonly #clock: Env['clock'];
-  readonly #timers: Env['timers'];
-  /** States that other nodes hold; the one used longest ago first. */
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
+  /** In the order of their last use. */
   readonly #held = new Map<number, Held>();
-  #lastState: number;
+  #lastId: number;
 
-  constructor(
-    shards: ReadonlyMap<number, Shard>,
-    { clock, timers, random }: Pick<Env, 'clock' | 'timers' | 'random'>,
-  ) {
+  constructor(shards: ReadonlyMap<number, Shard>, env: Pick<Env, 'clock' | 'timers' | 'random'>) {
     this.#shards = shards;
-    this.#clock = clock;
-    this.#timers = timers;
-    // Other nodes may still hold numbers from before a restart, which must not name another state now.
-    this.#lastState =
-      Math.floor(random.float() * 2 ** 24) * 2 ** 28 + Math.floor(random.float() * 2 ** 24);
+    this.#env = env;
+    // Other nodes may still hold ids from before a restart, which must not name another state now.
+    const random24 = (): number => Math.floor(env.random.float() * 2 ** 24);
+    this.#lastId = random24() * 2 ** 28 + random24();
   }
 
   async call(
@@ -57,147 +67,202 @@ export class ShardServer implements ShardService {
     body: Uint8Array,
     { peer }: Pick<CallContext, 'peer'>,
   ): Promise<Uint8Array> {
-    const request = decodeShardRequest(body);
-    if (request.type === 'get')
-      return encodeValues(await this.#use(request.state).get(request.keys));
-    if (request.type === 'release') {
-      this.#release(request.state);
-      return emptyBytes;
+    return await this.#dispatch(methodOf(body), body.subarray(1), { node: peer.nodeId, shard });
+  }
+
+  /** Serves a batch of calls. Each chunk holds the results that have become ready since the last one. */
+  async *stream(
+    _shard: number,
+    body: Uint8Array,
+    context: CallContext,
+  ): AsyncGenerator<Uint8Array> {
+    const calls = c.decode(batchRequest, body);
+    let ready: BatchResult[] = [];
+    let bug: unknown;
+    let wake = (): void => {};
+    calls.forEach(({ shard, body: request }, position) => {
+      const done = (isError: boolean, result: Uint8Array): void => {
+        ready.push({ position, isError, body: result });
+        wake();
+      };
+      this.call(shard, request, context).then(
+        (result) => done(false, result),
+        (error: unknown) => {
+          if (!isThemisError(error)) bug ??= error;
+          done(
+            true,
+            isThemisError(error) ? utf8Encode(JSON.stringify(errorToBody(error))) : emptyBytes,
+          );
+        },
+      );
+    });
+    for (let left = calls.length; left > 0;) {
+      if (ready.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+      if (ready.length < left) await this.#env.timers.sleep(0);
+      if (bug !== undefined) throw bug;
+      let bytes = 0;
+      const end = ready.findIndex((result) => (bytes += result.body.length) > pageBytesMax);
+      const results = end === -1 ? ready : ready.slice(0, end + 1);
+      ready = ready.slice(results.length);
+      left -= results.length;
+      yield c.encode(batchResults, results);
     }
-    return this.#ask(this.#mustHave(shard), request, peer.nodeId);
   }
 
   peerDown(down: number): void {
     if (![...this.#held.values()].some(({ node }) => node === down)) return;
-    const downMs = this.#clock.monotonicMs();
-    this.#timers.after(orphanMsMax, () => {
+    const downMs = this.#env.clock.monotonicMs();
+    this.#env.timers.after(orphanMsMax, () => {
       for (const [id, { node, usedMs }] of this.#held)
         if (node === down && usedMs <= downMs) this.#release(id);
     });
   }
 
-  async *stream(
-    _shard: number,
-    body: Uint8Array,
-    { signal }: CallContext,
-  ): AsyncGenerator<Uint8Array> {
-    const request = decodeStreamRequest(body);
-    for await (const chunk of this.#read(request)) {
-      signal.throwIfAborted();
-      yield chunk;
-      this.#use(request.state);
-    }
-  }
-
-  async *#read(request: StreamRequest): AsyncGenerator<Uint8Array> {
-    const state = this.#use(request.state);
-    switch (request.type) {
-      case 'scan': {
-        const { gte, lt, reverse, limit, batchEntries } = request;
-        const options = { reverse, limit: limit === 0 ? undefined : limit, batchEntries };
-        for await (const entries of state.scan({ gte, lt }, options)) yield encodeEntries(entries);
-        return;
-      }
-      case 'search':
-        for await (const hits of state.search(request.index, request.request))
-          yield encodeHits(hits);
-        return;
-      case 'measure': {
-        const steps = state.measure(request.index, request.query);
-        let step = await steps.next();
-        for (; step.done !== true; step = await steps.next()) yield encodeNumbers([]);
-        yield encodeNumbers(step.value);
-        return;
-      }
-      case 'edges':
-        yield encodeEdges(await state.edges(request.collection, request.request));
-        return;
-      case 'run':
-        for await (const value of state.run(request.fragment)) yield sealValue(value);
-    }
-  }
-
-  async #ask(
-    shard: Shard,
-    request: Exclude<ShardRequest, { type: 'get' | 'release' }>,
-    node: number,
+  async #dispatch<Name extends Method>(
+    method: Name,
+    encoded: Uint8Array,
+    from: { readonly node: number; readonly shard: number },
   ): Promise<Uint8Array> {
-    switch (request.type) {
-      case 'latest':
-        return encodeTimestamp(await shard.latest());
-      case 'open':
-        return this.#opened(await shard.open(request.readTimestamp), node);
-      case 'open-now': {
-        const { readTimestamp } = request;
-        const state = await shard.openNow(readTimestamp === 0n ? undefined : readTimestamp);
-        return state === undefined ? emptyBytes : this.#opened(state, node);
-      }
-      case 'changed':
-        return encodeTimestamp(await shard.changed(request.readTimestamp));
-      case 'commit':
-        return encodeTimestamp(await shard.commit(request.writeSet));
-      case 'expect':
-        return utf8Encode(await shard.expect());
-      case 'prepare':
-        return encodeTimestamp(
-          await shard.prepare(request.id, request.primaryShard, request.writeSet),
-        );
-      case 'decide':
-        return encodeTimestamp(await shard.decide(request.id, request.writeSet, request.decision));
-      case 'commitPrepared':
-        return Uint8Array.of((await shard.commitPrepared(request.id, request.version)) ? 1 : 0);
-      case 'abort':
-        await shard.abort(request.id);
-        return emptyBytes;
-      case 'outcome':
-        return encodeOutcome(await shard.outcome(request.id));
-      case 'forget':
-        await shard.forget(request.ids);
-        return emptyBytes;
-    }
+    const [argument, result] = methods[method];
+    return c.encode(result, await this.#handlers[method](c.decode(argument, encoded), from));
   }
 
-  #mustHave(shard: number): Shard {
-    const found = this.#shards.get(shard);
+  readonly #handlers: Handlers = {
+    read: async (request, { node, shard }) => {
+      const { state, values } = await this.#shard(shard).read(request);
+      return { handle: this.#handleOf(state, node), values };
+    },
+    open: async ({ readTimestamp, absent }, { node, shard }) =>
+      this.#handleOf(await this.#shard(shard).open(readTimestamp, absent), node),
+    validate: (reads, { shard }) => this.#shard(shard).validate(reads),
+    latest: (_, { shard }) => this.#shard(shard).latest(),
+    changed: (after, { shard }) => this.#shard(shard).changed(after),
+    commit: (writeSet, { shard }) => this.#shard(shard).commit(writeSet),
+    expect: (_, { shard }) => this.#shard(shard).expect(),
+    prepare: ({ id, primaryShard, writeSet }, { shard }) =>
+      this.#shard(shard).prepare(id, primaryShard, writeSet),
+    decide: ({ id, ...decision }, { shard }) => this.#shard(shard).decide(id, decision),
+    commitPrepared: ({ id, version }, { shard }) => this.#shard(shard).commitPrepared(id, version),
+    abort: (id, { shard }) => this.#shard(shard).abort(id),
+    outcome: (id, { shard }) => this.#shard(shard).outcome(id),
+    forget: (ids, { shard }) => this.#shard(shard).forget(ids),
+    confirm: (state) => this.#use(state).state.confirm(),
+    get: (on) => this.#state(on).get(on.keys),
+    edges: (on) => this.#state(on).edges(on.collection, on.request),
+    scan: (on) => {
+      const { gte, lt, ...options } = on.range;
+      return this.#firstPage(
+        on.state,
+        encoded(chunks.scan, this.#state(on).scan({ gte, lt }, options)),
+      );
+    },
+    search: (on) =>
+      this.#firstPage(
+        on.state,
+        encoded(chunks.search, this.#state(on).search(on.index, on.request)),
+      ),
+    measure: (on) =>
+      this.#firstPage(
+        on.state,
+        encoded(chunks.measure, progress(this.#state(on).measure(on.index, on.query))),
+      ),
+    run: (on) =>
+      this.#firstPage(
+        on.state,
+        encoded(chunks.run, this.#state(on).run(on.collection, on.fragment)),
+      ),
+    next: (id) => this.#nextPage(id),
+    release: (ids) => Promise.resolve(ids.forEach((id) => this.#release(id))),
+  };
+
+  #shard(id: number): Shard {
+    const found = this.#shards.get(id);
     if (found !== undefined) return found;
     throw themisError('NOT_LEADER', {
-      message: `this node has no replica of shard ${shard}`,
+      message: `this node has no replica of shard ${id}`,
       details: { leader: null },
     });
   }
 
-  #opened(state: ShardSnapshot, node: number): Uint8Array {
-    const { index, timestamp, catalog, owned } = state;
-    return encodeOpened({ state: this.#hold(state, node), index, timestamp, catalog, owned });
+  #state({
+    state,
+    schema,
+  }: {
+    readonly state: number;
+    readonly schema: SchemaVersions;
+  }): ShardSnapshot {
+    return this.#use(state).state.withSchema(schema);
   }
 
-  #hold(state: ShardSnapshot, node: number): number {
-    const nowMs = this.#clock.monotonicMs();
-    for (const [id, { usedMs }] of this.#held) {
-      if (usedMs > nowMs - idleMsMax) break;
+  #handleOf(state: ShardSnapshot, node: number): StateHandle {
+    const { index, timestamp, historyStart, owned } = state;
+    return { state: this.#hold({ node, state }), index, timestamp, historyStart, owned };
+  }
+
+  #firstPage(stateId: number, cursor: Cursor): Promise<Page> {
+    const { node, state } = this.#use(stateId);
+    return this.#nextPage(this.#hold({ node, state, cursor, stateId }));
+  }
+
+  async #nextPage(id: number): Promise<Page> {
+    const { cursor, stateId } = this.#use(id);
+    const page: Uint8Array[] = [];
+    try {
+      this.#use(stateId!);
+      for (let bytes = 0; page.length < pageChunksMax && bytes < pageBytesMax;) {
+        const next = await cursor!.next();
+        if (next.done === true) {
+          this.#held.delete(id);
+          return { cursor: 0, chunks: page };
+        }
+        page.push(next.value);
+        bytes += next.value.length;
+        // The owner may have released the state in the meantime.
+        this.#use(stateId!);
+      }
+      return { cursor: id, chunks: page };
+    } catch (error) {
+      this.#release(id);
+      throw error;
+    }
+  }
+
+  #hold(held: Omit<Held, 'usedMs'>): number {
+    const usedMs = this.#env.clock.monotonicMs();
+    for (const [id, other] of this.#held) {
+      if (other.usedMs > usedMs - idleMsMax) break;
       this.#release(id);
     }
-    const id = ++this.#lastState;
-    this.#held.set(id, { node, state, usedMs: nowMs });
-    return id;
+    this.#held.set(++this.#lastId, { ...held, usedMs });
+    return this.#lastId;
   }
 
-  #use(id: number): ShardSnapshot {
+  #use(id: number): Held {
     const held = this.#held.get(id);
-    if (held === undefined)
-      throw themisError('NOT_LEADER', {
-        message:
-          'the state that was being read is gone: its node was restarted, or it was not used for long',
-        details: { leader: null },
-      });
+    if (held === undefined) throw pinLost('its node was restarted, or it was idle for too long');
     this.#held.delete(id);
-    held.usedMs = this.#clock.monotonicMs();
+    held.usedMs = this.#env.clock.monotonicMs();
     this.#held.set(id, held);
-    return held.state;
+    return held;
   }
 
   #release(id: number): void {
-    this.#held.get(id)?.state.release();
+    const held = this.#held.get(id);
     this.#held.delete(id);
+    if (held?.cursor === undefined) held?.state.release();
+    else held.cursor.return().catch(() => undefined);
   }
+}
+
+async function* encoded<Item>(codec: c.Codec<Item>, items: AsyncIterable<Item>): Cursor {
+  for await (const item of items) yield c.encode(codec, item);
+}
+
+/** Yields an empty list for each pause, and then the result. */
+async function* progress(
+  steps: AsyncGenerator<void, readonly number[], void>,
+): AsyncGenerator<readonly number[], void> {
+  let step = await steps.next();
+  for (; step.done !== true; step = await steps.next()) yield [];
+  yield step.value;
 }

@@ -11,10 +11,9 @@ import {
   withDocuments,
   type CatalogView,
   type FoundChange,
-  type ReadView,
   type TransactionContext,
 } from '@themisdb/storage/internal';
-import type { DistributedSnapshot } from '../read/engine.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
 import { tokenOfVersion, versionOfToken, type VersionPosition } from './version-position.ts';
 
 type ChangePosition = ReturnType<typeof changeOfKey>;
@@ -27,13 +26,15 @@ type ChangePosition = ReturnType<typeof changeOfKey>;
  */
 export async function readDistributedChanges(
   context: TransactionContext,
-  view: ReadView,
+  view: DistributedView,
   request: ChangesRequest,
 ): Promise<ChangesPage> {
   const { engine, keys } = context;
   const { limit, upTo } = request;
-  const snapshot = view.snapshot() as DistributedSnapshot;
-  const { states } = snapshot;
+  const snapshot = view;
+  const { states, outages } = view.fixed!;
+  // The feed is ordered by version across all shards, so it stalls while one is unavailable.
+  for (const outage of outages.values()) throw outage;
   const end = upTo === undefined ? view.timestamp : versionOfToken(upTo).version;
   const after = startOf(request, end, await trimmedVersion(states));
   const found: FoundChange[] = [];

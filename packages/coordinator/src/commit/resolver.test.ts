@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isThemisError } from '@themisdb/base';
-import type { CollectionInfo, Store } from '@themisdb/storage';
+import { runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
 import type { ShardStore } from '@themisdb/storage/internal';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { commitCalls, openCoordinator, type Carry } from '../testing/coordinators.ts';
@@ -9,17 +9,18 @@ import { withShards } from '../testing/with-shards.ts';
 const keys = ['a', 'b', 'c', 'd'];
 
 async function setAll(store: Store, collection: CollectionInfo, v: number): Promise<void> {
-  await store.refresh();
   const t = store.begin();
   for (const key of keys) await t.replace(collection, idOf(collection, key), doc({ v }));
   await t.commit();
 }
 
 async function valuesOf(store: Store, collection: CollectionInfo): Promise<unknown[]> {
-  await store.refresh();
-  const t = store.begin({ readOnly: true });
-  const records = await Promise.all(keys.map((key) => t.get(collection, idOf(collection, key))));
-  t.rollback();
+  const { result: records } = await runTransaction(store, { readOnly: true }, (t) =>
+    t.getMany(
+      collection,
+      keys.map((key) => idOf(collection, key)),
+    ),
+  );
   return records.map((record) => record?.document()['v']);
 }
 
@@ -42,7 +43,6 @@ test.each([true, false])(
   async (lastArrives) => {
     await withShards(1, 4, async ({ store, stores, env }) => {
       const collection = await store.createCollection('default', { name: 'c' });
-      await store.refresh();
       const t = store.begin();
       for (const key of keys) await t.insert(collection, doc({ _key: key, v: 0 }));
       await t.commit();

@@ -4,88 +4,100 @@ import type { Decision, Prepared, ShardStore } from '@themisdb/storage/internal'
 
 export interface ResolverOptions {
   readonly env: Pick<Env, 'timers' | 'log'>;
-  /** Ways to the leaders of all shards. */
   readonly shards: ReadonlyMap<number, Shard>;
-  /** This node's replicas of them. */
+  /** This node's replicas. */
   readonly stores: ReadonlyMap<number, ShardStore>;
 }
 
-/** A transaction that was there at the last look, too, has been left over. */
+/** A transaction that is found in two consecutive rounds counts as abandoned. */
 const everyMs = 500;
 
 /**
- * Settles transactions over several shards whose coordinator has gone. Each node looks after the shards that it
- * leads:
+ * Recovers two-phase commits whose coordinator has failed; see `TwoPhaseCommit`. Each node visits the shards
+ * that it leads and that have open transactions:
  *
- * - A shard that has prepared one asks the shard that decides it, and finishes or gives up its part.
- * - A shard that has decided one tells the others, and forgets it when all of them have finished.
+ * - For a prepared write set it asks the primary shard for the outcome, and commits or aborts it.
+ * - For a decision it tells the other participants, and then deletes the decision.
  *
- * Every step may be repeated, so it does not matter whether the coordinator is still at it.
+ * Every step is idempotent, so it is harmless if the coordinator is still running.
  */
 export class Resolver {
   readonly #options: ResolverOptions;
+  readonly #inFlight = new Set<string>();
   #timer: TimerHandle | undefined;
   #seenBefore: ReadonlySet<string> = new Set();
-  readonly #inFlight = new Set<string>();
 
   constructor(options: ResolverOptions) {
     this.#options = options;
-  }
-
-  start(): void {
-    this.#timer = this.#options.env.timers.after(everyMs, () => {
-      this.#look();
-      this.start();
-    });
+    this.#schedule();
   }
 
   stop(): void {
     this.#timer?.cancel();
   }
 
-  #look(): void {
+  #schedule(): void {
+    this.#timer = this.#options.env.timers.after(everyMs, () => {
+      this.#round();
+      this.#schedule();
+    });
+  }
+
+  #round(): void {
     const seen = new Set<string>();
     for (const [shard, { context }] of this.#options.stores) {
-      const { pipeline, prepared } = context;
-      if (!pipeline.isLeading) continue;
-      const settle = (id: string, settled: () => Promise<void>): void => {
-        const name = `${shard} ${id}`;
+      const { pipeline, prepared, views } = context;
+      views.dropIdleSnapshot();
+      if (prepared.isEmpty && prepared.decisions.size === 0) continue;
+      const visit = (name: string, resolve: () => Promise<void>): void => {
         seen.add(name);
-        if (this.#seenBefore.has(name)) void this.#settle(name, settled);
+        if (this.#seenBefore.has(name)) void this.#attempt(name, resolve);
       };
-      for (const entry of prepared.all) settle(entry.id, () => this.#end(shard, entry));
+      for (const entry of prepared.all) {
+        const primary = this.#options.shards.get(entry.primaryShard);
+        // Followers have waiting readers too.
+        entry.setPrimaryAvailable(primary?.outage === undefined);
+        if (primary !== undefined && (pipeline.isLeading || primary.outage === undefined))
+          visit(`${shard} prepared ${entry.id}`, () => this.#end(shard, entry, pipeline.isLeading));
+      }
+      if (!pipeline.isLeading) continue;
       for (const [id, decision] of prepared.decisions)
-        settle(id, () => this.#spread(shard, id, decision));
+        visit(`${shard} decided ${id}`, () => this.#complete(shard, id, decision));
     }
     this.#seenBefore = seen;
   }
 
-  async #settle(name: string, settled: () => Promise<void>): Promise<void> {
+  async #attempt(name: string, resolve: () => Promise<void>): Promise<void> {
     if (this.#inFlight.has(name)) return;
     this.#inFlight.add(name);
     try {
-      await settled();
+      await resolve();
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      // A shard has no leader, or a new one: the next look tries again.
-      this.#options.env.log.write('debug', 'a transaction could not be settled yet', {
-        transaction: name,
-        reason: error.message,
-      });
+      // A shard has no leader, or a new one. The next round tries again.
+      const fields = { transaction: name, reason: error.message };
+      this.#options.env.log.write(
+        'debug',
+        'a transaction in doubt could not be resolved yet',
+        fields,
+      );
     } finally {
       this.#inFlight.delete(name);
     }
   }
 
-  async #end(shard: number, { id, primaryShard }: Prepared): Promise<void> {
+  /** A follower only finds out whether the primary shard is available. */
+  async #end(shard: number, { id, primaryShard }: Prepared, isLeading: boolean): Promise<void> {
     const { shards } = this.#options;
     const outcome = await shards.get(primaryShard)!.outcome(id);
+    if (!isLeading) return;
     if (outcome.type === 'committed') await shards.get(shard)!.commitPrepared(id, outcome.version);
     if (outcome.type === 'aborted') await shards.get(shard)!.abort(id);
   }
 
-  async #spread(shard: number, id: string, { others, version }: Decision): Promise<void> {
+  async #complete(shard: number, id: string, { others, version }: Decision): Promise<void> {
     const { shards } = this.#options;
+    if (!others.every((other) => shards.has(other))) return;
     await Promise.all(others.map((other) => shards.get(other)!.commitPrepared(id, version)));
     await shards.get(shard)!.forget([id]);
   }

@@ -1,6 +1,7 @@
+import type { ShardMap } from '@themisdb/sharding';
+import { idempotencyToken, type ShardWriteSet, type Timestamp } from '@themisdb/storage';
 import {
-  idempotencySuffix,
-  getU64,
+  encodeStep,
   keyBytes,
   keyText,
   onShard,
@@ -9,103 +10,132 @@ import {
   spaceOf,
   textOnShard,
   tokenOfKey,
-  type KeyText,
   type EntryWrite,
+  type KeyText,
   type PointWrites,
   type RecordWrite,
-  type ShardWriteSet,
   type TextRange,
   type TransactionState,
 } from '@themisdb/storage/internal';
-import type { DistributedSnapshot } from '../read/engine.ts';
+import { listsOf, type DistributedView } from '../read/distributed-view.ts';
 
-interface Draft {
-  readonly since: number;
-  readonly keys: KeyText[];
-  readonly ranges: TextRange[];
+interface Draft extends ShardWriteSet {
+  reads: { readonly keys: KeyText[]; readonly ranges: TextRange[] } | undefined;
   readonly guards: KeyText[];
   readonly records: RecordWrite[];
   readonly entries: EntryWrite[];
   readonly idempotencyRecords: ShardWriteSet['idempotencyRecords'][number][];
   readonly points: PointWrites[];
+  readonly definitions: Uint8Array[];
 }
 
-/** What each shard has to validate and write for a transaction to commit. */
+/**
+ * Divides a transaction into the write set of each shard that it has read or written.
+ * @param hasDefinition Whether a shard is known to have the definition of a collection.
+ */
 export function splitByShard(
-  states: DistributedSnapshot,
-  { writeBuffer, points, reads, guards, idempotencyRecords }: TransactionState,
+  view: DistributedView,
+  state: TransactionState,
+  after: Timestamp,
+  hasDefinition: (shard: number, collectionId: number) => boolean,
 ): ReadonlyMap<number, ShardWriteSet> {
   const drafts = new Map<number, Draft>();
   const at = (shard: number): Draft => {
     let draft = drafts.get(shard);
-    if (draft === undefined) drafts.set(shard, (draft = emptyDraft(states.at(shard).index)));
+    if (draft === undefined) drafts.set(shard, (draft = emptyDraft(view, shard, after)));
     return draft;
   };
-  const shardOf = (key: Uint8Array): number => states.map.shardOf(tokenOfKey(key)!);
+  const ownerOfKey = (key: Uint8Array): number => view.shardOf(tokenOfKey(key)!);
 
-  writeBuffer.records.forEach(({ key, committed, parts: { body } }) => {
+  state.writeBuffer.records.forEach(({ key, committed, parts: { body } }) => {
     if (committed === undefined && body === undefined) return;
-    const shard = shardOf(key);
+    const shard = ownerOfKey(key);
+    view.useKey(key);
     at(shard).records.push({ key: onShard(key, shard), body, committed: committed?.envelope });
   });
-  writeBuffer.entries.forEach(({ key, value, existed }) => {
+  state.writeBuffer.entries.forEach(({ key, value, existed }) => {
     if (value === undefined && !existed) return;
-    const shard = shardOf(key);
+    const shard = ownerOfKey(key);
+    view.useKey(key);
     at(shard).entries.push({ key: onShard(key, shard), value, existed });
   });
-  for (const { recordKey, ...rest } of points?.parts() ?? []) {
-    const shard = shardOf(recordKey);
+  for (const { recordKey, ...rest } of state.points?.parts() ?? []) {
+    const shard = ownerOfKey(recordKey);
+    view.useKey(recordKey);
     at(shard).points.push({ recordKey: onShard(recordKey, shard), ...rest });
   }
-  for (const record of idempotencyRecords)
-    at(states.map.shardOf(getU64(idempotencySuffix(record[0]), 0))).idempotencyRecords.push(record);
-  for (const text of guards) {
-    const shard = shardOf(keyBytes(text));
+  for (const record of state.idempotencyRecords)
+    at(view.shardOf(idempotencyToken(record[0]))).idempotencyRecords.push(record);
+  if (drafts.size === 0) return drafts;
+  for (const [shard, draft] of drafts)
+    addDefinitions(view, draft, (id) => hasDefinition(shard, id));
+
+  for (const text of state.guards) {
+    const shard = ownerOfKey(keyBytes(text));
     at(shard).guards.push(textOnShard(text, shard));
   }
-  reads?.forEach(
+  const { fixed } = view;
+  if (fixed === undefined) {
+    // States that were pinned one by one are not a snapshot, so their reads count at any isolation level.
+    if (state.reads !== undefined || view.reads.size > 1)
+      for (const [shard, reads] of view.reads) at(shard).reads = listsOf(reads);
+    return drafts;
+  }
+  const readsAt = (shard: number): NonNullable<Draft['reads']> =>
+    (at(shard).reads ??= { keys: [], ranges: [] });
+  state.reads?.forEach(
     (text) => {
-      const shard = shardOf(keyBytes(text));
-      at(shard).keys.push(textOnShard(text, shard));
+      const shard = ownerOfKey(keyBytes(text));
+      readsAt(shard).keys.push(textOnShard(text, shard));
     },
     (range) => {
-      for (const { shard, ...part } of rangesOf(states, range)) at(shard).ranges.push(part);
+      for (const { shard, ...part } of partsOf(fixed.map, range)) readsAt(shard).ranges.push(part);
     },
   );
-  const isValidated = reads !== undefined;
-  return new Map(
-    [...drafts].map(([shard, { keys, ranges, ...rest }]) => {
-      return [
-        shard,
-        { ...rest, reads: isValidated ? { keys, ranges } : undefined, schema: undefined },
-      ];
-    }),
-  );
+  return drafts;
 }
 
-function rangesOf(
-  { map, shards }: DistributedSnapshot,
+/** A collection is created on shard 1 alone, so the first write to another shard brings its definition. */
+function addDefinitions(
+  view: DistributedView,
+  draft: Draft,
+  isKnown: (id: number) => boolean,
+): void {
+  for (const [id, version] of view.schema)
+    if (version === 1 && !isKnown(id))
+      draft.definitions.push(encodeStep({ type: 'collection', entry: view.catalog.entry(id)! }));
+}
+
+function partsOf(
+  map: ShardMap,
   { gte, lt }: TextRange,
 ): readonly (TextRange & { readonly shard: number })[] {
   const from = keyBytes(gte);
-  if (spaceOf(from) === space.index)
-    return shards.map((shard) => {
-      return { shard, gte: textOnShard(gte, shard), lt: textOnShard(lt, shard) };
-    });
-  return partsOfRange(map, from, keyBytes(lt)).map((part) => {
-    return { shard: part.shard, gte: keyText(part.gte), lt: keyText(part.lt) };
-  });
+  if (spaceOf(from) === space.index || map.shards.length === 1)
+    return map.shards.map((shard) => ({
+      shard,
+      gte: textOnShard(gte, shard),
+      lt: textOnShard(lt, shard),
+    }));
+  return partsOfRange(map, from, keyBytes(lt)).map((part) => ({
+    shard: part.shard,
+    gte: keyText(part.gte),
+    lt: keyText(part.lt),
+  }));
 }
 
-function emptyDraft(since: number): Draft {
+function emptyDraft(view: DistributedView, shard: number, after: Timestamp): Draft {
   return {
-    since,
-    keys: [],
-    ranges: [],
+    since: view.since(shard),
+    reads: undefined,
     guards: [],
     records: [],
     entries: [],
     idempotencyRecords: [],
     points: [],
+    schema: view.schema,
+    definitions: [],
+    ringRanges: [],
+    after,
   };
 }

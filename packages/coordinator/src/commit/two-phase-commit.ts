@@ -1,93 +1,130 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { assert, hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Shard, Timestamp } from '@themisdb/storage';
-import {
-  encodeWriteSet,
-  wasRefused,
-  writesAnything,
-  type ShardWriteSet,
-} from '@themisdb/storage/internal';
+import type { DecideRequest, Shard, ShardWriteSet, Timestamp } from '@themisdb/storage';
+import { wasRefused, writesAnything } from '@themisdb/storage/internal';
+import { staleHintOf } from '../read/distributed-view.ts';
+import { highest } from '../read/snapshot-provider.ts';
 
 export interface TwoPhaseCommitDeps {
   readonly env: Pick<Env, 'log' | 'timers'>;
   readonly shards: ReadonlyMap<number, Shard>;
 }
 
+/** The delay for which decisions are collected before they are deleted. It is below the resolver's interval. */
+const forgetDelayMs = 100;
+
 /**
- * Commits transactions over several shards. One shard decides; the others prepare first, so that nothing can
- * keep them from following. If this node fails in between, the shards settle it among themselves: see `Resolver`.
+ * Two-phase commit with presumed abort. A transaction on one shard commits in one phase instead.
+ *
+ * One shard that writes is the **primary shard**. Its Raft log holds the decision, so the node that
+ * coordinates keeps no durable state.
+ *
+ * 1. `expect`: the primary's leader registers the transaction in memory, and returns its id.
+ * 2. `prepare`: each other writing shard validates its write set, logs it and locks its keys.
+ * 3. `decide`: the primary validates its own write set, and logs it with the decision in one entry. **The
+ *    commit point** is the commit of that entry. The client gets its response now.
+ * 4. `commitPrepared`: the other shards apply their write sets at the decided version, and unlock them.
+ * 5. `forget`: the primary deletes the decision.
+ *
+ * Shards that were only read log nothing. If there are any, the primary prepares in step 2 as well, and the
+ * version is the highest prepare timestamp. After all prepares have succeeded, each read-only participant
+ * validates its reads at that version. Validating earlier would allow write skew, and validating at a lower
+ * timestamp would let a later overwrite get a lower version.
+ *
+ * A crash of the coordinator:
+ *
+ * - Before step 3: the registration expires, and `Resolver` aborts the prepared write sets.
+ * - After step 3: `Resolver` finds the decision and completes steps 4 and 5.
+ *
+ * A change of leader:
+ *
+ * - On the primary before step 3: the registration is lost, so the transaction aborts. During step 3 the
+ *   new leader has the entry or not, and the client gets UNKNOWN_OUTCOME.
+ * - On another shard: the new leader has the prepared write set in its log, and holds the same locks.
+ *
+ * Invariants:
+ *
+ * 1. The primary decides only a transaction that is registered, and reports "aborted" only for one that is
+ *    neither registered nor decided. So an abort is final.
+ * 2. A decision is logged only after every other writing shard has prepared.
+ * 3. The version is at or above every prepare timestamp, and above every version that was read.
+ * 4. A prepared write set can always be applied, because its keys and definitions are locked.
+ * 5. A decision is deleted only after every participant has applied it.
  */
 export class TwoPhaseCommit {
-  readonly #writeSets: TwoPhaseCommitDeps;
-  /** Decided transactions of which all shards know, by the shard that decided them. */
-  readonly #known = new Map<number, string[]>();
+  readonly #deps: TwoPhaseCommitDeps;
+  /** The ids of completed transactions, by primary shard. */
+  readonly #completed = new Map<number, string[]>();
 
-  constructor(writeSets: TwoPhaseCommitDeps) {
-    this.#writeSets = writeSets;
+  constructor(deps: TwoPhaseCommitDeps) {
+    this.#deps = deps;
   }
 
-  /** WRITE_CONFLICT, NOT_LEADER: it was not done and never will be. UNKNOWN_OUTCOME. */
+  /**
+   * Commits the write sets atomically, and returns their version.
+   *
+   * @param primaryShard One of the shards that write. Default: one whose leader is on this node.
+   * @throws WRITE_CONFLICT, NOT_LEADER or NO_LEADER if the transaction has not committed and never will.
+   * @throws UNKNOWN_OUTCOME if the decision was sent and its response was lost.
+   */
   async commit(
     writeSets: ReadonlyMap<number, ShardWriteSet>,
-    primaryShard: number = primaryShardOf(writeSets),
+    primaryShard?: number,
   ): Promise<Timestamp> {
-    const encoded = new Map(
-      [...writeSets].map(([shard, writeSet]) => [shard, encodeWriteSet(writeSet)]),
-    );
-    if (writeSets.size === 1) return this.#shard(primaryShard).commit(encoded.get(primaryShard)!);
-    const others = [...writeSets.keys()].filter((shard) => shard !== primaryShard);
-    const id = await this.#shard(primaryShard).expect();
-    const after = await this.#prepare(id, primaryShard, others, encoded);
+    if (writeSets.size === 1)
+      for (const [shard, writeSet] of writeSets) return await this.#shard(shard).commit(writeSet);
+    const writers = [...writeSets.keys()].filter((shard) => writesAnything(writeSets.get(shard)!));
+    const primary =
+      primaryShard ?? writers.find((shard) => this.#shard(shard).isLocal) ?? writers[0];
+    assert(primary !== undefined && writers.includes(primary), 'the primary shard writes');
+    const others = writers.filter((shard) => shard !== primary);
+    const id = await this.#shard(primary).expect();
+    let own: DecideRequest['own'];
+    try {
+      own = await this.#prepare(id, { primary, others }, writeSets);
+    } catch (error) {
+      this.#abort(id, writers);
+      throw notCommitted(error);
+    }
     let version: Timestamp;
     try {
-      version = await this.#shard(primaryShard).decide(id, encoded.get(primaryShard)!, {
-        others,
-        after,
-      });
+      version = await this.#shard(primary).decide(id, { others, own });
     } catch (error) {
-      if (wasRefused(error)) this.#abort(id, others);
+      if (wasRefused(error)) this.#abort(id, typeof own === 'bigint' ? writers : others);
       throw error;
     }
-    this.#commitPrepared({ id, primaryShard, others, version });
+    const isInOrder = typeof own === 'bigint' ? version === own : version > own.after;
+    assert(isInOrder, 'invariant 3: the version is at or above every prepare timestamp');
+    if (others.length > 0) this.#complete(id, primary, others, version);
     return version;
   }
 
-  /** Resolves to when each of the others was prepared; if one refuses, none stays so. */
+  /** Runs step 2 and validates the read-only participants. Returns the primary's part of the decision. */
   async #prepare(
     id: string,
-    primaryShard: number,
-    others: readonly number[],
-    encoded: ReadonlyMap<number, Uint8Array>,
-  ): Promise<readonly Timestamp[]> {
-    const responses = await Promise.allSettled(
-      others.map((shard) => this.#shard(shard).prepare(id, primaryShard, encoded.get(shard)!)),
+    { primary, others }: { readonly primary: number; readonly others: readonly number[] },
+    writeSets: ReadonlyMap<number, ShardWriteSet>,
+  ): Promise<DecideRequest['own']> {
+    const readers = [...writeSets].filter(([, writeSet]) => !writesAnything(writeSet));
+    const preparing = readers.length === 0 ? others : [primary, ...others];
+    const prepared = await allResults(
+      preparing.map((shard) => this.#shard(shard).prepare(id, primary, writeSets.get(shard)!)),
     );
-    const refusals = responses.filter((response) => response.status === 'rejected');
-    if (refusals.length === 0)
-      return responses.map((response) => (response as { value: bigint }).value);
-    // The deciding shard, too: a request to prepare may still arrive, and would wait for it.
-    this.#abort(id, [...others, primaryShard]);
-    const reasons = refusals.map(({ reason }) => reason as unknown);
-    // Nothing was decided in any case. A defect is told first, then a shard that is down: running again would not help.
-    const worst = reasons.find(
-      (reason) => !wasRefused(reason) && !hasCode(reason, 'UNKNOWN_OUTCOME'),
+    assert(prepared.length >= others.length, 'invariant 2: every other writing shard has prepared');
+    const own = writeSets.get(primary)!;
+    const after = highest([own.after, ...prepared]);
+    if (readers.length === 0) return { ...own, after };
+    await allResults(
+      readers.map(([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),
     );
-    const withCode = (code: string): unknown => reasons.find((reason) => hasCode(reason, code));
-    throw worst ?? withCode('NO_LEADER') ?? withCode('WRITE_CONFLICT') ?? notDone(reasons[0]);
+    return after;
   }
 
-  /** In the background: the client has its answer, and readers wait for what is prepared. */
-  #commitPrepared(decided: {
-    readonly id: string;
-    readonly primaryShard: number;
-    readonly others: readonly number[];
-    readonly version: Timestamp;
-  }): void {
-    const { id, primaryShard, others, version } = decided;
-    const all = others.map((shard) => this.#shard(shard).commitPrepared(id, version));
-    Promise.all(all).then(
-      () => this.#forget(primaryShard, id),
-      (error: unknown) => this.#logUnsettled(id, error),
+  /** Runs steps 4 and 5 in the background. Until then, readers of the keys wait for the locks. */
+  #complete(id: string, primary: number, others: readonly number[], version: Timestamp): void {
+    Promise.all(others.map((shard) => this.#shard(shard).commitPrepared(id, version))).then(
+      () => this.#forget(primary, id),
+      (error: unknown) => this.#logUnresolved(id, error),
     );
   }
 
@@ -95,59 +132,56 @@ export class TwoPhaseCommit {
     for (const shard of shards)
       this.#shard(shard)
         .abort(id)
-        .catch((error: unknown) => this.#logUnsettled(id, error));
+        .catch((error: unknown) => this.#logUnresolved(id, error));
   }
 
-  /** Many at a time: a command for each would cost as much as the decision itself. */
-  #forget(primaryShard: number, id: string): void {
-    const gathered = this.#known.get(primaryShard);
-    if (gathered !== undefined) {
-      gathered.push(id);
-      return;
-    }
+  /** Deletes decisions in batches, because one command for each would cost as much as the decision. */
+  #forget(primary: number, id: string): void {
+    const collected = this.#completed.get(primary);
+    if (collected !== undefined) return void collected.push(id);
     const ids = [id];
-    this.#known.set(primaryShard, ids);
-    this.#writeSets.env.timers.after(gatherMs, () => {
-      this.#known.delete(primaryShard);
-      this.#shard(primaryShard)
+    this.#completed.set(primary, ids);
+    this.#deps.env.timers.after(forgetDelayMs, () => {
+      this.#completed.delete(primary);
+      this.#shard(primary)
         .forget(ids)
-        .catch((error: unknown) => this.#logUnsettled(id, error));
+        .catch((error: unknown) => this.#logUnresolved(id, error));
     });
   }
 
-  /** The shards ask each other later. */
-  #logUnsettled(transaction: string, error: unknown): void {
-    this.#writeSets.env.log.write('debug', 'a transaction over several shards is settled later', {
-      transaction,
-      reason: String(error),
-    });
+  #logUnresolved(transaction: string, error: unknown): void {
+    const fields = { transaction, reason: String(error) };
+    this.#deps.env.log.write('debug', 'a distributed transaction is left to recovery', fields);
   }
 
   #shard(id: number): Shard {
-    return this.#writeSets.shards.get(id)!;
+    return this.#deps.shards.get(id)!;
   }
 }
 
-/** Shorter than what a resolver takes for left over. */
-const gatherMs = 100;
-
-/** The shard that keeps the answer of an idempotency key, else the one with the most writes. */
-function primaryShardOf(writeSets: ReadonlyMap<number, ShardWriteSet>): number {
-  let best: { readonly shard: number; readonly weight: number } | undefined;
-  for (const [shard, writeSet] of writeSets) {
-    const writes = writeSet.records.length + writeSet.entries.length;
-    const weight =
-      writeSet.idempotencyRecords.length > 0 ? Infinity : writesAnything(writeSet) ? writes + 1 : 0;
-    if (best === undefined || weight > best.weight) best = { shard, weight };
-  }
-  return best!.shard;
+/** Waits for all calls. Of several errors it throws the one for which a retry is least likely to help. */
+async function allResults<Result>(calls: readonly Promise<Result>[]): Promise<Result[]> {
+  const settled = await Promise.allSettled(calls);
+  const errors = settled.flatMap((each) =>
+    each.status === 'rejected' ? [each.reason as unknown] : [],
+  );
+  if (errors.length === 0)
+    return settled.map((each) => (each as PromiseFulfilledResult<Result>).value);
+  throw (
+    errors.find((error) => !wasRefused(error) && !hasCode(error, 'UNKNOWN_OUTCOME')) ??
+    errors.find((error) => hasCode(error, 'NO_LEADER')) ??
+    errors.find((error) => staleHintOf(error) !== undefined) ??
+    errors.find((error) => hasCode(error, 'WRITE_CONFLICT')) ??
+    errors[0]
+  );
 }
 
-/** What became of a prepare may be unknown; the transaction was not decided, and so not done. */
-function notDone(error: unknown): unknown {
+/** The outcome of a prepare may be unknown, but without a decision the transaction has not committed. */
+function notCommitted(error: unknown): unknown {
   if (!hasCode(error, 'UNKNOWN_OUTCOME')) return error;
   return themisError('WRITE_CONFLICT', {
-    message: `the transaction was not committed because a shard changed its leader meanwhile; run it again`,
+    message:
+      'the transaction was not committed because the leader of a shard changed; run it again',
     cause: error,
   });
 }

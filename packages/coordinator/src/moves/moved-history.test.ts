@@ -16,7 +16,6 @@ test('moved history is garbage collected, so a removed entity does not reappear 
       const put = (n: number): Promise<{ timestamp: bigint }> =>
         runTransaction(store, {}, (t) => t.put(books, doc({ _key: 'a', n })));
       const readAt = async (asOf: bigint): Promise<unknown> => {
-        await store.refresh({ asOf });
         const t = store.begin({ asOf });
         return plain(await t.get(books, idOf(books, 'a')).finally(() => t.rollback()));
       };
@@ -33,7 +32,6 @@ test('moved history is garbage collected, so a removed entity does not reappear 
 
       await env.timers.sleep(2 * historyMs);
       await store.checkpoint();
-      await store.refresh();
       expect(await readAt(store.lastCommit)).toBeUndefined();
       await expect(readAt(first.timestamp)).rejects.toMatchObject({ code: 'SNAPSHOT_TOO_OLD' });
       const { engine, keys } = (stores.get(2) as ShardStore).context;

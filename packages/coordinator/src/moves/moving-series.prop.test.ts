@@ -83,7 +83,6 @@ test.each([1, 2])('points move with their series while they are written: seed %i
     isOver = true;
     const written = await Promise.all(writers);
     expect(moved).toBeGreaterThan(hosts.length);
-    await store.refresh();
     for (const [n, host] of hosts.entries()) {
       const expected = [...written[n]!].sort(([a], [b]) => a - b);
       expect(await readSeries(store, cpu, host)).toEqual(expected);

@@ -32,7 +32,6 @@ test('a shard gives away all it has, and everything is found as before', () =>
 
     const moved = await moveAll(store, { from: 2, to: 3, range: all });
     expect(moved.reduce((sum, { entities }) => sum + entities, 0)).toBeGreaterThan(50);
-    await store.refresh();
     expect(store.shardMap.rangesOf(2)).toEqual([]);
     expect(stores.get(2)!.approximateCount(books)).toBe(0);
 
@@ -50,7 +49,6 @@ test('a shard gives away all it has, and everything is found as before', () =>
     });
     await t.insert(books, doc({ isbn: 1 }));
     await t.commit();
-    await store.refresh({ asOf: before });
     const past = store.begin({ asOf: before });
     expect(plain(await past.get(books, idOf(books, 'b1')))).toMatchObject({ isbn: 1 });
     past.rollback();
@@ -68,7 +66,6 @@ test('a database of one shard spreads over others that have nothing yet', () =>
       expect(stores.get(1)!.approximateCount(books)).toBe(400);
       for (const { start, end, shard } of equalArcs(4).ranges)
         if (shard !== 1) await moveAll(store, { from: 1, to: shard, range: { start, end } });
-      await store.refresh();
       expect(store.shardMap.ranges.map(({ start, end, shard }) => ({ start, end, shard }))).toEqual(
         equalArcs(4).ranges.map(({ start, end, shard }) => ({ start, end, shard })),
       );
@@ -104,7 +101,6 @@ test('writers do not notice a move, and each write goes to the current owner of 
     }
     isOver = true;
     const counts = await Promise.all(counting);
-    await store.refresh();
     const t = store.begin({ readOnly: true });
     for (const [i, key] of keys.entries())
       expect(plain(await t.get(counters, idOf(counters, key)))).toMatchObject({ n: counts[i] });
@@ -143,8 +139,7 @@ test('while a step is in doubt, only transactions that use its tokens wait', () 
         keys.map((key) => doc({ _key: key, n: 0 })),
       ),
     );
-    await store.rememberOwners();
-    await store.refresh();
+    await store.recordOwners();
     // The source does not hear of the decision, and has to ask for it.
     vi.spyOn(participantOf(stores.get(1)!), 'commitPrepared').mockRejectedValueOnce(
       new Error('lost'),
@@ -153,11 +148,9 @@ test('while a step is in doubt, only transactions that use its tokens wait', () 
     await store.moveRange({ from: 1, to: 2, range }).next();
     await env.timers.sleep(1);
 
-    await runTransaction(store.near([staying!])!, {}, (t) =>
-      t.update(books, staying!, doc({ n: 1 })),
-    );
+    await runTransaction(store, {}, (t) => t.update(books, staying!, doc({ n: 1 })));
     expect(preparedOn(stores.get(1)!)).toHaveLength(1);
-    await runTransaction(store.near([moving!])!, {}, (t) => t.get(books, moving!));
+    await runTransaction(store, {}, (t) => t.get(books, moving!));
     expect(preparedOn(stores.get(1)!)).toHaveLength(0);
     expect((await verify(...stores.values())).faults).toEqual([]);
   }));
@@ -173,11 +166,9 @@ test('idempotency records move with their expiry entries, and expire on the targ
       for (let n = 0; n < records; n++)
         t.putIdempotencyRecord(`key-${n}`, { fingerprint: 'PUT /x', body: n });
     });
-    await store.refresh();
     expect(await keyCount(1)).toBeGreaterThan(0);
 
     await moveAll(store, { from: 1, to: 2, range: all });
-    await store.refresh();
     // Each record has two keys: the record itself and its expiry entry.
     expect(await keyCount(2)).toBe(2 * records);
 

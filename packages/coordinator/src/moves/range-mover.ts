@@ -1,36 +1,42 @@
 import { concatBytes, equalBytes, hasCode, type Env } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
-import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
   withoutRange,
   type OwnedRanges,
   type Shard,
   type ShardSnapshot,
+  type ShardWriteSet,
   type Timestamp,
 } from '@themisdb/storage';
 import {
+  CatalogView,
   checkEnvelope,
-  decodeIdempotencyRecord,
+  decodeAnalyzers,
   decodeCount,
+  decodeEntry,
+  decodeGraphs,
+  decodeIdempotencyRecord,
   decodeValue,
+  encodeStep,
   encodeTransfer,
   envelopeBytes,
+  idAtEnd,
   keyRangesOf,
   KeySpace,
   metaName,
   onShard,
   ownerOf,
   ownerOfEntry,
-  writeSetOfTransfer,
+  rangeOf,
   readsOfTransfer,
-  sinceNothing,
   space,
   spaceOf,
   tokenBytes,
   withRange,
-  type CatalogView,
-  type ShardWriteSet,
+  writeSetOfTransfer,
+  type CatalogEntry,
+  type SchemaStep,
   type TransactionContext,
 } from '@themisdb/storage/internal';
 
@@ -52,9 +58,6 @@ export interface RangeMoverDeps {
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly shards: ReadonlyMap<number, Shard>;
   readonly context: Pick<TransactionContext, 'encoderOf'>;
-  readonly ownedBy: (shard: number, state: ShardSnapshot) => OwnedRanges;
-  /** Resolves with the catalog that has the given checksum, once this node has it. */
-  readonly catalogOf: (number: number) => Promise<CatalogView>;
   readonly commit: (
     parts: ReadonlyMap<number, ShardWriteSet>,
     primaryShard: number,
@@ -96,13 +99,10 @@ export class RangeMover {
     const { env, shards } = this.#deps;
     for (let attempt = 1; ; attempt++) {
       try {
-        // The first attempt reads while the previous step may still be committing. Its snapshot omits
-        // tokens that are in doubt, so only a later attempt can conclude that none remain.
-        const shard = shards.get(from)!;
-        const source = await (attempt === 1 ? shard.openNow() : shard.open(await shard.latest()));
-        const found = await this.#tryStep(source!, { from, to, range });
+        const source = await currentState(shards.get(from)!);
+        const found = await this.#tryStep(source, { from, to, range });
         if (found === 'too much') this.#halve();
-        else if (found !== undefined || attempt > 1) return found;
+        else return found;
       } catch (error) {
         if (!hasCode(error, 'WRITE_CONFLICT', 'SNAPSHOT_TOO_OLD') || attempt >= attemptsMax)
           throw error;
@@ -122,22 +122,21 @@ export class RangeMover {
     source: ShardSnapshot,
     { from, to, range }: RangeMove,
   ): Promise<MoveStep | 'too much' | undefined> {
-    const { shards, ownedBy, catalogOf, commit } = this.#deps;
+    const { shards, commit } = this.#deps;
     try {
-      const before = ownedBy(from, source);
+      const before = source.owned;
       const left = firstWithin(before, range);
       if (left === undefined) return undefined;
       this.#width ??= (range.end - range.start) / stepsFirst || 1n;
       const end = left.start + this.#width;
       const part = { start: left.start, end: end < left.end ? end : left.end };
-      const catalog = await catalogOf(source.catalog);
+      const catalog = await readCatalog(source, new KeySpace(from));
       const content = await this.#read(source, { from, to, range: part, catalog });
       if (content === 'too much') return 'too much';
-      const target = (await shards.get(to)!.openNow())!;
-      const targetOwned = ownedBy(to, target);
+      const target = await currentState(shards.get(to)!);
+      const targetOwned = target.owned;
       target.release();
-      if (target.catalog !== source.catalog)
-        throw themisError('WRITE_CONFLICT', { message: 'the catalog is being changed' });
+      const definitions = definitionsOf(catalog, targetOwned.length === 0 && to !== 1);
       const counts = [...content.counts];
       const given = encodeTransfer({
         range: part,
@@ -157,7 +156,7 @@ export class RangeMover {
       const ranges = readsOfTransfer(new KeySpace(from), catalog, part);
       const parts = new Map([
         [from, writeSetOfTransfer(given, { since: source.index, reads: { keys: [], ranges } })],
-        [to, writeSetOfTransfer(taken, { since: sinceNothing, reads: undefined })],
+        [to, writeSetOfTransfer(taken, { definitions })],
       ]);
       await commit(parts, to);
       this.#learnWidth(content.bytes);
@@ -295,4 +294,39 @@ function firstWithin(owned: OwnedRanges, range: TokenRange): TokenRange | undefi
     if (piece.start < piece.end) return piece;
   }
   return undefined;
+}
+
+async function currentState(shard: Shard): Promise<ShardSnapshot> {
+  return shard.open(await shard.latest(), []);
+}
+
+/** Reads the definitions that the source shard has. It holds no data of any other collection. */
+async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<CatalogView> {
+  const entries: CatalogEntry[] = [];
+  for await (const batch of source.scan(rangeOf(keys.meta(metaName.collection)), {}))
+    for (const { key, value } of batch) entries.push(decodeEntry(idAtEnd(key), value));
+  const [graphs, analyzers] = await source.get([
+    keys.meta(metaName.graphs),
+    keys.meta(metaName.analyzers),
+  ]);
+  return new CatalogView(1, entries, {
+    graphs: graphs === undefined ? [] : decodeGraphs(graphs),
+    analyzers: analyzers === undefined ? [] : decodeAnalyzers(analyzers),
+  });
+}
+
+/** @param withNamed Whether the target has missed changes of graphs and analyzers, as it owned no tokens. */
+function definitionsOf(
+  { content: { entries, named } }: CatalogView,
+  withNamed: boolean,
+): Uint8Array[] {
+  // Dropped collections come first, because a later collection may have taken the name.
+  const sorted = [...entries].sort((a, b) => Number(b.isDropped) - Number(a.isDropped));
+  const steps = sorted.map((entry): SchemaStep => ({ type: 'collection', entry }));
+  if (withNamed)
+    steps.push(
+      { type: 'graphs', graphs: named.graphs },
+      { type: 'analyzers', analyzers: named.analyzers },
+    );
+  return steps.map(encodeStep);
 }

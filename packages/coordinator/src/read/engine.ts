@@ -7,105 +7,65 @@ import type {
   ReadOptions,
   ScanOptions,
 } from '@themisdb/kv';
-import { themisError } from '@themisdb/protocol';
-import type { ShardMap } from '@themisdb/sharding';
-import { mergeSorted, type ShardSnapshot } from '@themisdb/storage';
+import type { TokenRange } from '@themisdb/sharding';
+import { mergeSorted, wholeRing, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
 import {
   decodeCount,
   encodeCount,
+  idAtEnd,
+  isMeta,
   KeySpace,
   metaName,
-  noShard,
   onShard,
   partsOfRange,
+  rangeOf,
+  ringRangeOf,
   space,
   spaceOf,
-  tokenOfKey,
+  virtualShard,
+  type KeyRange,
+  type PagedBatch,
 } from '@themisdb/storage/internal';
+import { viewOf, type DistributedView } from './distributed-view.ts';
+import { ownersOf, type ShardStates } from './shard-states.ts';
 
-/** The state of every shard at one moment; of one shard alone for a transaction that is likely to need no other. */
-export class DistributedSnapshot implements KvSnapshot {
-  readonly states: ReadonlyMap<number, ShardSnapshot>;
-  /** Which shard had which tokens at that moment. */
-  readonly map: ShardMap;
-  /** Ids of the shards that owned tokens. */
-  readonly shards: readonly number[];
-  /** Whether a shard was needed whose state is not there. */
-  isTooNarrow = false;
-
-  constructor(states: ReadonlyMap<number, ShardSnapshot>, map: ShardMap) {
-    this.states = states;
-    this.map = map;
-    this.shards = map.shards;
-  }
-
-  /** WRITE_CONFLICT where the snapshot has only one shard, and the transaction needs another. */
-  at(shard: number): ShardSnapshot {
-    const state = this.states.get(shard);
-    if (state !== undefined) return state;
-    this.isTooNarrow = true;
-    throw themisError('WRITE_CONFLICT', {
-      message: 'the transaction concerns more shards than it began with; run it again',
-    });
-  }
-
-  release(): void {
-    for (const state of this.states.values()) state.release();
-  }
-}
+type ShardScanOptions = Omit<ScanOptions, 'snapshot'>;
 
 /**
- * Reads the engines of several shards as if they were one, whose keys name no shard: each key at the shard that has its
- * token, and ranges of all shards in one order.
+ * Reads the engines of all shards as if they were one. A key is read on the shard that owns its ring token,
+ * and a range is read from its shards in key order. Keys carry the prefix `virtualShard`.
  */
-export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet' | 'scan'> {
+export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
   async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    const [value] = await this.multiGet([key], options);
-    return value;
+    const view = viewOf(options?.snapshot);
+    return isMeta(key, metaName.count) ? await count(view, key) : (await view.get([key]))[0];
   }
 
-  async multiGet(
+  multiGet(
     keys: readonly Uint8Array[],
     options?: ReadOptions,
   ): Promise<(Uint8Array | undefined)[]> {
-    const snapshot = snapshotOf(options);
-    const out = new Array<Uint8Array | undefined>(keys.length).fill(undefined);
-    const wanted = new Map<number, { keys: Uint8Array[]; places: number[] }>();
-    const counts: Promise<void>[] = [];
-    keys.forEach((key, i) => {
-      const token = tokenOfKey(key);
-      if (token === undefined) {
-        counts.push(this.#sum(snapshot, key).then((sum) => void (out[i] = sum)));
-        return;
-      }
-      const shard = snapshot.map.shardOf(token);
-      let at = wanted.get(shard);
-      if (at === undefined) wanted.set(shard, (at = { keys: [], places: [] }));
-      at.keys.push(onShard(key, shard));
-      at.places.push(i);
-    });
-    await Promise.all(
-      [...wanted].map(async ([shard, at]) => {
-        const values = await snapshot.at(shard).get(at.keys);
-        values.forEach((value, i) => (out[at.places[i]!] = value));
-      }),
-    );
-    await Promise.all(counts);
-    return out;
+    return keys.length === 0 ? Promise.resolve([]) : viewOf(options?.snapshot).get(keys);
   }
 
-  async *scan(range: KvRange, options?: ScanOptions): AsyncIterableIterator<KvEntry[]> {
-    const states = snapshotOf(options);
-    const { gte, lt } = range;
+  async *scan(
+    { gte, lt }: KvRange,
+    { snapshot, ringRanges, ...options }: ScanOptions & Pick<ScanRequest, 'ringRanges'>,
+  ): AsyncIterableIterator<KvEntry[]> {
     assert(gte !== undefined && lt !== undefined, 'a scan over shards has two bounds');
-    const { snapshot: _, ...rest } = options ?? {};
-    const batches =
-      spaceOf(gte) === space.index || spaceOf(gte) === space.version
-        ? this.#merged(states, { gte, lt }, rest)
-        : this.#oneAfterTheOther(states, { gte, lt }, rest);
-    let left = options?.limit ?? Infinity;
+    let left = options.limit ?? Infinity;
     if (left <= 0) return;
-    for await (const batch of batches) {
+    const view = viewOf(snapshot);
+    const range = { gte, lt };
+    const byToken = ringRangeOf(gte, lt);
+    const wanted = byToken === undefined ? (ringRanges ?? wholeRing) : [byToken];
+    view.useKey(gte);
+    const states = await view.cover(wanted, range);
+    const batches =
+      byToken === undefined
+        ? merged(states, shardsToMerge(states, gte, wanted), range, options)
+        : concatenated(states, range, options);
+    for await (const batch of recovering(view, batches)) {
       if (batch.length === 0) continue;
       const entries = batch.length > left ? batch.slice(0, left) : batch;
       left -= entries.length;
@@ -113,125 +73,140 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet' | 's
       if (left <= 0) return;
     }
   }
+}
 
-  /** The number of entities is the sum of those of all shards. */
-  async #sum(states: DistributedSnapshot, key: Uint8Array): Promise<Uint8Array> {
-    const counts = await Promise.all(
-      states.shards.map(async (shard) => {
-        const [count] = await states.at(shard).get([onShard(key, shard)]);
-        return decodeCount(count);
-      }),
-    );
-    return encodeCount(counts.reduce((sum, count) => sum + count, 0));
-  }
-
-  /** Records and history: in the order of tokens, as the shards are. */
-  async *#oneAfterTheOther(
-    states: DistributedSnapshot,
-    { gte, lt }: Required<KvRange> & { readonly gte: Uint8Array; readonly lt: Uint8Array },
-    options: Omit<ScanOptions, 'snapshot'>,
-  ): AsyncGenerator<KvEntry[]> {
-    const parts = partsOfRange(states.map, gte, lt);
-    if (options.reverse === true) parts.reverse();
-    const cursors = parts.map(
-      ({ shard, ...range }) => new BatchCursor(states.at(shard).scan(range, options)),
-    );
-    // Those next in turn read their first batch meanwhile, unless that is likely to be all that is wanted.
-    const ahead = (options.limit ?? Infinity) <= aheadEntriesMin ? 1 : aheadMax;
-    const filling: Promise<void>[] = [];
-    try {
-      for (const [n, cursor] of cursors.entries()) {
-        while (filling.length < Math.min(n + ahead, cursors.length)) {
-          const filled = cursors[filling.length]!.fill();
-          // Whoever gets there hears of an error.
-          filled.catch(() => undefined);
-          filling.push(filled);
-        }
-        for (await filling[n]; cursor.head !== undefined; await cursor.fill()) yield cursor.take();
-      }
-    } finally {
-      await Promise.all(cursors.slice(0, filling.length).map((cursor) => cursor.close()));
-    }
-  }
-
-  /** Index entries are ordered by value on each shard, changes by version. */
-  async *#merged(
-    states: DistributedSnapshot,
-    { gte, lt }: { readonly gte: Uint8Array; readonly lt: Uint8Array },
-    options: Omit<ScanOptions, 'snapshot'>,
-  ): AsyncGenerator<KvEntry[]> {
-    const sign = options.reverse === true ? -1 : 1;
-    // A shard that has given all its tokens away still has the changes that were made on it.
-    const ids = spaceOf(gte) === space.version ? [...states.states.keys()] : states.shards;
-    const shards = ids.map((shard) => {
-      const range = { gte: onShard(gte, shard), lt: onShard(lt, shard) };
-      return ofNoShards(states.at(shard).scan(range, options));
-    });
-    yield* mergeSorted(shards, (a, b) => sign * compareBytes(a.key, b.key));
+/** Passes the items on, and refreshes a stale catalog or shard map before it reports an error. */
+export async function* recovering<Item>(
+  view: DistributedView,
+  items: AsyncIterable<Item>,
+): AsyncGenerator<Item, void> {
+  try {
+    yield* items;
+  } catch (error) {
+    await view.recover(error);
+    throw error;
   }
 }
 
-/** The edition of a collection is that of its parts on all shards. */
+/** Returns the states for a read of a whole collection. */
+export function coverCollection(view: DistributedView, id: number): Promise<ShardStates> {
+  view.use(id);
+  return view.cover(wholeRing, rangeOf(virtualKeys.owned(space.record, id)));
+}
+
+const virtualKeys = new KeySpace(virtualShard);
+
+/** Reads the same key of meta space on every shard that owns data. */
+async function getEverywhere(
+  view: DistributedView,
+  key: Uint8Array,
+): Promise<(readonly [shard: number, value: Uint8Array | undefined])[]> {
+  const states = await coverCollection(view, idAtEnd(key));
+  const reads = states.map.shards.map(async (shard) => {
+    const [value] = await states.at(shard).get([onShard(key, shard)]);
+    return [shard, value] as const;
+  });
+  return Promise.all(reads).catch(async (error: unknown) => {
+    await view.recover(error);
+    throw error;
+  });
+}
+
+async function count(view: DistributedView, key: Uint8Array): Promise<Uint8Array> {
+  const counts = await getEverywhere(view, key);
+  return encodeCount(counts.reduce((sum, [, value]) => sum + decodeCount(value), 0));
+}
+
+/** The version of a collection combines its versions on all shards. */
 export async function collectionVersionOnShards(
   snapshot: KvSnapshot,
   collectionId: number,
 ): Promise<string | undefined> {
-  const states = snapshotOf({ snapshot });
-  const answers = await Promise.all(
-    states.shards.map((shard) =>
-      states.at(shard).get([new KeySpace(shard).meta(metaName.collectionVersion, collectionId)]),
-    ),
-  );
-  const collectionVersions = answers.flat();
-  if (collectionVersions.includes(undefined)) return undefined;
-  return states.shards
-    .map((shard, n) => `${shard}:${decodeCount(collectionVersions[n])}`)
-    .join(' ');
+  const key = virtualKeys.meta(metaName.collectionVersion, collectionId);
+  const versions = await getEverywhere(viewOf(snapshot), key);
+  if (versions.some(([, value]) => value === undefined)) return undefined;
+  return versions.map(([shard, value]) => `${shard}:${decodeCount(value)}`).join(' ');
 }
 
-async function* ofNoShards(batches: AsyncIterable<KvEntry[]>): AsyncGenerator<KvEntry[], void> {
-  for await (const batch of batches) yield batch.map(ofNoShard);
+/** Scans through the page cache if one shard on this node holds the whole collection. */
+export async function scanCached(
+  snapshot: KvSnapshot,
+  collection: CollectionInfo,
+): Promise<AsyncIterable<PagedBatch> | undefined> {
+  const view = viewOf(snapshot);
+  const states = await coverCollection(view, collection.id);
+  const { shards } = states.map;
+  if (shards.length > 1) return undefined;
+  return states
+    .at(shards[0]!)
+    .scanPages?.(collection)
+    .catch(async (error: unknown) => {
+      await view.recover(error);
+      throw error;
+    });
 }
 
-/** Shards that read at the same time for one scan. */
-const aheadMax = 4;
-const aheadEntriesMin = 100;
+/** A shard that has given away all its tokens still has the changes that were made on it. */
+function shardsToMerge(
+  { map, states, outages }: ShardStates,
+  gte: Uint8Array,
+  ringRanges: readonly TokenRange[],
+): readonly number[] {
+  if (spaceOf(gte) === space.version) return [...states.keys(), ...outages.keys()];
+  return ownersOf(map, ringRanges);
+}
 
-class BatchCursor {
-  readonly #batches: AsyncIterator<KvEntry[]>;
-  #batch: KvEntry[] = [];
-  at = 0;
+/** Index entries are ordered by value on each shard, and changes by version. */
+function merged(
+  states: ShardStates,
+  shards: readonly number[],
+  { gte, lt }: KeyRange,
+  options: ShardScanOptions,
+): AsyncIterable<KvEntry[]> {
+  const sign = options.reverse === true ? -1 : 1;
+  const sources = shards.map((shard) => {
+    const range = { gte: onShard(gte, shard), lt: onShard(lt, shard) };
+    return withVirtualKeys(states.at(shard).scan(range, options));
+  });
+  return sources.length === 1
+    ? sources[0]!
+    : mergeSorted(sources, (a, b) => sign * compareBytes(a.key, b.key));
+}
 
-  constructor(batches: AsyncIterableIterator<KvEntry[]>) {
-    this.#batches = batches;
-  }
-
-  get head(): KvEntry | undefined {
-    return this.#batch[this.at];
-  }
-
-  async fill(): Promise<void> {
-    const next = await this.#batches.next();
-    this.#batch = next.done === true ? [] : next.value.map(ofNoShard);
-    this.at = 0;
-  }
-
-  /** The rest of the batch. */
-  take(): KvEntry[] {
-    return this.at === 0 ? this.#batch : this.#batch.slice(this.at);
-  }
-
-  async close(): Promise<void> {
-    await this.#batches.return?.();
+/** Records, history and points are ordered by ring token, as the shards are. */
+async function* concatenated(
+  states: ShardStates,
+  { gte, lt }: KeyRange,
+  options: ShardScanOptions,
+): AsyncGenerator<KvEntry[]> {
+  const parts = partsOfRange(states.map, gte, lt);
+  if (options.reverse === true) parts.reverse();
+  const sources = parts.map(async function* ({ shard, ...range }) {
+    yield* withVirtualKeys(states.at(shard).scan(range, options));
+  });
+  // A full scan starts all shards at once, so that each node gets one RPC. A scan with a limit may need few.
+  const started: Promise<IteratorResult<KvEntry[], void>>[] = [];
+  try {
+    for (const [n, source] of sources.entries()) {
+      if (n === started.length) {
+        const end = options.limit === undefined ? sources.length : 2 * n + 1;
+        for (const next of sources.slice(n, end)) started.push(next.next());
+        // An error is reported when its shard is reached.
+        for (const first of started.slice(n)) first.catch(() => undefined);
+      }
+      const first = await started[n]!;
+      if (first.done === true) continue;
+      yield first.value;
+      yield* source;
+    }
+  } finally {
+    await Promise.allSettled(sources.slice(0, started.length).map((source) => source.return()));
   }
 }
 
-function ofNoShard({ key, value }: KvEntry): KvEntry {
-  return { key: onShard(key, noShard), value };
-}
-
-function snapshotOf(options: ReadOptions | undefined): DistributedSnapshot {
-  const snapshot = options?.snapshot;
-  assert(snapshot instanceof DistributedSnapshot, 'several shards are read at a moment');
-  return snapshot;
+async function* withVirtualKeys(
+  batches: AsyncIterable<KvEntry[]>,
+): AsyncGenerator<KvEntry[], void> {
+  for await (const batch of batches)
+    yield batch.map(({ key, value }) => ({ key: onShard(key, virtualShard), value }));
 }

@@ -1,53 +1,49 @@
 import type { Value } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import { ShardMap, shardName } from '@themisdb/sharding';
-import type { FragmentRunner, ShardRows } from '@themisdb/storage';
+import { shardName } from '@themisdb/sharding';
 import {
-  ReadView,
-  StoreTransaction,
-  type PinnedState,
-  type TransactionContext,
-} from '@themisdb/storage/internal';
-import { DistributedSnapshot } from './engine.ts';
+  wholeRing,
+  type FragmentRunner,
+  type ShardRows,
+  type Transaction,
+} from '@themisdb/storage';
+import type { CatalogView, FragmentHost } from '@themisdb/storage/internal';
+import { viewOf } from './distributed-view.ts';
+import { coverCollection, recovering } from './engine.ts';
+import { ownersOf, ShardStates } from './shard-states.ts';
 
-const tokensEnd = 1n << 64n;
+export interface FragmentsDeps {
+  /** Returns the number of shards that own data. */
+  shardCount(): number;
+  /** Begins a read-only transaction on states that the caller keeps pinned. */
+  beginOn(states: ShardStates, catalog: CatalogView): Transaction;
+}
 
 /**
- * Runs fragments of queries: parts that read one shard alone. The leader of the shard runs them, so that only their
- * results go to the node that was asked.
+ * Runs query fragments: the parts of a plan that read a single shard. A fragment runs on the node that has
+ * pinned the shard's state, so only its results cross the network.
  */
-export class Fragments {
-  /** Set by the query engine. */
+export class Fragments implements FragmentHost {
+  /** The query engine provides it. */
   runner: FragmentRunner | undefined;
-  shards: number;
-  readonly #context: TransactionContext;
+  readonly #deps: FragmentsDeps;
 
-  constructor(context: TransactionContext, shards: number) {
-    this.#context = context;
-    this.shards = shards;
+  constructor(deps: FragmentsDeps) {
+    this.#deps = deps;
   }
 
-  /** Runs a fragment on one shard, whose state the caller holds until the end. */
-  async *run(shard: number, held: PinnedState, fragment: Value): AsyncGenerator<Value, void> {
-    const { state, catalog, scanCached } = held;
+  get shards(): number {
+    return this.#deps.shardCount();
+  }
+
+  async *run(
+    { shard, state, catalog }: Parameters<FragmentHost['run']>[0],
+    fragment: Value,
+  ): AsyncGenerator<Value, void> {
     if (this.runner === undefined)
-      throw themisError('NOT_IMPLEMENTED', { message: 'this node runs no queries' });
-    const map = new ShardMap([{ start: 0n, end: tokensEnd, shard, epoch: 1 }]);
-    const snapshot = new HeldSnapshot(new Map([[shard, state]]), map);
-    const { index, timestamp } = state;
-    const view = new ReadView({ snapshot: () => snapshot }, { index, timestamp, catalog });
-    const views = {
-      hold(): ReadView {
-        view.hold();
-        return view;
-      },
-      release: (released: ReadView): void => released.release(),
-    };
-    const transaction = new StoreTransaction(
-      { ...this.#context, views, scanCached },
-      { readOnly: true },
-    );
+      throw themisError('NOT_IMPLEMENTED', { message: 'this node does not run queries' });
+    const transaction = this.#deps.beginOn(ShardStates.of(shard, state), catalog);
     try {
       yield* this.runner(transaction, fragment);
     } finally {
@@ -56,16 +52,16 @@ export class Fragments {
   }
 }
 
-/** Its state belongs to somebody else, who releases it. */
-class HeldSnapshot extends DistributedSnapshot {
-  override release(): void {}
-}
-
-/** Runs a fragment on every shard that owns something, in the order of their first tokens. */
-export function runOnShards(snapshot: KvSnapshot, fragment: Value): readonly ShardRows[] {
-  if (!(snapshot instanceof DistributedSnapshot)) throw new TypeError('there is only one shard');
-  const shards = new Set(snapshot.map.ranges.map(({ shard }) => shard));
-  return [...shards].map((shard) => {
-    return { shard: shardName(shard), rows: snapshot.at(shard).run(fragment) };
-  });
+/** Runs a fragment on every shard that owns data. The results are in ring order. */
+export async function runOnShards(
+  snapshot: KvSnapshot,
+  collectionId: number,
+  fragment: Value,
+): Promise<readonly ShardRows[]> {
+  const view = viewOf(snapshot);
+  const states = await coverCollection(view, collectionId);
+  return ownersOf(states.map, wholeRing).map((shard) => ({
+    shard: shardName(shard),
+    rows: recovering(view, states.at(shard).run(collectionId, fragment)),
+  }));
 }

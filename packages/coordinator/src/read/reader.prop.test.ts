@@ -38,7 +38,6 @@ test.each([1, 2, 3, 4, 5])(
       await Promise.all([store.createIndex(c, { type: 'near', fields: ['n'] }), writeMuch()]);
       const open: Transaction[] = [];
       for (let step = 0; step < 15; step++) {
-        await store.refresh();
         open.push(store.begin({ readOnly: true }));
         const reading = open.map((t) => mustAgree(t, c, prng.below(1000)));
         await Promise.all([...reading, writeMuch(), moveSome(store, prng)]);

@@ -16,30 +16,32 @@ import {
   CommittedRecord,
   hitOrder,
   mergeEdges,
-  noShard,
   onShard,
+  virtualShard,
   type EntityChange,
   type IndexKinds,
   type IndexReader,
   type KeySpace,
-  type ReadView,
+  type TransactionView,
 } from '@themisdb/storage/internal';
 import { tokenOf } from '@themisdb/sharding';
-import type { DistributedSnapshot } from './engine.ts';
+
+import { viewOf } from './distributed-view.ts';
+import { coverCollection, recovering } from './engine.ts';
+import type { ShardStates } from './shard-states.ts';
 
 export interface DistributedReaderDeps {
   readonly indexKinds: IndexKinds;
   readonly keys: KeySpace;
-  readonly tokenOf: (uuid: string) => bigint;
 }
 
 /**
- * Reads resident indexes of which each shard has its own part. Whoever searches gets the hits of all in one order; what
- * is measured is summed. So scores do not depend on the number of shards.
+ * Reads in-memory indexes, of which each shard has its own part. Hits are merged into one order and
+ * statistics are summed, so scores do not depend on the number of shards.
  */
 export class DistributedReader implements IndexReader {
   readonly #deps: DistributedReaderDeps;
-  /** For changed entities: they are scored and measured one by one, without any others. */
+  /** Empty indexes, which score and measure the entities that the transaction has changed. */
   readonly #empty = new WeakMap<IndexInfo, InMemoryIndex>();
 
   constructor(parts: DistributedReaderDeps) {
@@ -47,12 +49,12 @@ export class DistributedReader implements IndexReader {
   }
 
   async *search(
-    view: ReadView,
+    view: TransactionView,
     index: IndexInfo,
     request: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
-    const snapshot = view.snapshot() as DistributedSnapshot;
+    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId);
     const collection = view.catalog.byId(index.collectionId)!;
     const { among } = request;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
@@ -64,20 +66,20 @@ export class DistributedReader implements IndexReader {
     const found = this.#requests(snapshot, collection, { ...request, wanted }).map(
       ([state, part]) => hitsOf(state.search(index.id, part), collection, isChanged),
     );
-    yield* mergeSorted([listsOf(own), ...found], bestFirst);
+    yield* recovering(viewOf(view.snapshot()), mergeSorted([asOneList(own), ...found], bestFirst));
   }
 
   async *measure(
-    view: ReadView,
+    view: TransactionView,
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],
   ): AsyncGenerator<void, readonly number[], void> {
-    const snapshot = view.snapshot() as DistributedSnapshot;
+    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId);
     const totals: number[] = [];
     const add = (numbers: readonly number[], sign: number): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + sign * each));
-    let open = snapshot.shards.map((shard) => snapshot.at(shard).measure(index.id, query));
+    let open = snapshot.map.shards.map((shard) => snapshot.at(shard).measure(index.id, query));
     try {
       while (open.length > 0) {
         const steps = await Promise.all(open.map((each) => each.next()));
@@ -96,25 +98,29 @@ export class DistributedReader implements IndexReader {
     return totals;
   }
 
-  async edges(view: ReadView, collectionId: number, request: EdgeRequest): Promise<EdgeLists> {
-    const snapshot = view.snapshot() as DistributedSnapshot;
-    const answers = await Promise.all(
-      snapshot.shards.map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
+  async edges(
+    view: TransactionView,
+    collectionId: number,
+    request: EdgeRequest,
+  ): Promise<EdgeLists> {
+    const snapshot = await coverCollection(viewOf(view.snapshot()), collectionId);
+    const responses = await Promise.all(
+      snapshot.map.shards.map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
     );
     return request.vertices.map((_, i) => {
-      const parts = answers.map((lists) => lists[i]);
+      const parts = responses.map((lists) => lists[i]);
       return parts.every((part) => part !== undefined) ? mergeEdges(parts) : undefined;
     });
   }
 
-  /** What to ask each shard that can have hits. */
+  /** Returns the request for each shard that can have hits. */
   #requests(
-    snapshot: DistributedSnapshot,
+    snapshot: ShardStates,
     collection: CollectionInfo,
     request: SearchRequest,
   ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
     if (request.among === undefined)
-      return snapshot.shards.map((shard) => [snapshot.at(shard), request]);
+      return snapshot.map.shards.map((shard) => [snapshot.at(shard), request]);
     const byShard = new Map<number, Set<Uuid>>();
     for (const uuid of request.among) {
       const shard = snapshot.map.shardOf(tokenOf(collection, uuid));
@@ -126,7 +132,7 @@ export class DistributedReader implements IndexReader {
   }
 
   #scored(index: IndexInfo, request: SearchRequest, changes: readonly EntityChange[]): RankedHit[] {
-    // Made even where nothing has changed: it refuses a request that makes no sense.
+    // This also runs without changes, because it rejects an invalid request.
     const search = this.#emptyOf(index).search(request, noSlots);
     return changes.flatMap(({ uuid, after }) => {
       const score = after && search.score(after);
@@ -154,7 +160,7 @@ const noSlots: SlotSet = {
   compare: () => 0,
 };
 
-async function* listsOf<T>(all: readonly T[]): AsyncGenerator<readonly T[], void> {
+async function* asOneList<T>(all: readonly T[]): AsyncGenerator<readonly T[], void> {
   yield await Promise.resolve(all);
 }
 
@@ -165,7 +171,7 @@ async function* hitsOf(
 ): AsyncGenerator<readonly RankedHit[], void> {
   for await (const hits of found) {
     const all = hits.map(({ key, value, score }) => {
-      const record = new CommittedRecord(collection, onShard(key, noShard), value);
+      const record = new CommittedRecord(collection, onShard(key, virtualShard), value);
       return { uuid: record.uuid, score, record };
     });
     yield all.filter(({ uuid }) => !isChanged.has(uuid));

@@ -1,247 +1,272 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { assert, hasCode, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { ShardMap } from '@themisdb/sharding';
+import { ShardMap, tokensEnd, type OwnedRange, type TokenRange } from '@themisdb/sharding';
 import {
   formatTimestamp,
   msOfTimestamp,
-  timestampOfMs,
   type Shard,
   type ShardSnapshot,
   type Timestamp,
 } from '@themisdb/storage';
-import { isFarAhead, ReadView, type CatalogView, type ReadViews } from '@themisdb/storage/internal';
-import { absentState } from './absent-state.ts';
-import { DistributedSnapshot } from './engine.ts';
-import type { MapOfStates } from './map-of-states.ts';
+import { isFarAhead } from '@themisdb/storage/internal';
+import { ShardStates } from './shard-states.ts';
 
 const attemptsMax = 10;
+/** The time for which a snapshot is kept for requests that tolerate stale data. */
+const reuseMs = 1000;
 
-/** How far ahead of the clock a moment is sought, so that what others commit meanwhile comes after it. */
-const aheadMs = 5;
+/** The states of all shards at one read timestamp. Transactions share it, and each releases it once. */
+export class ClusterSnapshot extends ShardStates {
+  readonly timestamp: Timestamp;
+  /** The monotonic time at which its first round was sent. */
+  readonly startedMs: number;
+  #holders = 0;
 
-export interface SnapshotProviderDeps {
-  readonly env: Pick<Env, 'clock'>;
-  readonly shards: ReadonlyMap<number, Shard>;
-  readonly views: ReadViews;
-  readonly maps: MapOfStates;
-  /** The catalogue that goes with these states. */
-  readonly catalogOf: (states: ReadonlyMap<number, ShardSnapshot>) => Promise<CatalogView>;
+  constructor(of: ShardStates, timestamp: Timestamp, startedMs: number) {
+    super(of.map, of.states, of.outages);
+    this.timestamp = timestamp;
+    this.startedMs = startedMs;
+  }
+
+  hold(): this {
+    this.#holders++;
+    return this;
+  }
+
+  release(): void {
+    assert(this.#holders > 0, 'a snapshot is released once for each hold');
+    if (--this.#holders === 0) for (const state of this.states.values()) state.release();
+  }
 }
 
-/** The shards that are asked for a moment, and the errors of those that are left out. */
-interface Attendance {
+export interface SnapshotRequest {
+  /** The read timestamp must be at or above this one. */
+  readonly atLeast?: Timestamp | undefined;
+  /** The snapshot must include all writes acknowledged before this monotonic time. Default: now. */
+  readonly sinceMs?: number | undefined;
+}
+
+export interface SnapshotProviderDeps {
+  readonly env: Pick<Env, 'clock' | 'timers'>;
   readonly shards: ReadonlyMap<number, Shard>;
-  readonly outages: ReadonlyMap<number, Error>;
+  /** The best guess of the shard map until the first snapshot is taken. */
+  readonly map: ShardMap;
+}
+
+interface Waiter {
+  readonly atLeast: Timestamp;
+  resolve(snapshot: ClusterSnapshot): void;
+  reject(error: unknown): void;
 }
 
 /**
- * Moments at which all shards are read. Each is above every commit that was acknowledged before somebody asked for
- * it. Whoever asks while one is being found gets the next, together with all others who do.
+ * Takes snapshots of all shards, for reads that scan more than one. A snapshot takes two rounds:
  *
- * A shard whose leader was waited for in vain is left out until it has one again, so only those fail who need it.
+ * 1. `latest`: each leader confirms its leadership and returns its applied timestamp. The highest is the
+ *    read timestamp.
+ * 2. `open`: each leader promises to commit nothing more at or below the read timestamp, and pins its
+ *    state at that timestamp.
+ *
+ * Neither round waits for the locks of ordinary transactions; see `PinnedState`. Requests that arrive
+ * during a snapshot share the next one. A shard that stayed without a leader is left out until it has one
+ * again. The protocol persists nothing but the read timestamp limit, so a crash only fails the waiting reads.
+ *
+ * Invariants:
+ *
+ * 1. The read timestamp is at or above the version of every write acknowledged before round 1 was sent,
+ *    unless its primary shard was left out.
+ * 2. Every ring token has exactly one owner at the read timestamp.
  */
 export class SnapshotProvider {
-  readonly #options: SnapshotProviderDeps;
-  #inFlight: Promise<void> | undefined;
-  #next: Promise<void> | undefined;
-  #atLeast: Timestamp = 0n;
-  #number = 0;
-  /** Above all that was seen committed. */
-  #seen: Timestamp = 0n;
-  /** When the search for the current one began. */
-  #sinceMs = Number.NEGATIVE_INFINITY;
-  /** The shard map at the current moment. */
-  map: ShardMap | undefined;
+  /** The shard map of the newest snapshot. Point reads use it as a hint. */
+  map: ShardMap;
+  readonly #deps: SnapshotProviderDeps;
+  #waiters: Waiter[] = [];
+  #isRunning = false;
+  #last: ClusterSnapshot | undefined;
+  #lastTimer: TimerHandle | undefined;
+  #isClosed = false;
 
-  constructor(options: SnapshotProviderDeps) {
-    this.#options = options;
+  constructor(deps: SnapshotProviderDeps) {
+    this.#deps = deps;
+    this.map = deps.map;
   }
 
   /**
-   * Resolves when the current view is of a moment after this call, and not before `atLeast`. Undefined when the
-   * current one will do: it was sought at `sinceMs` or later. SNAPSHOT_IN_FUTURE where `atLeast` is far ahead of the
-   * clock, and of all that was committed.
+   * Returns a held snapshot, which the caller releases.
+   * @throws SNAPSHOT_IN_FUTURE if `atLeast` is far ahead of the clock and of all commits.
+   * @throws NO_LEADER if no shard is available.
    */
-  refresh(atLeast: Timestamp = 0n, sinceMs: number = Infinity): Promise<void> | undefined {
-    if (this.#sinceMs >= sinceMs && this.#options.views.current.timestamp >= atLeast) return;
-    if (isFarAhead(atLeast, this.#options.env.clock) && atLeast > this.#seen)
-      return this.#reachFarAhead(atLeast);
-    if (atLeast > this.#atLeast) this.#atLeast = atLeast;
-    if (this.#next !== undefined) return this.#next;
-    const before = this.#inFlight ?? Promise.resolve();
-    const next = before
-      .catch(() => undefined)
-      .then(() => {
-        this.#next = undefined;
-        return (this.#inFlight = this.#find());
-      });
-    this.#next = next;
-    return next;
-  }
-
-  /** A commit with that timestamp was made here, or seen. */
-  observe(timestamp: Timestamp): void {
-    if (timestamp > this.#seen) this.#seen = timestamp;
-  }
-
-  /** A client may give any moment: it must not become that of everybody else. */
-  async #reachFarAhead(readTimestamp: Timestamp): Promise<void> {
-    await this.refresh();
-    if (this.#options.views.current.timestamp >= readTimestamp) return;
-    const aheadSeconds = Math.round(
-      (msOfTimestamp(readTimestamp) - this.#options.env.clock.nowMs()) / 1000,
-    );
+  async take({ atLeast = 0n, sinceMs = Infinity }: SnapshotRequest = {}): Promise<ClusterSnapshot> {
+    const last = this.#last;
+    if (last !== undefined && last.startedMs >= sinceMs && last.timestamp >= atLeast)
+      if (last.outages.size === 0) return last.hold();
+    const { clock } = this.#deps.env;
+    if (!isFarAhead(atLeast, clock)) return this.#next(atLeast);
+    // A client can send any timestamp, which must not move the clocks of all shards.
+    const snapshot = await this.#next(0n);
+    if (snapshot.timestamp >= atLeast) return snapshot;
+    snapshot.release();
+    const aheadSeconds = Math.round((msOfTimestamp(atLeast) - clock.nowMs()) / 1000);
     throw themisError('SNAPSHOT_IN_FUTURE', {
-      message: `the moment ${formatTimestamp(readTimestamp)} has not happened yet, being ${aheadSeconds} s ahead of this node's clock: take one from an answer of this database, or correct the clock`,
+      message: `the timestamp ${formatTimestamp(atLeast)} is ${aheadSeconds} s ahead of this node's clock; use one from a response of this database, or correct the clock`,
     });
   }
 
-  async #find(): Promise<void> {
-    const sinceMs = this.#options.env.clock.monotonicMs();
-    for (let attendance = this.#attendance(); ;) {
+  /** Brings `map` up to date. */
+  async refreshMap(): Promise<void> {
+    (await this.take()).release();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#keep(undefined);
+  }
+
+  #next(atLeast: Timestamp): Promise<ClusterSnapshot> {
+    return new Promise((resolve, reject) => {
+      this.#waiters.push({ atLeast, resolve, reject });
+      if (!this.#isRunning) void this.#run();
+    });
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    // Requests of the same turn of the event loop share the first snapshot too.
+    await Promise.resolve();
+    while (this.#waiters.length > 0) {
+      const waiters = this.#waiters;
+      this.#waiters = [];
       try {
-        if (!(await this.#findAhead(attendance))) await this.#findBehind(attendance);
-        break;
+        const snapshot = await this.#takeOne(highest(waiters.map(({ atLeast }) => atLeast)));
+        for (const { resolve } of waiters) resolve(snapshot.hold());
+        if (!this.#isClosed) this.#keep(snapshot);
       } catch (error) {
-        const known = attendance.outages.size;
-        attendance = this.#attendance();
-        if (!hasCode(error, 'NO_LEADER') || attendance.outages.size <= known) throw error;
+        for (const { reject } of waiters) reject(error);
       }
     }
-    this.#sinceMs = sinceMs;
+    this.#isRunning = false;
   }
 
-  get #lastMap(): ShardMap | undefined {
-    return this.map ?? this.#options.maps.initial;
+  /** A kept snapshot makes every leader retain its recent writes, so it is released soon. */
+  #keep(snapshot: ClusterSnapshot | undefined): void {
+    this.#lastTimer?.cancel();
+    this.#last?.release();
+    this.#last = snapshot?.hold();
+    this.#lastTimer = snapshot && this.#deps.env.timers.after(reuseMs, () => this.#keep(undefined));
   }
 
-  #attendance(): Attendance {
-    const all = this.#options.shards;
+  async #takeOne(atLeast: Timestamp): Promise<ClusterSnapshot> {
+    const startedMs = this.#deps.env.clock.monotonicMs();
     const outages = new Map<number, Error>();
-    // Nothing can be read without a map, or without the catalogue in shard 1.
-    if (this.#lastMap !== undefined && all.get(1)!.outage === undefined)
-      for (const [id, { outage }] of all) if (outage !== undefined) outages.set(id, outage);
-    const shards = outages.size === 0 ? all : new Map([...all].filter(([id]) => !outages.has(id)));
-    return { shards, outages };
-  }
-
-  /**
-   * Asks all shards for a moment that lies a little ahead, which takes one round. It fails where the clock of some
-   * node is further ahead.
-   */
-  async #findAhead({ shards, outages }: Attendance): Promise<boolean> {
-    const { env } = this.#options;
-    const ahead = timestampOfMs(env.clock.nowMs() + aheadMs);
-    const readTimestamp = [ahead, this.#atLeast, this.#seen + 1n].reduce((a, b) => (a > b ? a : b));
-    const opened = await allOrNone(
-      [...shards].map(
-        async ([id, shard]) => [id, await unlessTooOld(shard.openNow(readTimestamp))] as const,
-      ),
-    );
-    const states = new Map<number, ShardSnapshot>();
-    for (const [id, state] of opened) if (state !== undefined) states.set(id, state);
-    if (states.size < shards.size) {
-      for (const state of states.values()) state.release();
-      return false;
-    }
-    const catalog = await unlessTooOld(this.#catalogOf(states));
-    if (catalog === undefined) return false;
-    this.#publish(readTimestamp, states, catalog, outages);
-    return true;
-  }
-
-  /** Asks for the newest commit of each shard first. */
-  async #findBehind({ shards, outages }: Attendance): Promise<void> {
+    for (const [id, { outage }] of this.#deps.shards)
+      if (outage !== undefined) outages.set(id, outage);
+    if (outages.size === this.#deps.shards.size) outages.clear();
     for (let attempt = 1; ; attempt++) {
-      const timestamps = await Promise.all([...shards.values()].map((shard) => shard.latest()));
-      const readTimestamp = timestamps.reduce((a, b) => (a > b ? a : b), this.#atLeast);
-      this.observe(readTimestamp);
+      const latest = await this.#round(outages, (shard) => shard.latest());
+      const timestamp = highest([atLeast, ...latest.values()]);
+      const absent = [...outages.keys()];
       try {
-        const states = await this.#open(shards, readTimestamp);
-        this.#publish(readTimestamp, states, await this.#catalogOf(states), outages);
-        return;
+        const states = await this.#round(
+          outages,
+          (shard) => shard.open(timestamp, absent),
+          (state) => state.release(),
+        );
+        return new ClusterSnapshot(this.#withMap(states, outages), timestamp, startedMs);
       } catch (error) {
-        // A shard has gone on too far meanwhile, as after dropping a collection.
+        // A shard changed its leader or its catalog between the rounds.
         if (!hasCode(error, 'SNAPSHOT_TOO_OLD') || attempt === attemptsMax) throw error;
       }
     }
   }
 
-  async #open(
-    shards: Attendance['shards'],
-    readTimestamp: Timestamp,
-  ): Promise<ReadonlyMap<number, ShardSnapshot>> {
-    return new Map(
-      await allOrNone(
-        [...shards].map(async ([id, shard]) => [id, await shard.open(readTimestamp)] as const),
-      ),
-    );
+  /** Calls all available shards. A shard without a leader is added to `outages`. */
+  async #round<Result>(
+    outages: Map<number, Error>,
+    call: (shard: Shard) => Promise<Result>,
+    discard?: (result: Result) => void,
+  ): Promise<ReadonlyMap<number, Result>> {
+    const shards = [...this.#deps.shards.values()].filter(({ id }) => !outages.has(id));
+    const settled = await Promise.allSettled(shards.map(call));
+    const results = new Map<number, Result>();
+    let failure: unknown;
+    settled.forEach((each, i) => {
+      const { id } = shards[i]!;
+      if (each.status === 'fulfilled') results.set(id, each.value);
+      else if (hasCode(each.reason, 'NO_LEADER')) outages.set(id, each.reason);
+      else failure ??= each.reason;
+    });
+    if (failure === undefined && results.size > 0) return results;
+    if (discard !== undefined) results.forEach((result) => discard(result));
+    throw failure ?? outages.values().next().value;
   }
 
-  async #catalogOf(states: ReadonlyMap<number, ShardSnapshot>): Promise<CatalogView> {
-    try {
-      return await this.#options.catalogOf(states);
-    } catch (error) {
-      for (const state of states.values()) state.release();
-      throw error;
-    }
-  }
-
-  /** Without all shards, the last map holds only if those that answered own just what it says. */
-  #mapOf(states: ReadonlyMap<number, ShardSnapshot>, outages: Attendance['outages']): ShardMap {
-    const { maps } = this.#options;
-    const [outage] = outages.values();
-    if (outage === undefined) return maps.of(states);
-    const last = this.#lastMap!;
-    if ([...states].every(([id, state]) => maps.agrees(last, id, state))) return last;
-    throw outage;
-  }
-
-  #publish(
-    timestamp: Timestamp,
+  #withMap(
     states: ReadonlyMap<number, ShardSnapshot>,
-    catalog: CatalogView,
-    outages: Attendance['outages'],
-  ): void {
-    const { views } = this.#options;
+    outages: ReadonlyMap<number, Error>,
+  ): ShardStates {
     try {
-      this.map = this.#mapOf(states, outages);
+      this.map = mapOfStates(this.map, states, outages);
+      return new ShardStates(this.map, states, outages);
     } catch (error) {
       for (const state of states.values()) state.release();
       throw error;
     }
-    const absent = [...outages].map(([id, outage]) => [id, absentState(outage)] as const);
-    const snapshot = new DistributedSnapshot(new Map([...states, ...absent]), this.map);
-    const view = new ReadView(
-      { snapshot: () => snapshot },
-      { index: ++this.#number, timestamp, catalog },
+  }
+}
+
+/**
+ * Builds the shard map from the ranges that each shard reports. The remaining tokens belong to unavailable
+ * shards, and keep their last known owner. Returns `last` if nothing has changed.
+ */
+function mapOfStates(
+  last: ShardMap,
+  states: ReadonlyMap<number, ShardSnapshot>,
+  outages: ReadonlyMap<number, Error>,
+): ShardMap {
+  const ranges: OwnedRange[] = [...states].flatMap(([shard, { owned }]) =>
+    owned.map(({ start, end }) => ({ start, end, shard, epoch: 1 })),
+  );
+  ranges.sort(byStart);
+  const [firstAbsent] = outages.keys();
+  for (const gap of gapsOf(ranges)) {
+    if (firstAbsent === undefined)
+      throw themisError('NO_LEADER', {
+        message: 'this node does not know all shards of the cluster yet; try again shortly',
+      });
+    for (let { start } = gap; start < gap.end;) {
+      const known = last.rangeOf(start);
+      const end = known.end < gap.end ? known.end : gap.end;
+      ranges.push({
+        start,
+        end,
+        shard: outages.has(known.shard) ? known.shard : firstAbsent,
+        epoch: 1,
+      });
+      start = end;
+    }
+  }
+  ranges.sort(byStart);
+  const isSame =
+    ranges.length === last.ranges.length &&
+    ranges.every(
+      ({ end, shard }, i) => end === last.ranges[i]!.end && shard === last.ranges[i]!.shard,
     );
-    // From now on the view sees to it that the states are released.
-    view.snapshot();
-    views.publish(view);
-  }
+  // The constructor checks invariant 2.
+  return isSame ? last : new ShardMap(ranges, last.version + 1);
 }
 
-/** Undefined where things have gone on too quickly. */
-async function unlessTooOld<Result>(asked: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await asked;
-  } catch (error) {
-    if (hasCode(error, 'SNAPSHOT_TOO_OLD')) return undefined;
-    throw error;
-  }
+function gapsOf(sorted: readonly TokenRange[]): TokenRange[] {
+  const ends = [0n, ...sorted.map(({ end }) => end)];
+  return ends
+    .map((start, i) => ({ start, end: sorted[i]?.start ?? tokensEnd }))
+    .filter(({ start, end }) => start < end);
 }
 
-type Opened<State> = readonly [shard: number, state: State];
+function byStart(a: TokenRange, b: TokenRange): number {
+  return a.start < b.start ? -1 : 1;
+}
 
-/** Where one cannot be opened, the others are released. */
-async function allOrNone<State extends ShardSnapshot | undefined>(
-  opening: readonly Promise<Opened<State>>[],
-): Promise<readonly Opened<State>[]> {
-  const all = await Promise.allSettled(opening);
-  const opened = all.filter((each) => each.status === 'fulfilled').map(({ value }) => value);
-  const failed = all.find((each) => each.status === 'rejected');
-  if (failed === undefined) return opened;
-  for (const [, state] of opened) state?.release();
-  throw failed.reason;
+export function highest(timestamps: readonly Timestamp[]): Timestamp {
+  return timestamps.reduce((a, b) => (a > b ? a : b), 0n);
 }

@@ -41,7 +41,7 @@ export function openCoordinator(
   const shards = new Map(
     [...stores].map(([id, store]) => [id, carried(participantOf(store), carry)]),
   );
-  return Coordinator.open({ env, map: equalArcs(stores.size), shards, stores });
+  return Promise.resolve(new Coordinator({ env, map: equalArcs(stores.size), shards, stores }));
 }
 
 /** The same over replicated shards, on the node with that number. */
@@ -53,13 +53,22 @@ export function openOverGroups(
   const { env, replicas: ofFirst } = groups[0]!;
   const reach = (group: ShardGroup): Shard =>
     group.reach((name, run) => carry({ shard: group.id, name }, run));
-  return Coordinator.open({
+  const { machine } = ofFirst[node]!;
+  const coordinator = new Coordinator({
     env,
     map: equalArcs(groups.length),
     shards: new Map(groups.map((group) => [group.id, reach(group)])),
     stores: new Map(groups.map(({ id, replicas }) => [id, replicas[node]!.store])),
-    catchUp: async (timestamp) => {
-      while (ofFirst[node]!.machine.applied.timestamp < timestamp) await env.timers.sleep(1);
+    firstReplica: {
+      isAlone: false,
+      async catchUp(timestamp) {
+        const isBehind = (): boolean =>
+          timestamp === undefined
+            ? groups[0]!.committedAfter(machine.applied.index).length > 0
+            : machine.applied.timestamp < timestamp;
+        while (isBehind()) await env.timers.sleep(1);
+      },
     },
   });
+  return Promise.resolve(coordinator);
 }

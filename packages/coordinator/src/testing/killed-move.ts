@@ -45,7 +45,10 @@ export interface KillOptions {
 const tokenOf = await loadTokenHash();
 const writingCalls: readonly (keyof Shard)[] = ['prepare', 'decide', 'commitPrepared', 'forget'];
 const stepsOfAMove = [
-  ...['openNow', 'expect', ...writingCalls].flatMap((name) => [`${name} sent`, `${name} done`]),
+  ...['latest', 'open', 'expect', ...writingCalls].flatMap((name) => [
+    `${name} sent`,
+    `${name} done`,
+  ]),
   ...writingCalls.map((name) => `${name} logged`),
 ];
 
@@ -71,7 +74,7 @@ async function runMove(
   fatal: number,
 ): Promise<string | undefined> {
   const { timers } = env;
-  const groups = await Promise.all([1, 2].map((id) => ShardGroup.open(env, id, 2)));
+  const groups = await Promise.all([1, 2].map((id) => ShardGroup.open(env, id, 2, 2)));
   const open = (node: number): Promise<Coordinator> =>
     openOverGroups(groups, node, (_, run) => run());
   const [other, store] = [await open(1), await open(0)];
@@ -126,7 +129,6 @@ async function writeHistory(
     });
     attempts.push({ name, reads: [], writes: new Map([['a', v]]), told: timestamp });
   }
-  await store.refresh();
   return attempts;
 }
 

@@ -8,7 +8,7 @@ import {
   KeySpace,
   keyText,
   metaName,
-  noShard,
+  virtualShard,
   operationsOf,
   PartCollector,
   space,
@@ -109,7 +109,7 @@ function within(content: Content, { start, end }: TokenRange): Content {
   for (const [key, value] of content) {
     const token = placingToken(keyBytes(key));
     if (token !== undefined && token >= start && token < end)
-      found.set(textOnShard(key, noShard), value);
+      found.set(textOnShard(key, virtualShard), value);
   }
   return found;
 }

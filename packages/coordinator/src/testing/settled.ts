@@ -24,7 +24,7 @@ export async function checkSettled(
     expect([...prepared.decisions.keys()], 'decisions that are remembered').toEqual([]);
   }
   for (const stores of nodes) expect((await verify(...stores)).faults).toEqual([]);
-  await store.refresh();
+  await store.refreshMap();
   const map = store.shardMap;
   expect(map.ranges.reduce((sum, { start, end }) => sum + end - start, 0n)).toBe(tokensEnd);
   for (const { engine, keys } of nodes.flat().map(({ context }) => context))

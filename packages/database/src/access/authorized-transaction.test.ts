@@ -38,6 +38,9 @@ const required: Record<Exclude<keyof Transaction, 'chargeTo'>, Permission | null
   writes: null,
   findIdempotencyRecord: null,
   putIdempotencyRecord: null,
+  validate: null,
+  pin: null,
+  refreshCatalog: null,
   commit: null,
   rollback: null,
 };

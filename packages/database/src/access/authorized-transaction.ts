@@ -167,7 +167,7 @@ export class AuthorizedTransaction implements Transaction {
     return this.inner.measure(collection, index, query);
   }
 
-  runOnShards(collection: CollectionInfo, fragment: Value): readonly ShardRows[] {
+  runOnShards(collection: CollectionInfo, fragment: Value): Promise<readonly ShardRows[]> {
     this.#checkRead(collection);
     return this.inner.runOnShards(collection, fragment);
   }
@@ -276,6 +276,18 @@ export class AuthorizedTransaction implements Transaction {
 
   putIdempotencyRecord(key: string, record: IdempotencyRecord): void {
     this.inner.putIdempotencyRecord(key, record);
+  }
+
+  validate(): Promise<void> | undefined {
+    return this.inner.validate();
+  }
+
+  pin(ringRanges?: Parameters<Transaction['pin']>[0]): Promise<void> | undefined {
+    return this.inner.pin(ringRanges);
+  }
+
+  refreshCatalog(): void {
+    this.inner.refreshCatalog();
   }
 
   commit(): Promise<Timestamp> {

@@ -1,4 +1,5 @@
-import { type Abortable } from '@themisdb/base';
+import type { Abortable } from '@themisdb/base';
+import type { Consistency } from '@themisdb/storage';
 import type { Principal } from './principal.ts';
 
 /**
@@ -12,11 +13,8 @@ export interface Caller {
   readonly transactionId: string | undefined;
   /** Set when the request must take effect only once, however often it is sent. */
   readonly idempotency: IdempotencyKey | undefined;
-  /**
-   * The request's arrival time on the monotonic clock. It must see every write acknowledged before then.
-   * Default: now.
-   */
-  readonly arrivedMs?: number | undefined;
+  /** The consistency that the request demands. Default: strong reads on the leaders. */
+  readonly consistency?: Consistency | undefined;
   /** Aborts when the caller no longer waits for the result. */
   readonly signal: AbortSignal;
   /** A cheaper equivalent of `signal`, if the caller has one. */

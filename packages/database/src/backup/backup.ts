@@ -59,16 +59,15 @@ export async function* backUp(
 }
 
 async function* chunksOf(session: Session, after: ResumeToken | undefined): AsyncGenerator<string> {
-  await session.refresh();
   // B1: there must be no `await` between opening the snapshot and taking the token.
   session.database.mustBeOpen();
   const { store } = session.database;
   if (after !== undefined) mustHaveReached(store, after);
   // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
   // collection grants.
-  const transaction = store.begin({ readOnly: true });
-  const to = store.changesEnd();
+  const transaction = await store.beginSnapshot({ readOnly: true });
   try {
+    const to = await store.changesEnd(transaction);
     const collections = allCollections(transaction);
     yield line({ $backup: headOf(store, transaction, { collections, after, to }) });
     const count = yield* after === undefined

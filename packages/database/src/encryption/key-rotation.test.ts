@@ -50,7 +50,6 @@ test.each([1, 2])(
       await index(['mail'], true);
       for (const names of [['team', 'n'], ['name'], ['age']]) await index(names);
       const tokens = async (): Promise<string[]> => {
-        await open.store.refresh();
         const stored = open.store.begin({ readOnly: true });
         const found: string[] = [];
         for await (const rows of stored.scan(changes.collections()[0]!))
@@ -119,12 +118,13 @@ test.each([1, 2])(
       });
       await people.createIndex({ type: 'persistent', fields: ['mail'], unique: true });
       const writeAcross = async (change: () => Promise<unknown>): Promise<void> => {
-        await open.store.refresh();
         const early = open.store.begin();
         await change();
-        await open.store.refresh();
-        await early.insert(changes.collections()[0]!, { mail: 'early' });
-        await expect(early.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+        const writing = early.insert(changes.collections()[0]!, { mail: 'early' });
+        await expect(writing.then(() => early.commit())).rejects.toMatchObject({
+          code: 'WRITE_CONFLICT',
+        });
+        early.rollback();
       };
       const tokenOfNew = async (): Promise<unknown> => {
         const writing = open.store.begin();
@@ -132,8 +132,6 @@ test.each([1, 2])(
         writing.rollback();
         return after!.read({ steps: ['mail', '$eq'] });
       };
-
-      await open.store.refresh();
       const oldToken = await tokenOfNew();
       await writeAcross(() => changes.rotate('default'));
       expect.soft(await tokenOfNew()).not.toBe(oldToken);

@@ -20,8 +20,7 @@ export async function rewriteStale(
   collection: CollectionInfo,
   isStopped: () => boolean = () => false,
 ): Promise<boolean> {
-  await store.refresh();
-  const snapshot = store.begin({ readOnly: true });
+  const snapshot = await store.beginSnapshot({ readOnly: true });
   let isDone = true;
   try {
     for await (const records of snapshot.scan(collection, { batchRows })) {

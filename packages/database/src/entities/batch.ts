@@ -1,3 +1,4 @@
+import { hasCode } from '@themisdb/base';
 import {
   atItem,
   itemErrorToBody,
@@ -11,11 +12,11 @@ import {
 import type { Catalog, CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
-import type { Session, ResultForRev, Written } from '../session/session.ts';
-import { entityNotFound } from './entities.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';
-import { metaOfRecord, writtenEntity } from './written-entity.ts';
+import type { ResultForRev, Session, Written } from '../session/session.ts';
+import { entityNotFound } from './entities.ts';
 import { versionOf, writeIn } from './write-entity.ts';
+import { metaOfRecord, writtenEntity } from './written-entity.ts';
 
 /**
  * Reads many entities from one snapshot. The result has an entity or an error for each reference, in
@@ -25,19 +26,17 @@ export function getEntities(
   session: Session,
   references: readonly string[],
 ): Promise<readonly (StoredRecord | FailedItem)[]> {
-  return session.read(
-    async (transaction) => {
-      const targets = references.map((reference) =>
-        attempt(() => resolveReference(transaction.catalog, session.namespace, reference)),
-      );
-      const records = await readTargets(transaction, targets);
-      return targets.map((target, i) => {
-        if ('error' in target) return target;
-        return records[i] ?? { error: itemErrorToBody(entityNotFound(target)) };
-      });
-    },
-    { entities: references },
-  );
+  return session.read(async (transaction) => {
+    const targets = references.map((reference) =>
+      attempt(() => resolveReference(transaction.catalog, session.namespace, reference)),
+    );
+    if (targets.some(isUnknownName)) await session.mustHaveCurrentCatalog(transaction);
+    const records = await readTargets(transaction, targets);
+    return targets.map((target, i) => {
+      if ('error' in target) return target;
+      return records[i] ?? { error: itemErrorToBody(entityNotFound(target)) };
+    });
+  });
 }
 
 /** Writes many entities in one transaction. */
@@ -60,7 +59,7 @@ export function writeEntities(
   });
 }
 
-const readAheadItems = 64;
+const readAheadItems = 1000;
 
 /**
  * Prefetches the targets. Each write starts with a read, and the transaction caches recent reads, so one
@@ -99,6 +98,12 @@ export function removeEntities(
 
 export interface FailedItem {
   readonly error: ErrorBody;
+}
+
+const unknownNameCodes: readonly string[] = ['COLLECTION_NOT_FOUND', 'NAMESPACE_NOT_FOUND'];
+
+function isUnknownName(target: Target | FailedItem): boolean {
+  return 'error' in target && unknownNameCodes.includes(target.error.code);
 }
 
 function attempt<Result extends object>(run: () => Result): Result | FailedItem {
@@ -175,10 +180,16 @@ function writeBatch<Item>(
   return session.write(async (transaction) => {
     const results: ResultForRev<BatchWriteResult>[] = [];
     let failed = 0;
+    let isCatalogChecked = false;
     for (const [i, item] of items.entries()) {
       try {
         results.push(await writeItem(transaction, item, i));
       } catch (error) {
+        if (hasCode(error, 'WRITE_CONFLICT')) throw error;
+        if (!isCatalogChecked && hasCode(error, ...unknownNameCodes)) {
+          await session.mustHaveCurrentCatalog(transaction);
+          isCatalogChecked = true;
+        }
         if (isAtomic === true) throw atItem(error, i);
         const failure = { ...refOf(item), error: itemErrorToBody(error) };
         results.push(() => failure);

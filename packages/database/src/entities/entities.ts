@@ -12,17 +12,14 @@ export function findEntity(
   session: Session,
   reference: EntityReference,
 ): Promise<StoredRecord | undefined> {
-  return session.read(
-    (transaction) => {
-      const { collection, uuid } = resolveReference(
-        transaction.catalog,
-        session.namespace,
-        reference,
-      );
-      return transaction.get(collection, uuid);
-    },
-    { entities: [reference] },
-  );
+  return session.read((transaction) => {
+    const { collection, uuid } = resolveReference(
+      transaction.catalog,
+      session.namespace,
+      reference,
+    );
+    return transaction.get(collection, uuid);
+  });
 }
 
 /** Reads one entity. @throws ENTITY_NOT_FOUND, or the errors of `resolveReference`. */
@@ -30,15 +27,12 @@ export async function getEntity(
   session: Session,
   reference: EntityReference,
 ): Promise<StoredRecord> {
-  return session.read(
-    async (transaction) => {
-      const target = resolveReference(transaction.catalog, session.namespace, reference);
-      const found = await transaction.get(target.collection, target.uuid);
-      if (found === undefined) throw entityNotFound(target);
-      return found;
-    },
-    { entities: [reference] },
-  );
+  return session.read(async (transaction) => {
+    const target = resolveReference(transaction.catalog, session.namespace, reference);
+    const found = await transaction.get(target.collection, target.uuid);
+    if (found === undefined) throw entityNotFound(target);
+    return found;
+  });
 }
 
 /** Writes one entity; the result has `_old_rev` unless it was created. */

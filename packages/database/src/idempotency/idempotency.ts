@@ -22,16 +22,17 @@ import { assert, objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/b
 import { themisError } from '@themisdb/protocol';
 import {
   formatTimestamp,
+  runTransaction,
   type IdempotencyRecord,
   type Store,
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
+import type { Caller } from '../access/caller.ts';
 import type { Authorizer } from '../access/permission.ts';
 import { nameOf, type Owner } from '../access/principal.ts';
 import { hasReadRights, readRightsOf, type ReadRights } from '../access/read-rights.ts';
-import type { Caller } from '../access/caller.ts';
 import { encryptedNamespaces } from '../encryption/decrypting-transaction.ts';
 import type { DocumentCipher } from '../encryption/document-cipher.ts';
 
@@ -185,16 +186,11 @@ export class IdempotentWrite {
    * unknown.
    */
   async fence(): Promise<never> {
-    await this.#store.refresh();
-    const transaction = this.#store.begin({});
-    try {
+    await runTransaction(this.#store, {}, async (transaction) => {
       await this.check(transaction);
       const fingerprint = fencedPrefix + this.#fingerprint;
       transaction.putIdempotencyRecord(this.#name, { fingerprint, body: null });
-      await transaction.commit();
-    } finally {
-      transaction.rollback();
-    }
+    });
     throw fencedOff();
   }
 

@@ -310,31 +310,33 @@ export class Importer implements NdjsonSink {
 
   async #prepare(batch: ImportBatch): Promise<Prepared> {
     const { store } = this.#options;
-    const refreshing = store.refresh();
-    if (refreshing !== undefined) await refreshing;
+
     const transaction = store.begin({ isolation: 'snapshot' });
     try {
       return { transaction, done: await this.#write(transaction, batch) };
     } catch (error) {
       transaction.rollback();
+      if (hasCode(error, 'WRITE_CONFLICT')) return { transaction, done: undefined };
       throw error;
     }
   }
 
   async #commit(batch: ImportBatch, ready: Prepared): Promise<void> {
     assert(batch.firstLine === this.#lastLine + 1, 'L3: import batches commit out of order');
-    try {
-      await ready.transaction.commit();
-      this.#count(ready.done);
-    } catch (error) {
-      if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
-      // Most likely the previous commit wrote one of the same keys.
-      const { store } = this.#options;
-      const { result } = await runTransaction(store, { isolation: 'snapshot' }, (tx) =>
-        this.#write(tx, batch),
-      );
-      this.#count(result);
+    if (ready.done !== undefined) {
+      try {
+        await ready.transaction.commit();
+        return this.#count(ready.done);
+      } catch (error) {
+        if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
+      }
     }
+    // Most likely the previous commit wrote one of the same keys.
+    const { store } = this.#options;
+    const { result } = await runTransaction(store, { isolation: 'snapshot' }, (tx) =>
+      this.#write(tx, batch),
+    );
+    this.#count(result);
   }
 
   async #write(withoutAuthorization: Transaction, batch: ImportBatch): Promise<CommittedBatch> {
@@ -416,7 +418,8 @@ export class Importer implements NdjsonSink {
 
 interface Prepared {
   readonly transaction: Transaction;
-  readonly done: CommittedBatch;
+  /** Undefined if a read met a conflict. */
+  readonly done: CommittedBatch | undefined;
 }
 
 type InsertResult = object | { readonly error: unknown } | undefined;

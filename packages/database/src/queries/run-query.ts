@@ -37,7 +37,7 @@ export async function runQuery<Result>(
 ): Promise<Written<Result>> {
   const { database, caller, namespace, joined } = session;
   const { gate, visibleCatalog: see } = session;
-  const { arrivedMs, principal } = caller;
+  const { consistency, principal } = caller;
   const signal = caller.cancellation ?? caller.signal;
   const user = 'name' in principal ? principal.name : null;
   const request: QueryRequest = {
@@ -45,7 +45,7 @@ export async function runQuery<Result>(
     namespace,
     user,
     holder: holderOf(principal),
-    arrivedMs,
+    consistency,
     signal,
     authorize: gate,
     visibleCatalog: see,
@@ -92,9 +92,10 @@ async function runIdempotent<Result>(
   key: IdempotentWrite,
 ): Promise<Written<Result>> {
   const { database } = session;
-  await key.find();
+
   const options = { ...session.retryOptions, isolation: request.options?.isolation };
   const { result, timestamp } = await runTransaction(session, options, async (transaction) => {
+    await key.check(transaction);
     const text = await form.whole(await database.queries.execute({ ...request, transaction }));
     key.putRecord(transaction, text);
     return { text, provisional: formatTimestamp(transaction.provisionalVersion) };

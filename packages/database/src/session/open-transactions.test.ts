@@ -14,9 +14,17 @@ const user: TransactionUser = {
 };
 
 /** Begins a transaction whose commit fails with `end`. */
-function begin(end: Error): { transactions: OpenTransactions; id: string } {
-  const transaction = { commit: () => Promise.reject(end), rollback: () => undefined };
-  const store = { begin: () => transaction as unknown as Transaction } as unknown as Store;
+async function begin(end: Error): Promise<{ transactions: OpenTransactions; id: string }> {
+  const transaction = {
+    commit: () => Promise.reject(end),
+    rollback: () => undefined,
+    validate: () => undefined,
+    refreshCatalog: () => undefined,
+  };
+  const store = {
+    begin: () => transaction as unknown as Transaction,
+    beginSnapshot: async () => transaction,
+  } as unknown as Store;
   const transactions = new OpenTransactions({
     env: makeSimEnv(1),
     store,
@@ -27,7 +35,7 @@ function begin(end: Error): { transactions: OpenTransactions; id: string } {
     mayTakeOver: isOwner,
     makeId: () => 'one',
   });
-  return { transactions, id: transactions.begin(user, {}, undefined).id };
+  return { transactions, id: (await transactions.begin(user, {}, undefined)).id };
 }
 
 const codeOf = (work: Promise<unknown>): Promise<unknown> =>
@@ -39,7 +47,7 @@ const codeOf = (work: Promise<unknown>): Promise<unknown> =>
 test.each(['UNKNOWN_OUTCOME', 'STORE_FAILED'] as const)(
   'a commit that ended with %s may have had its effect, and says so ever after',
   async (code) => {
-    const { transactions, id } = begin(themisError(code, { message: 'm' }));
+    const { transactions, id } = await begin(themisError(code, { message: 'm' }));
     expect(await codeOf(transactions.commit(user, id))).toBe(code);
     expect(transactions.find(id, user).state).toBe('unknown');
     const later = [
@@ -52,7 +60,7 @@ test.each(['UNKNOWN_OUTCOME', 'STORE_FAILED'] as const)(
 );
 
 test('a commit that failed because of a bug may also have taken effect', async () => {
-  const { transactions, id } = begin(new Error('a bug'));
+  const { transactions, id } = await begin(new Error('a bug'));
   await codeOf(transactions.commit(user, id));
   expect(transactions.find(id, user).state).toBe('unknown');
 });
@@ -62,7 +70,7 @@ test.each([
   ['DISK_FULL', 'DISK_FULL', 'rolled-back'],
   ['NOT_LEADER', 'TRANSACTION_LOST', 'lost'],
 ] as const)('a commit refused with %s has had none', async (code: ErrorCode, told, state) => {
-  const { transactions, id } = begin(themisError(code, { message: 'm' }));
+  const { transactions, id } = await begin(themisError(code, { message: 'm' }));
   expect(await codeOf(transactions.commit(user, id))).toBe(told);
   expect(transactions.find(id, user).state).toBe(state);
 });

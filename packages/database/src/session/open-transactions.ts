@@ -7,12 +7,13 @@ import {
   type Lease,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type {
-  Store,
-  Timestamp,
-  Transaction,
-  TransactionOptions,
-  PriorityLock,
+import {
+  validatedError,
+  type PriorityLock,
+  type Store,
+  type Timestamp,
+  type Transaction,
+  type TransactionOptions,
 } from '@themisdb/storage';
 import { LRUCache } from 'lru-cache';
 import type { MayTakeOver } from '../access/may-take-over.ts';
@@ -118,29 +119,27 @@ export class OpenTransactions {
     const signal = (): AbortSignal => user.signal;
     const turn = await this.#options.store.acquirePriority(failed, last.turn, signal);
     try {
-      await this.#options.store.refresh();
-      return this.begin(user, options, idleMs, turn);
+      return await this.begin(user, options, idleMs, turn);
     } catch (error) {
       turn.end();
       throw error;
     }
   }
 
-  begin(
+  async begin(
     { namespace, principal }: Owner,
     options: TransactionOptions,
     idleMs: number | undefined,
     turn?: PriorityLock,
-  ): OpenTransaction {
+  ): Promise<OpenTransaction> {
     const { lifeMs, store, makeId, env } = this.#options;
     const slot = takeSlot(this.#slots, principal, 'transactions', 'commit or roll back some');
+    const all = { ...options, priorityLock: turn, signal: () => entry.committer?.signal };
+    // These transactions promise that no read conflicts, so they take their snapshot at once.
+    const needsSnapshot = options.readOnly === true || options.isolation === 'snapshot';
     let transaction: Transaction;
     try {
-      transaction = store.begin({
-        ...options,
-        priorityLock: turn,
-        signal: () => entry.committer?.signal,
-      });
+      transaction = needsSnapshot ? await store.beginSnapshot(all) : store.begin(all);
     } catch (error) {
       slot.close();
       throw error;
@@ -197,7 +196,7 @@ export class OpenTransactions {
     const turn = (async () => {
       await (entry.users === 1 ? before : waitFor(entry, user, before));
       mustBeOpen(entry);
-      return work(entry.live!, entry);
+      return this.#runStatement(entry, work);
     })();
     entry.queueTail = before.then(() => turn).then(ignore, ignore);
     try {
@@ -245,16 +244,6 @@ export class OpenTransactions {
     });
   }
 
-  /**
-   * Ends all writing transactions when this node stops leading, because they can no longer commit here.
-   */
-  abortWriters(): void {
-    for (const entry of this.#open.values()) {
-      // A commit in progress reports its own outcome.
-      if (!entry.transaction.readOnly && !entry.isCommitting) this.#end(entry, 'lost');
-    }
-  }
-
   /** Rolls back the transactions whose owner matches. */
   rollbackOf(matches: (owner: Owner) => boolean): void {
     for (const entry of this.#open.values()) {
@@ -267,6 +256,27 @@ export class OpenTransactions {
   rollbackAll(): void {
     for (const entry of this.#open.values()) {
       this.#end(entry, entry.isCommitting ? 'unknown' : 'rolled-back');
+    }
+  }
+
+  /** Runs one statement. Its result or error leaves only after the reads so far are validated. */
+  async #runStatement<Result>(
+    entry: Entry,
+    work: (transaction: Transaction, open: OpenTransaction) => Promise<Result>,
+  ): Promise<Result> {
+    const transaction = entry.live!;
+    if (!transaction.readOnly) transaction.refreshCatalog();
+    try {
+      const result = await work(transaction, entry);
+      await transaction.validate();
+      return result;
+    } catch (thrown) {
+      const error = await validatedError(transaction, thrown);
+      if (hasCode(error, 'WRITE_CONFLICT') && entry.state === 'open') {
+        entry.hasConflicted = true;
+        this.#end(entry, 'rolled-back');
+      }
+      throw error;
     }
   }
 

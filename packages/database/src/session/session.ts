@@ -1,24 +1,26 @@
-import { isThemisError, type Value } from '@themisdb/base';
+import { hasCode, type Value } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
+  attemptsMaxDefault,
   formatTimestamp,
   runTransaction,
-  type TransactionSource,
+  validatedError,
   type Catalog,
   type RetryOptions,
   type Timestamp,
   type Transaction,
   type TransactionOptions,
+  type TransactionSource,
 } from '@themisdb/storage';
 import { AuthorizedTransaction, withoutAuthorization } from '../access/authorized-transaction.ts';
-import { visibleCatalog } from '../access/visible-catalog.ts';
 import type { Caller } from '../access/caller.ts';
+import { visibleCatalog } from '../access/visible-catalog.ts';
 import {
   DecryptingTransaction,
   encryptedNamespaces,
 } from '../encryption/decrypting-transaction.ts';
-import { resolveReference, type EntityReference, type Target } from '../lookup/reference.ts';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
+import type { EntityReference } from '../lookup/reference.ts';
 import type { OpenDatabase } from './open-database.ts';
 import { holderOf } from '../access/principal.ts';
 import { systemNamespace } from '../access/roles.ts';
@@ -84,41 +86,10 @@ export class Session implements TransactionSource {
     return this.#joined;
   }
 
-  /** Begins an authorized transaction. Call `refresh` first. @throws SHUTTING_DOWN */
+  /** Begins an authorized transaction.  @throws SHUTTING_DOWN */
   begin(options?: TransactionOptions): Transaction {
     this.database.mustBeOpen();
-    return this.gate(this.database.store.begin(options));
-  }
-
-  refresh: TransactionSource['refresh'] = (options) => this.database.store.refresh(options);
-
-  *#uuidsOf(references: readonly EntityReference[]): Iterable<Target['uuid']> {
-    const catalog = this.database.store.catalog();
-    for (const each of references) yield resolveReference(catalog, this.namespace, each).uuid;
-  }
-
-  /** Returns a source of transactions that is optimized for accessing only these entities. */
-  #near(references: readonly EntityReference[]): TransactionSource {
-    const { store } = this.database;
-    if (store.near === undefined) return this;
-    let near: TransactionSource | undefined;
-    try {
-      near = store.near(this.#uuidsOf(references));
-    } catch (error) {
-      // The collection may be new and appear only after `refresh`. If it does not exist, the
-      // transaction reports that.
-      if (!isThemisError(error)) throw error;
-      return this;
-    }
-    if (near === undefined) return this;
-    return {
-      refresh: (options) => near.refresh(options),
-      begin: (options) => {
-        this.database.mustBeOpen();
-        return this.gate(near.begin(options));
-      },
-      acquirePriority: this.acquirePriority,
-    };
+    return this.gate(this.database.store.begin({ ...this.caller.consistency, ...options }));
   }
 
   acquirePriority: TransactionSource['acquirePriority'] = (conflicted, ...more) =>
@@ -158,13 +129,10 @@ export class Session implements TransactionSource {
     visibleCatalog(catalog, this.caller, this.database.isAllowed);
 
   /**
-   * Runs `work` on one snapshot, or in the caller's open transaction. If given, `entities` lists
-   * everything that `work` reads.
+   * Runs `work` in the caller's open transaction, or else in a read-only one of its own. That one is validated
+   * before its result or error is returned, and repeated after a conflict.
    */
-  async read<Result>(
-    work: (transaction: Transaction) => Promise<Result>,
-    { entities }: { readonly entities?: readonly EntityReference[] } = {},
-  ): Promise<Result> {
+  async read<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
     if (this.#joined !== undefined) return work(this.#joined);
     const { transactionId } = this.caller;
     if (transactionId !== undefined) {
@@ -172,15 +140,36 @@ export class Session implements TransactionSource {
         work(this.gate(transaction)),
       );
     }
-    const from = entities === undefined ? this : this.#near(entities);
-    const refreshing = from.refresh({ sinceMs: this.caller.arrivedMs });
-    if (refreshing !== undefined) await refreshing;
-    const transaction = from.begin({ readOnly: true });
-    try {
-      return await work(transaction);
-    } finally {
-      transaction.rollback();
+    for (let attempt = 1; ; attempt++) {
+      const transaction = this.begin({ readOnly: true, attempt });
+      try {
+        const result = await work(transaction);
+        const validating = transaction.validate();
+        if (validating !== undefined) await validating;
+        return result;
+      } catch (thrown) {
+        const error = await validatedError(transaction, thrown);
+        if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
+        this.caller.checkDeadline();
+      } finally {
+        transaction.rollback();
+      }
     }
+  }
+
+  /**
+   * Call this before an unknown name is reported as the error of one item, because this node's catalog may lag.
+   * @throws WRITE_CONFLICT if the catalog of the transaction was out of date.
+   */
+  async mustHaveCurrentCatalog(transaction: Transaction): Promise<void> {
+    const { store } = this.database;
+    const syncing = store.syncCatalog();
+    if (syncing === undefined) return;
+    await syncing;
+    if (store.catalog().version !== withoutAuthorization(transaction).catalog.version)
+      throw themisError('WRITE_CONFLICT', {
+        message: 'the catalog was changed during the transaction; run it again',
+      });
   }
 
   /**
@@ -202,11 +191,11 @@ export class Session implements TransactionSource {
       );
     }
     const run = async (key: IdempotentWrite | undefined): Promise<Written<Result>> => {
-      if (entity === undefined) return this.#commit(this, work, key);
+      if (entity === undefined) return this.#commit(work, key);
       const name = typeof entity === 'string' ? entity : `${entity.collection}/${entity.key}`;
       const release = await entityLocks.acquire(`${this.namespace}/${name}`, this.caller);
       try {
-        return await this.#commit(this.#near([entity]), work, key);
+        return await this.#commit(work, key);
       } finally {
         release();
       }
@@ -219,18 +208,17 @@ export class Session implements TransactionSource {
   /** Retry options that stop attempts, commits and waiting once the caller's deadline has passed. */
   get retryOptions(): RetryOptions {
     const { caller } = this;
-    const { arrivedMs: sinceMs } = caller;
-    return { check: () => caller.checkDeadline(), signal: () => caller.signal, sinceMs };
+
+    return { check: () => caller.checkDeadline(), signal: () => caller.signal };
   }
 
   async #commit<Result>(
-    from: TransactionSource,
     work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
     key: IdempotentWrite | undefined,
   ): Promise<Written<Result>> {
     let isLeadershipConfirmed = false;
     const { result, timestamp } = await runTransaction(
-      from,
+      this,
       this.retryOptions,
       async (transaction) => {
         const makeResult = await unlessAlreadyExecuted(key, transaction, work(transaction));

@@ -28,9 +28,9 @@ export async function beginTransaction(
   database.mustBeOpen();
   const { transactions, limits } = database;
   const restMs = Math.min(idleMs, limits.transactionIdleMs);
-  await database.store.refresh();
-  if (retryOf === undefined) return transactions.begin(caller, options, restMs);
-  return transactions.beginRetry(caller, retryOf, options, restMs);
+  const demanded = { ...caller.consistency, ...options };
+  if (retryOf === undefined) return transactions.begin(caller, demanded, restMs);
+  return transactions.beginRetry(caller, retryOf, demanded, restMs);
 }
 
 /**

@@ -9,7 +9,14 @@ import type {
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
-import type { Catalog, Isolation, Store, Timestamp, Transaction } from '@themisdb/storage';
+import type {
+  Catalog,
+  Consistency,
+  Isolation,
+  Store,
+  Timestamp,
+  Transaction,
+} from '@themisdb/storage';
 
 /**
  * Executes AQL queries against one store and returns their results in batches.
@@ -132,8 +139,8 @@ export interface QueryRequest {
   readonly options?: QueryOptions | undefined;
   /** An open transaction to run in. By default the query gets its own. */
   readonly transaction?: Transaction | undefined;
-  /** The request's arrival time on the monotonic clock (see `RefreshOptions`). Defaults to now. */
-  readonly arrivedMs?: number | undefined;
+  /** The consistency of the query's own transaction. Default: a strong read on the leaders. */
+  readonly consistency?: Consistency | undefined;
   /** Aborting this signal kills the query. */
   readonly signal?: Abortable | undefined;
   /** Wraps each transaction that the engine begins, to enforce the caller's permissions. */

@@ -22,9 +22,9 @@ async function* gatherRows(input: Batches, nodeId: number, deps: GatherDeps, run
   for await (const batch of input) {
     for (const outer of batch) {
       const fragment = fragmentFor(outer, deps, run);
-      const shards = run.transaction
-        .runOnShards(collection, fragment)
-        .map((shard) => new ShardReader(shard));
+      const shards = (await run.transaction.runOnShards(collection, fragment)).map(
+        (shard) => new ShardReader(shard),
+      );
       const held = new HeldMemory(run.memory);
       const warned = new Set<string>();
       try {

@@ -29,7 +29,6 @@ test.each([
         for (let i = 0; i < 10; i++) await change(transaction, database, prng);
         await compare(database, prng, transaction);
         await transaction.commit();
-        await database.store.refresh();
       }
     };
     await TestDatabase.with(body, {}, shards);

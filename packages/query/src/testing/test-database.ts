@@ -60,7 +60,7 @@ export class TestDatabase {
     for (const spec of indexes) {
       await this.store.createIndex(this.collection(name), { type: 'persistent', ...spec });
     }
-    await this.store.refresh();
+
     const transaction = this.store.begin();
     const values = documents.map((document) => toValue(document) as ValueObject);
     const results = await transaction.insertMany(this.collection(name), values);

@@ -10,12 +10,11 @@ test('a partitioned node trusts its cached permissions for 15 minutes', async ()
   const access = new AuthState({
     env: { ...database.env, clock: { nowMs: () => 0, monotonicMs: () => world.minutes * 60_000 } },
     database,
-    replica: database.store,
+
     loginIdleMs: 0,
     isSecured: true,
     isCutOff: () => world.isCutOff,
     onRevoked: () => undefined,
-    catchUp: () => Promise.resolve(),
   });
   world.minutes = 14;
   access.mustBeCurrent();
@@ -34,7 +33,7 @@ test('users that an earlier version has spread over the shards are kept, and can
   const old = await makeDatabase(database, systemNamespace).createCollection({ name: 'access' });
   for (const name of ['anna', 'ben'])
     await old.put(`user:${name}`, { type: 'user', name, grants: [] });
-  const store = new AuthStore(database, database.store, true);
+  const store = new AuthStore(database, true);
   expect((await store.read()).users()).toHaveLength(2);
   await store.change((change) => change.remove(change.user('ben')!));
   expect((await store.read()).users()).toMatchObject([{ name: 'anna' }]);

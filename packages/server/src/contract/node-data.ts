@@ -21,7 +21,9 @@ export interface NodeData extends DatabaseDeps {
   readonly shardMap: ShardMap;
   /** Opens this node's replica of a new shard, whose Raft group starts with these voters. */
   addShard(initialVoters: readonly number[]): Promise<Replica>;
-  /** The coordinator over all shards; undefined if the data is not sharded. */
-  readonly ranges: Coordinator | undefined;
+  /** The same object as `store`. */
+  readonly coordinator: Coordinator;
+  /** Whether a manager places the replicas and can add shards. */
+  readonly isManaged: boolean;
   readonly stats: { engine(): KvStats; wal(): WalStats };
 }

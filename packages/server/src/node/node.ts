@@ -30,40 +30,40 @@ import {
   KeyManager,
   makeDatabase,
   OpenDatabase,
-  type Database,
   type Authorizer,
+  type Database,
 } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
-import type { Replica, ReplicaStatus } from '@themisdb/replication';
-import { watchCertificates } from './certificate-watch.ts';
-import { keepLoginsAlive } from './keep-logins-alive.ts';
+import type { ReplicaStatus } from '@themisdb/replication';
 import { openClock } from './open-clock.ts';
-import { prepareRevocation } from './prepare-revocation.ts';
-import { externalMetadata, ShardedNode, type ShardedNodeDeps } from './cluster/sharded-node.ts';
 import { checkCluster } from '../config/cluster.ts';
 import { readEncryptionKeys } from '../config/encryption-keys.ts';
+import { isSafeUrl } from '../config/external-urls.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
 import type { NodeData } from '../contract/node-data.ts';
-import { envOf, openData, type OpenDataOptions, type OpenOptions } from './storage/open.ts';
-import { exitForBug } from './bug-exit.ts';
 import { CertificateFolder } from '../env/certificate-folder.ts';
 import { makeJsonLog, nodeNetwork } from '../env/index.ts';
 import { nodeLimits } from '../env/node-profile.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
 import { forwardedRequestHandler } from '../http/forwarding/forwarded-transport.ts';
-import { ServerMetrics } from '../telemetry/metrics.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
 import { brokenInvariant } from '../http/routing/broken-invariant.ts';
 import { Listener } from '../http/routing/listener.ts';
 import type { Services } from '../http/routing/services.ts';
-import type { RequestTransport } from '../http/transport/request-transport.ts';
 import { HostGuard } from '../http/transport/host-guard.ts';
+import type { RequestTransport } from '../http/transport/request-transport.ts';
 import { SignedRequests } from '../signed-requests/signed-requests.ts';
+import { ServerMetrics } from '../telemetry/metrics.ts';
+import { exitForBug } from './bug-exit.ts';
+import { watchCertificates } from './certificate-watch.ts';
+import { externalMetadata, ShardedNode, type ShardedNodeDeps } from './cluster/sharded-node.ts';
+import { keepLoginsAlive } from './keep-logins-alive.ts';
+import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
-import { isSafeUrl } from '../config/external-urls.ts';
+import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
+import { envOf, openData, type OpenDataOptions, type OpenOptions } from './storage/open.ts';
 
 export interface NodeOptions extends Pick<OpenOptions, 'env' | 'log' | 'rules'> {
   /**
@@ -149,7 +149,7 @@ export class DatabaseNode {
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
-    if (this.certificates && data.ranges) prepareRevocation(this.#services);
+    if (this.certificates && data.isManaged) prepareRevocation(this.#services);
     keepLoginsAlive(this.#services);
     access.onChange((mayContinue) => {
       const authorizer: Authorizer = (who, accessRequest) =>
@@ -160,10 +160,6 @@ export class DatabaseNode {
         failedInBackground(env, error, deps.onBrokenInvariant);
       });
     });
-    // Open write transactions cannot be committed once this node is no longer the leader.
-    // With several shards, any node may commit.
-    if (data.ranges === undefined)
-      whenLeadershipEnds(data.replica, () => this.#services.database.transactions.abortWriters());
   }
 
   /**
@@ -202,7 +198,7 @@ export class DatabaseNode {
     const nodes = await openNodes(config, { env, network, onBug, limitsOf });
     nodes.setRegistered(copy.state?.nodes ?? []);
     const { leaderWaitMs } = config.cluster;
-    let shards: ShardAccess | undefined;
+    let shards!: ShardAccess;
     const connectShards: OpenDataOptions['connectShards'] = (replicas) => {
       shards = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
       return shards.shards;
@@ -220,9 +216,10 @@ export class DatabaseNode {
         member: memberOf(nodes, config),
         shards: config.cluster.shards === 0 ? undefined : config.cluster.shards,
         connectShards,
+        leaderWaitMs,
         onTimeSlice: watchdog?.onTimeSlice,
       });
-      shards ??= new ShardAccess({ env, nodes, replicas: data.shards, leaderWaitMs });
+
       const audit =
         config.engine === 'memory'
           ? await AuditLog.on(new MemoryFile().open, data.env)
@@ -369,15 +366,6 @@ const storeCloseMsMax = 10_000;
 /** A replica waits this many election timeouts for another node to take over leadership. */
 const transferElections = 2;
 
-function whenLeadershipEnds(replica: Replica, run: () => void): void {
-  let isLeading = replica.status().role === 'leader';
-  replica.onRoleChange(({ role }) => {
-    const hasEnded = isLeading && role !== 'leader';
-    isLeading = role === 'leader';
-    if (hasEnded) run();
-  });
-}
-
 function notClosed(timeoutMs: number): Error {
   return themisError('STORE_FAILED', {
     message: `the store did not close within ${timeoutMs / 1000} s (is the disk full?); acknowledged writes are safe and are replayed at the next start`,
@@ -431,20 +419,14 @@ function makeServices(
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
   });
   const access = new AuthState({
-    replica: data.replica.store,
     loginIdleMs: limits.loginIdleMs,
     isSecured: config.certs !== '',
-    // With several shards no check is needed, because reading the users fails on a partitioned node.
-    isCutOff: () => data.ranges === undefined && !data.replica.status().leader,
+    isCutOff: () => !data.replica.status().leader,
     env,
     database,
     // Every node audits the revocation, because the node that accepted it may be the one being revoked.
     onRevoked: ({ who, serial, reason }) =>
       audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
-    catchUp: () =>
-      data.ranges !== undefined
-        ? Promise.resolve(data.store.refresh())
-        : data.replica.awaitReadable({ type: 'strong' }, { timeoutMs: cluster.leaderWaitMs }),
   });
   const hasIssuer = config.oidc.issuer !== '';
   const authenticator = new Authenticator({
@@ -457,9 +439,9 @@ function makeServices(
   const { isAllowed = access.isAllowed } = given;
   const signedRequests =
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
-  const sharded =
-    data.ranges &&
-    new ShardedNode({ ...given, config, data, database, cluster, signedRequests, audit });
+  const sharded = data.isManaged
+    ? new ShardedNode({ ...given, config, data, database, cluster, signedRequests, audit })
+    : undefined;
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock });

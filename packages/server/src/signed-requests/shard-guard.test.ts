@@ -17,7 +17,7 @@ const root = mkdtempSync(join(tmpdir(), 'themis-guard-'));
 const certificates = new TestCertificates(root);
 const admin = certificates.client('operator', 'admin');
 const data = await openData('unused', { engine: 'memory', log: silentLog, shards: 3 });
-const ranges = data.ranges!;
+const ranges = data.coordinator;
 const world = {
   followAgain: async () => undefined,
   state: {},
@@ -68,7 +68,7 @@ const asked = { from: 'shard-003', to: 'shard-002', first: 'f' };
 const sign = (json: object, path = '/api/admin/rebalance', signer = admin): string =>
   proofOf(storedRequest(signer, path, json));
 const owner = async (): Promise<number> => {
-  await ranges.refresh();
+  await ranges.refreshMap();
   return ranges.shardMap.shardOf(moveOf(move).range.start);
 };
 

@@ -163,7 +163,6 @@ export function namesIn({ store }: Replica): string[] {
 /** Creates a collection and writes documents to every shard. */
 export async function writeToAll(of: readonly TestNode[], name: string): Promise<void> {
   await atLeader(of, 1, async ({ data: { store } }) => {
-    await store.refresh();
     if (store.catalog().find('default', name) === undefined)
       await store.createCollection('default', { name });
   });
@@ -173,7 +172,6 @@ export async function writeToAll(of: readonly TestNode[], name: string): Promise
     const documents = Array.from({ length: 40 }, (_, n) => objectFrom({ n }));
     await t.insertMany(t.catalog.find('default', name)!, documents);
   });
-  await reader.refresh();
   const t = reader.begin({ readOnly: true });
   expect(await t.count(t.catalog.find('default', name)!)).toBe(40);
   t.rollback();

@@ -57,17 +57,13 @@ export const builtRules: Rules = {
   readersWaitUntil: 'applied',
   confirmsFinishWhen: 'applied',
   nextStamp: (last, shard) => {
-    const clock = new real.HybridClock(stopped, shard + 1);
+    const clock = new real.HybridClock(stopped, () => shard + 1);
     clock.observe(BigInt(last));
     return Number(clock.next());
   },
   hasPassed: (readTimestamp, leader) =>
-    real.hasPassed(BigInt(readTimestamp), {
-      applied: BigInt(lastStamp(leader)),
-      prepared: preparedOf(leader, 'applied').map(({ stamp }) => ({
-        prepareTimestamp: BigInt(stamp),
-      })),
-    }),
+    lastStamp(leader) > readTimestamp ||
+    preparedOf(leader, 'applied').some(({ stamp }) => stamp > readTimestamp),
   isBeyondReadLimit: (readTimestamp, leader) =>
     real.exceedsReadLimit(BigInt(readTimestamp), {
       applied: BigInt(lastStamp(leader)),

@@ -9,7 +9,7 @@ export async function prepare(world: World, collections: readonly string[]): Pro
   const session = new Session(world, 'prepare');
   for (const name of collections) {
     for (let isThere = false; !isThere;) {
-      const result = await session.write(async ({ store }) => {
+      const result = await session.changeSchema(async ({ store }) => {
         if (store.catalog().find(namespace, name) !== undefined) return undefined;
         const type = name === edges.collection ? 'edge' : 'document';
         // An earlier attempt that got no response may have created it.
@@ -24,8 +24,8 @@ export async function prepare(world: World, collections: readonly string[]): Pro
   }
   // Nodes that join later learn the ownership from the shards.
   for (let areOwnersKnown = world.shards.length === 1; !areOwnersKnown;) {
-    const result = await session.write(async (_, __, { distributed }) => {
-      await distributed!.store.rememberOwners();
+    const result = await session.write(async ({ store }) => {
+      await store.recordOwners();
       return { isLeadershipConfirmed: true };
     });
     areOwnersKnown = result.type === 'ok';

@@ -73,7 +73,9 @@ export class Bank implements Workload {
   }
 
   async #audit(session: Session, nodeId: number): Promise<void> {
-    const result = await session.read(nodeId, [], (replica) => reading(replica, audit));
+    const result = await session.read(nodeId, { type: 'eventual' }, (replica) =>
+      reading(replica, audit),
+    );
     if (result.type !== 'ok' || result.value === undefined) return;
     this.#world.violations.report('sums stay', `node ${nodeId}: ${result.value}`);
   }

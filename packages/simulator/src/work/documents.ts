@@ -2,8 +2,8 @@ import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
-import type { NodeEnv } from '../world/node-env.ts';
-import type { Data, Work } from '../world/service.ts';
+
+import type { Data } from '../world/service.ts';
 
 export const namespace = 'default';
 
@@ -75,33 +75,16 @@ export interface Committed<T> {
   readonly isLeadershipConfirmed: boolean;
 }
 
-export interface Beginning {
-  readonly store: Pick<Data['store'], 'begin'>;
-}
-
-/** Wraps work on a single entity. As in the server, it reads only that entity's shard when possible. */
-export function aboutEntity<T>(
-  name: string,
-  key: string,
-  body: (from: Beginning, env: NodeEnv) => Promise<T>,
-): Work<T> {
-  const work: Work<T> = async ({ store }, env) => {
-    const collection = store.catalog().find(namespace, name);
-    const from = (collection && store.near?.([idOf(collection, key)])) ?? store;
-    const refreshing = from.refresh();
-    if (refreshing !== undefined) await refreshing;
-    return body({ store: from }, env);
-  };
-  return Object.assign(work, { isAboutEntity: true });
-}
-
+/** Runs `body` in a read-only transaction, and validates its reads. */
 export async function reading<T>(
-  { store }: Beginning,
+  { store, consistency }: Data,
   body: (t: Transaction) => Promise<T>,
 ): Promise<T> {
-  const t = store.begin({ readOnly: true });
+  const t = store.begin({ ...consistency, readOnly: true });
   try {
-    return await body(t);
+    const value = await body(t);
+    await t.validate();
+    return value;
   } finally {
     t.rollback();
   }

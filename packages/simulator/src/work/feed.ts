@@ -51,7 +51,7 @@ export class Feed implements Workload {
   async #readAll(session: Session, nodeId: number, from?: ResumeToken): Promise<Change[]> {
     const changes: Change[] = [];
     for (let at = from; ;) {
-      const result = await session.read(nodeId, [], ({ store }) =>
+      const result = await session.read(nodeId, { type: 'eventual' }, ({ store }) =>
         store.readChanges({ after: at, limit: 500 }),
       );
       if (result.type !== 'ok') continue;
@@ -64,7 +64,7 @@ export class Feed implements Workload {
   async #readMore(session: Session, nodeId: number): Promise<void> {
     const reader = this.#readers.get(session.id)!;
     const limit = session.prng.between(1, 50);
-    const result = await session.read(nodeId, [], ({ store }) =>
+    const result = await session.read(nodeId, { type: 'eventual' }, ({ store }) =>
       store.readChanges({ after: reader.at, limit }),
     );
     if (result.type !== 'ok') return;

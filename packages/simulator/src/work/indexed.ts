@@ -61,7 +61,8 @@ export class Indexed implements Workload {
     for (let isOpen = false; session.isRunning;) {
       await session.think();
       if (!isOpen)
-        isOpen = (await session.write((replica) => makeIndex(replica, this.#probe))).type === 'ok';
+        isOpen =
+          (await session.changeSchema((replica) => makeIndex(replica, this.#probe))).type === 'ok';
       else if (session.prng.chance(0.7)) await this.#write(session);
       else await this.#audit(session, session.anyNode());
       this.size++;
@@ -97,7 +98,9 @@ export class Indexed implements Workload {
   async #audit(session: Session, nodeId: number): Promise<void> {
     const query = this.#probe.drawQuery(session.prng);
     const compare = (t: Transaction): Promise<string | undefined> => this.#difference(t, query);
-    const result = await session.read(nodeId, [], (replica) => reading(replica, compare));
+    const result = await session.read(nodeId, { type: 'eventual' }, (replica) =>
+      reading(replica, compare),
+    );
     if (result.type === 'ok') this.#report(result.value, `at node ${nodeId}`);
   }
 

@@ -55,7 +55,7 @@ export class Keyed implements Workload {
   async check(session: Session): Promise<void> {
     for (const [id, given] of this.#given) {
       const nodeId = this.#world.leader()!.node.id;
-      const result = await session.read(nodeId, [], (replica) =>
+      const result = await session.read(nodeId, { type: 'eventual' }, (replica) =>
         reading(replica, async (t) => {
           const record = await readOf(t, collectionOf(t, name), id);
           return (record?.document()['values'] ?? []) as Value;

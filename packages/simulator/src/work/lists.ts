@@ -56,7 +56,7 @@ export class Lists implements Workload {
       const result = isReadOnly
         ? await session.read(
             session.anyNode(),
-            [{ type: plan.isStrong ? 'strong' : 'eventual' }],
+            { type: plan.isStrong ? 'strong' : 'eventual' },
             async (replica, env) => ({
               value: await reading(replica, (t) => carryOut(t, plan, session, env)),
             }),

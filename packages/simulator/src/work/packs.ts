@@ -64,7 +64,7 @@ export class Packs implements Workload {
   async #read(session: Session, pack: number, nodeId: number): Promise<void> {
     const mode = session.prng.pick(['strong', 'eventual'] as const);
     const due = mode === 'strong' ? (this.#acknowledged.get(pack) ?? 0) : 0;
-    const result = await session.read(nodeId, [{ type: mode }], (replica) =>
+    const result = await session.read(nodeId, { type: mode }, (replica) =>
       reading(replica, (t) => look(t, pack)),
     );
     if (result.type !== 'ok') return;

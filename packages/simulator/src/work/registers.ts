@@ -8,8 +8,9 @@ import {
   type RegisterOutput,
   type Scalar,
 } from '../check/index.ts';
+import type { Data, Work } from '../world/service.ts';
 import type { World } from '../world/world.ts';
-import { aboutEntity, collectionOf, put, readOf, reading, type Beginning } from './documents.ts';
+import { collectionOf, put, readOf, reading } from './documents.ts';
 import type { RequestOutcome, Session } from './session.ts';
 import type { Workload } from './workload.ts';
 
@@ -113,13 +114,12 @@ export class Registers implements Workload {
     const call = session.nowMs;
     const value = input.type === 'read' ? null : input.value;
     this.#values.add(value);
-    const work = aboutEntity(name, key, (replica, env) =>
-      attempt(replica, key, input, (commit) => session.inTime(commit, env)),
-    );
+    const work: Work<Attempted> = (data, env) =>
+      attempt(data, key, input, (commit) => session.inTime(commit, env));
     const result =
       nodeId === undefined
         ? await session.write(work)
-        : await session.call(nodeId, { place: 'leader', work, timeoutMs: 1000 });
+        : await session.call(nodeId, { place: { shard: undefined }, work, timeoutMs: 1000 });
     const isMismatch = result.type === 'ok' && result.value.output.type === 'read';
     const operation = { key, input: isMismatch ? ({ type: 'read' } as const) : input, call };
     this.#record(session, operation, result, ({ output }) => output);
@@ -132,10 +132,10 @@ export class Registers implements Workload {
 
   async #read(session: Session, key: string, nodeId = session.anyNode()): Promise<void> {
     const call = session.nowMs;
-    const read = (from: Beginning): ReturnType<typeof look> => look(from, key);
-    // Some reads behave like queries, which open a snapshot on all shards.
-    const work = this.size % 4 === 0 ? read : aboutEntity(name, key, read);
-    const result = await session.read(nodeId, [{ type: 'strong' }], work);
+    // Some reads behave like queries that scan, which take a snapshot of all shards.
+    const isScan = this.size % 4 === 0;
+    const work = (data: Data): ReturnType<typeof look> => look(data, key, isScan);
+    const result = await session.read(nodeId, { type: 'strong' }, work);
     this.#record(session, { key, input: { type: 'read' }, call }, result, ({ value }) => {
       return { type: 'read', value };
     });
@@ -145,7 +145,7 @@ export class Registers implements Workload {
     const { prng } = session;
     const mode = this.#looseMode(prng);
     const startMs = session.nowMs;
-    const result = await session.read(session.anyNode(), [mode], (replica) => look(replica, key));
+    const result = await session.read(session.anyNode(), mode, (replica) => look(replica, key));
     if (result.type === 'ok') this.#loose.push({ mode, key, startMs, ...result.value });
   }
 
@@ -227,7 +227,7 @@ interface Attempted {
 }
 
 async function attempt(
-  replica: Beginning,
+  replica: Data,
   key: string,
   input: RegisterInput,
   inTime: (commit: Promise<bigint>) => Promise<bigint>,
@@ -238,8 +238,10 @@ async function attempt(
     const collection = collectionOf(t, name);
     const there = await readOf(t, collection, key);
     const now = (there?.document()['value'] ?? null) as Value;
-    if (input.type === 'cas' && now !== input.expected)
-      return { output: { type: 'read', value: now as Scalar }, isLeadershipConfirmed: false };
+    if (input.type === 'cas' && now !== input.expected) {
+      await t.validate();
+      return { output: { type: 'read', value: now as Scalar }, isLeadershipConfirmed: true };
+    }
     await put(t, collection, key, { value: input.value }, there);
     const timestamp = await inTime(t.commit());
     return {
@@ -253,10 +255,12 @@ async function attempt(
 }
 
 function look(
-  replica: Beginning,
+  replica: Data,
   key: string,
+  isScan = false,
 ): Promise<{ readonly value: Scalar; readonly version: bigint }> {
   return reading(replica, async (t) => {
+    if (isScan) await t.pin();
     const record = await readOf(t, collectionOf(t, name), key);
     return {
       value: (record?.document()['value'] ?? null) as Scalar,

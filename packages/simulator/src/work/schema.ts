@@ -17,7 +17,7 @@ export async function changeSchema(world: World): Promise<void> {
     await world.sleep(Math.min(longestMs, (-Math.log(1 - prng.float()) * 60_000) / perMinute));
     if (!session.isRunning) return;
     const what = prng.pick(['index', 'index', 'drop index', 'collection']);
-    const result = await session.write((replica) => change(replica, what, n));
+    const result = await session.changeSchema((replica) => change(replica, what, n));
     if (result.type === 'ok') world.marks.hit(`${what} under faults`);
   }
 }

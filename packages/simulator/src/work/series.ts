@@ -31,7 +31,7 @@ export class Series implements Workload {
   async run(session: Session): Promise<void> {
     for (let isOpen = false; session.isRunning;) {
       await session.think();
-      if (!isOpen) isOpen = (await session.write(create)).type === 'ok';
+      if (!isOpen) isOpen = (await session.changeSchema(create)).type === 'ok';
       else if (session.prng.chance(0.85)) await this.#write(session);
       else await this.#audit(session, session.anyNode());
     }
@@ -65,7 +65,7 @@ export class Series implements Workload {
 
   async #audit(session: Session, nodeId: number): Promise<void> {
     const expected = [...this.#acknowledged];
-    const result = await session.read(nodeId, [{ type: 'strong' }], (replica) =>
+    const result = await session.read(nodeId, { type: 'strong' }, (replica) =>
       reading(replica, countByBatch),
     );
     if (result.type === 'ok') this.#judge(result.value, expected, `at node ${nodeId}`);

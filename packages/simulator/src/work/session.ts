@@ -64,25 +64,32 @@ export class Session {
   }
 
   /**
-   * Sends a write to the connected node, which runs it on the leader. Sometimes, and after every
+   * Sends a write to the connected node, which may forward it. Sometimes, and after every
    * failure, the session connects to another node.
    */
   async write<T>(
     work: Work<T>,
-    options: { readonly isKeyed?: boolean } = {},
+    options: Pick<Partial<NodeRequest<T>>, 'isKeyed' | 'place'> = {},
   ): Promise<RequestOutcome<T>> {
     if (this.prng.chance(0.3)) this.#nodeId = this.anyNode();
     const timeoutMs = this.prng.pick([300, 1000, 5000]);
-    const result = await this.call(this.#nodeId, { place: 'leader', work, timeoutMs, ...options });
+    // The leader of the first key is only the best place. Any node must be able to run a write.
+    const place = { shard: this.prng.pick([...this.world.shards, undefined]) };
+    const result = await this.call(this.#nodeId, { place, work, timeoutMs, ...options });
     if (result.type === 'ok') return result;
     this.#nodeId = this.anyNode();
     if (hasCode(result.error, 'UNKNOWN_OUTCOME')) this.world.marks.hit('a commit ended as unknown');
     return result;
   }
 
-  /** Reads at the given node once it satisfies all `modes`. */
-  read<T>(nodeId: number, modes: readonly ReadMode[], work: Work<T>): Promise<RequestOutcome<T>> {
-    return this.call(nodeId, { place: modes, work, timeoutMs: readTimeoutMs });
+  /** Sends a schema change, which runs on the leader of shard 1. */
+  changeSchema<T>(work: Work<T>): Promise<RequestOutcome<T>> {
+    return this.write(work, { place: 'leader' });
+  }
+
+  /** Reads at the given node. */
+  read<T>(nodeId: number, mode: ReadMode, work: Work<T>): Promise<RequestOutcome<T>> {
+    return this.call(nodeId, { place: mode, work, timeoutMs: readTimeoutMs });
   }
 
   /** Waits for a commit, but no longer than a server would for a request. */

@@ -37,7 +37,7 @@ export class CommitFaults {
         if (this.#strikes()) await this.#transfer(shard.id, node);
         return shard.prepare(...given);
       },
-      decide: async (id, part, decision) => {
+      decide: async (id, decision) => {
         if (this.#strikes()) await shard.outcome(id).catch(ignoreRefusal);
         if (this.#strikes()) {
           const leader = this.#world.leader(shard.id)?.node.id;
@@ -45,9 +45,9 @@ export class CommitFaults {
           await shard.outcome(id).catch(ignoreRefusal);
           await this.#transfer(shard.id, node, leader);
         }
-        const version = await shard.decide(id, part, decision);
+        const version = await shard.decide(id, decision);
         this.#askDeposed(shard.id, (old) => old.outcome(id));
-        this.#askDeposed(shard.id, async (old) => (await old.openNow())?.release());
+        this.#askDeposed(shard.id, (old) => old.latest());
         for (const other of decision.others)
           this.#askDeposed(other, (old) => old.commitPrepared(id, version));
         if (!this.#strikes()) return version;

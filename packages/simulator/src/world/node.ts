@@ -1,5 +1,5 @@
 import { hasCode, InvariantError, type Prng } from '@themisdb/base';
-import { ShardAccess } from '@themisdb/cluster';
+import { firstReplicaOf, ShardAccess } from '@themisdb/cluster';
 import { NodeReplicas, type Replica } from '@themisdb/replication';
 import { equalArcs } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
@@ -11,7 +11,7 @@ import { indexKinds } from './index-kinds.ts';
 import { stateOf } from './engine-state.ts';
 import type { NodeEnv } from './node-env.ts';
 import { SlowEngine } from './slow-engine.ts';
-import { leaderWaitMs, NodeService, type Distributed } from './service.ts';
+import { leaderWaitMs, NodeService, type ShardedNode } from './service.ts';
 import { shardCallsOver } from './shard-calls.ts';
 import type { Violations } from './violation.ts';
 import type { Watches } from './watches.ts';
@@ -19,7 +19,6 @@ import { entriesIn, hardStateIn, WatchedWal } from './watched-wal.ts';
 import type { Endpoint, Network } from './network.ts';
 
 const reopenMs = 300;
-const catchUpMs = 5000;
 
 export interface NodeDeps {
   readonly id: number;
@@ -216,7 +215,10 @@ export class SimNode {
           checkpointBytes: settings.checkpointKb * 1024,
           partBytesMax: settings.partBytes === 0 ? undefined : settings.partBytes,
           indexKinds,
-          isSharded: shards.length > 1,
+          initialRanges:
+            members.length > 0 || shards.length === 1
+              ? equalArcs(shards.length).rangesOf(shard)
+              : [],
         }),
       ),
     );
@@ -229,32 +231,28 @@ export class SimNode {
         if (life === this.#life) watch.role(id, status.role, status.term, status.commitIndex);
       });
     }
-    const distributed = shards.length > 1 ? await this.#coordinate(end, replicas) : undefined;
-    if (life !== this.#life) return;
     this.#replicas = replicas;
     this.#service = new NodeService(replicas.get(1)!, env, {
       passOn: (node, ask) => network.call(end, node, ask),
-      distributed,
+      ...this.#coordinate(end, replicas),
     });
     end.service = this.#service;
   }
 
   /** Opens the coordinator over all shards, as the server does. */
-  async #coordinate(end: Endpoint, replicas: ReadonlyMap<number, Replica>): Promise<Distributed> {
+  #coordinate(end: Endpoint, replicas: ReadonlyMap<number, Replica>): ShardedNode {
     const { env } = this;
-    const { network, members, intercept } = this.#parts;
+    const { network, intercept } = this.#parts;
     const nodes = shardCallsOver(network, end, env);
-    const { shards, server } = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
-    const store = await Coordinator.open({
+    const access = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
+    const store = new Coordinator({
       env,
       map: equalArcs(replicas.size),
-      isMapKnown: members.length > 0,
-      shards: new Map([...shards].map(([id, shard]) => [id, intercept(shard, this)])),
+      shards: new Map([...access.shards].map(([id, shard]) => [id, intercept(shard, this)])),
       stores: new Map([...replicas].map(([shard, replica]) => [shard, replica.store])),
-      catchUp: (timestamp) =>
-        replicas.get(1)!.awaitReadable({ type: 'atLeast', timestamp }, { timeoutMs: catchUpMs }),
+      firstReplica: firstReplicaOf(replicas.get(1)!, leaderWaitMs),
     });
-    return { store, server };
+    return { store, access };
   }
 
   #openFailed(error: unknown): void {

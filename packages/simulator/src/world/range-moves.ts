@@ -12,8 +12,8 @@ export async function moveRange(world: World, prng: Prng): Promise<void> {
 }
 
 async function moveOne(world: World, prng: Prng): Promise<void> {
-  const { distributed } = prng.pick([...world.nodes.values()]).service ?? {};
-  if (distributed === undefined) return;
+  const { store } = prng.pick([...world.nodes.values()]).service ?? {};
+  if (store === undefined || world.shards.length === 1) return;
   const [from, to] = prng.shuffle([...world.shards]) as [number, number];
   const [a, b] = [prng.u32(), prng.u32()].sort((x, y) => x - y) as [number, number];
   const range = { start: BigInt(a) << 32n, end: (BigInt(b) + 1n) << 32n };
@@ -21,7 +21,7 @@ async function moveOne(world: World, prng: Prng): Promise<void> {
   let isOver = false;
   const moving = (async (): Promise<void> => {
     let taken = 0;
-    for await (const _ of distributed.store.moveRange({ from, to, range })) {
+    for await (const _ of store.moveRange({ from, to, range })) {
       world.marks.hit('a range moved');
       if (isOver || ++taken >= steps) return;
     }

@@ -1,18 +1,17 @@
 import { Cancellation, isThemisError } from '@themisdb/base';
 import {
-  Leadership,
   OwnedIds,
   RequestRouter,
   type ClusterResponse,
   type ClusterRequest,
   type Forwarded,
-  type ShardService,
+  type ShardAccess,
 } from '@themisdb/cluster';
 import { OpenDatabase, type DatabaseDeps } from '@themisdb/database';
 import { errorSpec, isErrorCode, themisError } from '@themisdb/protocol';
 import type { ReadMode, Replica } from '@themisdb/replication';
 import type { Coordinator } from '@themisdb/coordinator';
-import type { Store } from '@themisdb/storage';
+import type { TransactionOptions } from '@themisdb/storage';
 import type { NodeEnv } from './node-env.ts';
 
 export const leaderWaitMs = 5000;
@@ -22,10 +21,10 @@ const nobodyLeaves = new AbortController().signal;
 /** A request of a client to a node, which may run on another node. Its result may set `isLeadershipConfirmed`. */
 export interface NodeRequest<T> {
   /**
-   * Where to run it: on the leader, on this node at once, or on this node once it satisfies the read
-   * modes.
+   * Where to run it: on the leader of shard 1, like a schema change; on the leader of the given shard, like a
+   * write; or on the node that receives it, whose reads use the given mode.
    */
-  readonly place: 'leader' | 'here' | readonly ReadMode[];
+  readonly place: 'leader' | { readonly shard: number | undefined } | ReadMode;
   readonly work: Work<T>;
   readonly timeoutMs: number;
   /** The request takes effect once, however often it is sent. */
@@ -34,16 +33,15 @@ export interface NodeRequest<T> {
 
 export type Work<T> = (data: Data, env: NodeEnv, service: NodeService) => Promise<T>;
 
-/** The data as seen by the node that serves the request: one shard, or all of them. */
 export interface Data {
-  readonly store: Store;
+  readonly store: Coordinator;
+  /** The consistency that the client has asked for. */
+  readonly consistency: TransactionOptions;
 }
 
-/** The additional components of a node in a database with several shards. */
-export interface Distributed {
+export interface ShardedNode {
   readonly store: Coordinator;
-  /** Serves shard calls from other nodes. */
-  readonly server: ShardService;
+  readonly access: ShardAccess;
 }
 
 /** Forwards a request to another node. @throws CONNECTION_FAILED if the connection breaks. */
@@ -60,9 +58,8 @@ interface Reply<T> extends ClusterResponse {
  */
 export class NodeService {
   readonly replica: Replica;
-  readonly store: Store;
-  /** Undefined with one shard. */
-  readonly distributed: Distributed | undefined;
+  readonly store: Coordinator;
+  readonly access: ShardAccess;
   readonly database: OpenDatabase;
   readonly #env: NodeEnv;
   readonly #passOn: Forward;
@@ -71,19 +68,16 @@ export class NodeService {
   constructor(
     replica: Replica,
     env: NodeEnv,
-    {
-      passOn,
-      distributed,
-    }: { readonly passOn: Forward; readonly distributed: Distributed | undefined },
+    { passOn, store, access }: ShardedNode & { readonly passOn: Forward },
   ) {
     this.replica = replica;
-    this.distributed = distributed;
-    this.store = distributed?.store ?? replica.store;
+    this.store = store;
+    this.access = access;
     this.#env = env;
     this.#passOn = passOn;
     this.#router = new RequestRouter({
       clock: env.clock,
-      leadership: new Leadership(replica, env),
+      shards: access.leaderships,
       ids: new OwnedIds(replica.nodeId, 'AAAA'),
       leaderWaitMs,
     });
@@ -98,9 +92,11 @@ export class NodeService {
   /** Runs a request; resolves with its result or rejects with its error. */
   async handle<T>(request: NodeRequest<T>, forwardedBy?: number): Promise<T> {
     const { place, work, timeoutMs } = request;
-    if (this.distributed !== undefined) return this.#coordinate(request);
+
     const { clock, timers } = this.#env;
-    const endMs = clock.monotonicMs() + timeoutMs;
+    const arrivedMs = clock.monotonicMs();
+    const endMs = arrivedMs + timeoutMs;
+    const data = { store: this.store, consistency: { arrivedMs, ...consistencyOf(place) } };
     const over = new Cancellation().after(timers, timeoutMs, requestTimeout);
     const routed: ClusterRequest<Reply<T>> = {
       forwardedBy,
@@ -110,36 +106,20 @@ export class NodeService {
       signal: over.signal,
       presence: nobodyLeaves,
       remainingMs: () => endMs - clock.monotonicMs(),
-      run: async () => replyOf(await work(this.replica, this.#env, this)),
+      run: async () => replyOf(await work(data, this.#env, this)),
       forward: (node) =>
         this.#forward(node, { ...request, timeoutMs: Math.max(1, endMs - clock.monotonicMs()) }),
     };
     try {
-      if (place === 'leader') {
-        const reply = await this.#router.atLeader(routed);
-        if ('error' in reply) throw reply.error;
-        return reply.value as T;
-      }
-      if (place !== 'here') await this.#router.awaitFresh(routed, place);
-      return await work(this.replica, this.#env, this);
+      if (place !== 'leader' && 'type' in place) return await work(data, this.#env, this);
+      const reply = await (place === 'leader'
+        ? this.#router.atLeader(routed)
+        : this.#router.nearShard(routed, place.shard));
+      if ('error' in reply) throw reply.error;
+      return reply.value as T;
     } finally {
       over.end();
     }
-  }
-
-  /**
-   * With several shards, each node coordinates its own requests, at a read timestamp taken after their
-   * arrival.
-   */
-  async #coordinate<T>({ work, timeoutMs }: NodeRequest<T>): Promise<T> {
-    const run = async (): Promise<T> => {
-      if (!('isAboutEntity' in work)) await this.store.refresh();
-      return work(this, this.#env, this);
-    };
-    const late = this.#env.timers.sleep(timeoutMs).then(() => {
-      throw themisError('UNKNOWN_OUTCOME', { message: 'the request timed out' });
-    });
-    return Promise.race([run(), late]);
   }
 
   /**
@@ -158,6 +138,13 @@ export class NodeService {
       }
     });
   }
+}
+
+function consistencyOf(place: NodeRequest<unknown>['place']): TransactionOptions {
+  if (place === 'leader' || !('type' in place)) return {};
+  if (place.type === 'atLeast') return { maxLagMs: Infinity, after: place.timestamp };
+  if (place.type === 'bounded') return { maxLagMs: place.maxLagMs };
+  return { maxLagMs: place.type === 'strong' ? 0 : Infinity };
 }
 
 function replyOf<T>(value: T): Reply<T> {

@@ -10,7 +10,7 @@ export function shardCallsOver(network: Network, end: Endpoint, { timers }: Node
   return {
     callShard: (node, shard, body, { deadlineMs } = {}) => {
       const asked = network.call(end, node, (service) =>
-        service.distributed!.server.call(shard, body.slice(), context),
+        service.access.server.call(shard, body.slice(), context),
       );
       if (deadlineMs === undefined) return asked;
       const late = timers.sleep(deadlineMs).then(() => {
@@ -20,7 +20,7 @@ export function shardCallsOver(network: Network, end: Endpoint, { timers }: Node
     },
     streamShard: (node, shard, body) =>
       network.stream(end, node, (service, signal) =>
-        service.distributed!.server.stream(shard, body.slice(), { ...context, signal }),
+        service.access.server.stream(shard, body.slice(), { ...context, signal }),
       ),
   };
 }

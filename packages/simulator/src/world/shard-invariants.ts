@@ -1,10 +1,4 @@
-import {
-  preparedOn,
-  type ShardSnapshot,
-  type Shard,
-  type Store,
-  type Timestamp,
-} from '@themisdb/storage';
+import { preparedOn, type Shard, type Store, type Timestamp } from '@themisdb/storage';
 import { overriding } from './shard-calls.ts';
 import type { Violations } from './violation.ts';
 
@@ -35,21 +29,42 @@ export class ShardInvariants {
     const answered = this.#returned.get(shard.id) ?? { stamp: 0n, readTimestamp: 0n };
     this.#returned.set(shard.id, answered);
     return overriding(shard, {
-      open: async (readTimestamp) =>
-        noteRead(answered, readTimestamp, await shard.open(readTimestamp)),
-      openNow: async (readTimestamp) => {
+      open: async (readTimestamp, absent) => {
+        const state = await shard.open(readTimestamp, absent);
+        noteRead(answered, readTimestamp);
+        return state;
+      },
+      validate: async (reads) => {
+        await shard.validate(reads);
+        noteRead(answered, reads.after);
+      },
+      latest: async () => {
         const { stamp } = answered;
-        const state = await shard.openNow(readTimestamp);
-        if (state === undefined) return undefined;
-        this.#mustBeAbove(state.timestamp + 1n, stamp, 'no read is stale');
-        return noteRead(answered, readTimestamp ?? 0n, state);
+        const latest = await shard.latest();
+        this.#mustBeAbove(latest + 1n, stamp, 'no read is stale');
+        return latest;
+      },
+      read: async (request) => {
+        const { stamp } = answered;
+        const result = await shard.read(request);
+        if (request.freshness?.maxLagMs === 0)
+          this.#mustBeAbove(result.state.timestamp + 1n, stamp, 'no read is stale');
+        return result;
       },
       commit: (part) => this.#stamped(answered, () => shard.commit(part)),
       prepare: (...given) => this.#stamped(answered, () => shard.prepare(...given)),
-      decide: async (id, part, decision) => {
-        const version = await this.#stamped(answered, () => shard.decide(id, part, decision));
-        for (const stamp of decision.after)
-          this.#mustBeAbove(version, stamp, 'a decision follows its parts');
+      decide: async (id, decision) => {
+        const { own } = decision;
+        const decide = (): Promise<Timestamp> => shard.decide(id, decision);
+        // If the primary shard has prepared too, the version is not one of its timestamps.
+        const version = await (typeof own === 'bigint'
+          ? decide()
+          : this.#stamped(answered, decide));
+        this.#mustBeAbove(
+          version + 1n,
+          typeof own === 'bigint' ? own : own.after,
+          'a decision follows its parts',
+        );
         this.#noteOutcome(id, version);
         return version;
       },
@@ -111,11 +126,6 @@ export class ShardInvariants {
   }
 }
 
-function noteRead(
-  answered: ReturnedTimestamps,
-  readTimestamp: Timestamp,
-  state: ShardSnapshot,
-): ShardSnapshot {
+function noteRead(answered: ReturnedTimestamps, readTimestamp: Timestamp): void {
   if (readTimestamp > answered.readTimestamp) answered.readTimestamp = readTimestamp;
-  return state;
 }

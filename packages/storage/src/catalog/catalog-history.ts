@@ -1,4 +1,3 @@
-import { catalogNumber } from './catalog-number.ts';
 import type { CatalogView } from './catalog.ts';
 
 const keptMax = 200;
@@ -19,11 +18,6 @@ export class CatalogHistory {
   note(index: number, catalog: CatalogView): void {
     this.#known.push({ index, catalog });
     if (this.#known.length > keptMax) this.#known.shift();
-  }
-
-  /** Returns the recent catalog with the given `catalogNumber`, if any. */
-  withNumber(number: number): CatalogView | undefined {
-    return this.#known.findLast(({ catalog }) => catalogNumber(catalog) === number)?.catalog;
   }
 
   /** Returns the catalog at a log index, or undefined if it is no longer retained. */

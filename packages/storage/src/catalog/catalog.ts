@@ -33,6 +33,7 @@ export class CatalogView implements Catalog {
   readonly #byName = new Map<string, Map<string, CollectionInfo>>();
   readonly #sorted: readonly CollectionInfo[];
   readonly #named: NamedEntries;
+  #indexMaps: Record<'byId' | 'byClaims', ReadonlyMap<number, IndexInfo>> | undefined;
   /** The ring tokens that this shard owns: the only part of the catalog that differs between shards. */
   readonly owned: OwnedRanges | undefined;
 
@@ -97,20 +98,21 @@ export class CatalogView implements Catalog {
   }
 
   indexById(id: number): IndexInfo | undefined {
-    return this.#index((index) => index.id === id);
+    return this.#indexes.byId.get(id);
   }
 
   /** Returns the unique index whose claims are stored under `claimsId`. */
   claimedBy(claimsId: number): IndexInfo | undefined {
-    return this.#index((index) => index.unique && index.claimsId === claimsId);
+    return this.#indexes.byClaims.get(claimsId);
   }
 
-  #index(test: (index: IndexInfo) => boolean): IndexInfo | undefined {
-    for (const { indexes } of this.#sorted) {
-      const found = indexes.find(test);
-      if (found !== undefined) return found;
-    }
-    return undefined;
+  get #indexes(): Record<'byId' | 'byClaims', ReadonlyMap<number, IndexInfo>> {
+    if (this.#indexMaps !== undefined) return this.#indexMaps;
+    const all = this.#sorted.flatMap(({ indexes }) => indexes);
+    return (this.#indexMaps = {
+      byId: new Map(all.map((index) => [index.id, index])),
+      byClaims: new Map(all.filter(({ unique }) => unique).map((index) => [index.claimsId, index])),
+    });
   }
 
   /** Like `byId`, but includes dropped collections. */

@@ -88,7 +88,7 @@ export class SchemaChanges {
         const message = `the collection ${info.name} was changed while its keys were; try again`;
         throw themisError('WRITE_CONFLICT', { message });
       }
-      const next = { ...info, ...change, schemaVersion: info.schemaVersion + 1 };
+      const next = { ...info, ...change };
       checkColumns(next, info.model);
       return { ...rest, info: next };
     });
@@ -217,7 +217,8 @@ export class SchemaChanges {
     return this.#exclusive(async () => {
       const graph = defineGraph(namespace, spec, this.#catalog);
       const existing = this.#catalog.findGraph(namespace, spec.name);
-      if (existing === undefined) await this.#putGraphs([...this.#catalog.named.graphs, graph]);
+      if (existing === undefined)
+        await this.#putGraphs([...this.#catalog.named.graphs, graph], graph);
       else if (!isSameGraph(existing, graph))
         throw themisError('GRAPH_EXISTS', {
           message: `namespace "${namespace}" has a graph "${spec.name}" with another definition`,
@@ -233,7 +234,10 @@ export class SchemaChanges {
         throw themisError('GRAPH_NOT_FOUND', {
           message: `namespace "${namespace}" has no graph "${name}"`,
         });
-      await this.#putGraphs(this.#catalog.named.graphs.filter((other) => other !== graph));
+      await this.#putGraphs(
+        this.#catalog.named.graphs.filter((other) => other !== graph),
+        graph,
+      );
     });
   }
 
@@ -260,12 +264,22 @@ export class SchemaChanges {
           message: `namespace "${namespace}" has no analyzer "${name}"`,
         });
       const analyzers = this.#catalog.named.analyzers.filter((other) => other !== analyzer);
-      await this.#deps.commit({ type: 'analyzers', analyzers });
+      // Any query of the namespace may name the analyzer.
+      const names = this.#catalog.collections(namespace).map((each) => each.name);
+      const related = this.#related(namespace, names);
+      await this.#deps.commit({ type: 'analyzers', analyzers, related });
     });
   }
 
-  async #putGraphs(graphs: readonly GraphInfo[]): Promise<void> {
-    await this.#deps.commit({ type: 'graphs', graphs });
+  async #putGraphs(graphs: readonly GraphInfo[], changed: GraphInfo): Promise<void> {
+    const { namespace, edgeDefinitions, orphanCollections } = changed;
+    const names = edgeDefinitions.flatMap(({ collection, from, to }) => [
+      collection,
+      ...from,
+      ...to,
+    ]);
+    const related = this.#related(namespace, [...names, ...orphanCollections]);
+    await this.#deps.commit({ type: 'graphs', graphs, related });
   }
 
   get #catalog(): CatalogView {
@@ -278,11 +292,6 @@ export class SchemaChanges {
     throw themisError('COLLECTION_NOT_FOUND', {
       message: `collection ${JSON.stringify(entry?.info.name ?? `#${id}`)} does not exist`,
     });
-  }
-
-  /** Runs `run` while no schema change can start. */
-  hold<T>(run: () => Promise<T>): Promise<T> {
-    return this.#exclusive(run);
   }
 
   #exclusive<T>(run: () => Promise<T>): Promise<T> {
@@ -299,18 +308,38 @@ export class SchemaChanges {
     return this.#exclusive(async () => {
       const next = await change(this.#mustFind(id));
       await this.#put(next, effects);
-      return next.info;
+      return this.#catalog.entry(id)!.info;
     });
   }
 
-  async #put(entry: CatalogEntry, effects: SideEffects = {}): Promise<void> {
-    await this.#deps.commit({ type: 'collection', entry, ...effects });
+  async #put(given: CatalogEntry, effects: SideEffects = {}): Promise<void> {
+    const { id, namespace } = given.info;
+    const before = this.#catalog.entry(id);
+    const entry = before === undefined ? given : nextVersion(given, before);
+    // A foreign key constrains deletes from its target, so the target's version rises with it.
+    const [old, now] = [before, entry].map((each) =>
+      each?.isDropped === false ? (each.info.foreignKeys ?? []) : [],
+    );
+    const isSame = JSON.stringify(old) === JSON.stringify(now);
+    const targets = isSame ? [] : [...old!, ...now!].map(({ references }) => references.collection);
+    const related = this.#related(namespace, targets).filter(({ info }) => info.id !== id);
+    await this.#deps.commit({ type: 'collection', entry, ...effects, related });
+  }
+
+  /** Returns the next version of each named collection that exists. */
+  #related(namespace: string, names: readonly string[]): CatalogEntry[] {
+    const catalog = this.#catalog;
+    return [...new Set(names)].flatMap((name) => {
+      const info = catalog.find(namespace, name);
+      const entry = info && catalog.entry(info.id);
+      return entry === undefined ? [] : [nextVersion(entry, entry)];
+    });
   }
 }
 
 function withIndexes(entry: CatalogEntry, indexes: readonly IndexInfo[]): CatalogEntry {
   const { info } = entry;
-  return { ...entry, info: { ...info, indexes, schemaVersion: info.schemaVersion + 1 } };
+  return { ...entry, info: { ...info, indexes } };
 }
 
 function mustHave({ info }: CatalogEntry, index: IndexInfo): void {
@@ -318,4 +347,8 @@ function mustHave({ info }: CatalogEntry, index: IndexInfo): void {
   throw themisError('INDEX_NOT_FOUND', {
     message: `collection "${info.name}" has no index "${index.name}"`,
   });
+}
+
+function nextVersion(entry: CatalogEntry, before: CatalogEntry): CatalogEntry {
+  return { ...entry, info: { ...entry.info, schemaVersion: before.info.schemaVersion + 1 } };
 }

@@ -1,9 +1,9 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
-import type { ChangeOperation } from '../format/change-codec.ts';
 import type { AnalyzerInfo, GraphInfo } from '../contract/catalog.ts';
+import type { ChangeOperation } from '../format/change-codec.ts';
 import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
 import { decodeEntry, encodeEntry } from './catalog-codec.ts';
-import type { CatalogEntry } from './catalog.ts';
+import type { CatalogEntry, CatalogView } from './catalog.ts';
 import { decodeGraphs, encodeGraphs } from './graphs.ts';
 
 /** One change to the catalog, applied identically on every shard. */
@@ -14,9 +14,19 @@ export type SchemaStep =
       /** The data to delete: the whole collection, or only the index with this id. */
       readonly clear?: 'collection' | number | undefined;
       readonly change?: ChangeOperation | undefined;
+      /** Other collections whose version rises, because the step changes rules that apply to them. */
+      readonly related?: readonly CatalogEntry[] | undefined;
     }
-  | { readonly type: 'graphs'; readonly graphs: readonly GraphInfo[] }
-  | { readonly type: 'analyzers'; readonly analyzers: readonly AnalyzerInfo[] };
+  | {
+      readonly type: 'graphs';
+      readonly graphs: readonly GraphInfo[];
+      readonly related?: readonly CatalogEntry[] | undefined;
+    }
+  | {
+      readonly type: 'analyzers';
+      readonly analyzers: readonly AnalyzerInfo[];
+      readonly related?: readonly CatalogEntry[] | undefined;
+    };
 
 const kind = { collection: 1, graphs: 2, analyzers: 3 } as const;
 const changes: readonly ChangeOperation[] = ['truncate', 'drop'];
@@ -26,6 +36,12 @@ const wholeCollection = 0;
 export function encodeStep(step: SchemaStep): Uint8Array {
   const out = new ByteWriter();
   out.u8(kind[step.type]);
+  const { related = [] } = step;
+  out.varint(related.length);
+  for (const entry of related) {
+    out.u32(entry.info.id);
+    out.sized(encodeEntry(entry));
+  }
   if (step.type === 'graphs') {
     out.sized(encodeGraphs(step.graphs));
     return out.slice();
@@ -46,9 +62,12 @@ export function encodeStep(step: SchemaStep): Uint8Array {
 export function decodeStep(bytes: Uint8Array): SchemaStep {
   const from = new ByteReader(bytes);
   const type = from.u8();
-  if (type === kind.graphs) return { type: 'graphs', graphs: decodeGraphs(from.sized()) };
+  const related = Array.from({ length: from.varint() }, () =>
+    decodeEntry(from.u32(), from.sized()),
+  );
+  if (type === kind.graphs) return { type: 'graphs', graphs: decodeGraphs(from.sized()), related };
   if (type === kind.analyzers)
-    return { type: 'analyzers', analyzers: decodeAnalyzers(from.sized()) };
+    return { type: 'analyzers', analyzers: decodeAnalyzers(from.sized()), related };
   const entry = decodeEntry(from.u32(), from.sized());
   const clears = from.u8() === 1;
   const index = from.u32();
@@ -57,5 +76,19 @@ export function decodeStep(bytes: Uint8Array): SchemaStep {
     entry,
     clear: clears ? (index === wholeCollection ? 'collection' : index) : undefined,
     change: changes[from.u8() - 1],
+    related,
   };
+}
+
+/** Returns all collection definitions that a step writes. */
+export function entriesOfStep(step: SchemaStep): readonly CatalogEntry[] {
+  const { related = [] } = step;
+  return step.type === 'collection' ? [step.entry, ...related] : related;
+}
+
+/** Returns the catalog after a step. */
+export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogView {
+  const next = entriesOfStep(step).reduce((view, entry) => view.with(entry), catalog);
+  if (step.type === 'graphs') return next.withNamed({ graphs: step.graphs });
+  return step.type === 'analyzers' ? next.withNamed({ analyzers: step.analyzers }) : next;
 }

@@ -2,7 +2,7 @@ import { assert, objectFrom, pooledBytes, utf8Encode, type ValueObject } from '@
 import { themisError } from '@themisdb/protocol';
 import { tokenOfBytes } from '@themisdb/sharding';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
-import { setU64 } from '../format/codec/integers.ts';
+import { getU64, setU64 } from '../format/codec/integers.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import {
   formatTimestamp,
@@ -81,4 +81,9 @@ export function decodeIdempotencyRecord(bytes: Uint8Array): StoredIdempotencyRec
     timestamp: tryTimestamp(stored['version'] as string)!,
     expires: timestampOfMs(stored['expiresMs'] as number),
   };
+}
+
+/** Returns the ring token at which the record of an idempotency key is stored. @throws INVALID_FIELD */
+export function idempotencyToken(key: string): bigint {
+  return getU64(idempotencySuffix(key), 0);
 }

@@ -1,3 +1,4 @@
+import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
 export function closingError(): Error {
@@ -18,4 +19,26 @@ export function unknownOutcome(why = 'this replica lost the leadership'): Error 
   return themisError('UNKNOWN_OUTCOME', {
     message: `${why} before the outcome of the commit was known`,
   });
+}
+
+const silentKinds: ReadonlySet<string> = new Set([
+  'unavailable',
+  'timeout',
+  'internal',
+  'corruption',
+  'exhausted',
+]);
+
+const silentCodes: ReadonlySet<string> = new Set([
+  'QUERY_KILLED',
+  'WRITE_CONFLICT',
+  'REQUEST_CANCELLED',
+]);
+
+/**
+ * Whether an error reveals something about the data, as ENTITY_NOT_FOUND does. Such errors need a
+ * leadership check.
+ */
+export function revealsState(error: unknown): boolean {
+  return isThemisError(error) && !silentKinds.has(error.kind) && !silentCodes.has(error.code);
 }

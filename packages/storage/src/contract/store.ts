@@ -24,14 +24,6 @@ import type {
   PriorityLock,
 } from './transaction.ts';
 
-export interface RefreshOptions extends Pick<TransactionOptions, 'asOf'> {
-  /**
-   * A time on the monotonic clock. The caller needs only the commits acknowledged before it, so any read
-   * timestamp requested since then can be reused. Default: now.
-   */
-  readonly sinceMs?: number | undefined;
-}
-
 /**
  * A transactional store: catalog, entities, indexes and change log. `ShardStore` implements it for one
  * shard, and `Coordinator` for all shards of a database. Acknowledged commits are durable. Methods take
@@ -40,27 +32,17 @@ export interface RefreshOptions extends Pick<TransactionOptions, 'asOf'> {
 export interface Store {
   /** The current catalog; immutable. */
   catalog(): Catalog;
-  /**
-   * Begins a transaction. Call `refresh` first, or use `runTransaction`. @throws SNAPSHOT_TOO_OLD,
-   * SNAPSHOT_IN_FUTURE for `asOf`.
-   */
+  /** Begins a transaction. It contacts a shard only when it first reads or writes there. */
   begin(options?: TransactionOptions): Transaction;
+  /** Begins a transaction on a snapshot of all shards and of the catalog. Its reads never conflict. */
+  beginSnapshot(options?: TransactionOptions): Promise<Transaction>;
   /**
-   * Obtains a read timestamp from the shards, so that transactions begun afterwards see every commit
-   * acknowledged before this call. Await it before `begin` and before each retry. Returns undefined if
-   * there is nothing to wait for, as on a single shard.
+   * Waits until `catalog()` includes all schema changes acknowledged before the call. Returns undefined
+   * if it always does. @throws NO_LEADER if shard 1 is unavailable.
    */
-  refresh(options?: RefreshOptions): Promise<void> | undefined;
-  /**
-   * Returns a source of transactions that contact only the shard holding these entities, or undefined if
-   * they are on different shards. Only a sharded store has this method.
-   */
-  near?(uuids: Iterable<Uuid>): Pick<Store, 'begin' | 'refresh' | 'acquirePriority'> | undefined;
-  /**
-   * Support for query fragments that run on each shard. Only a sharded store has it. The query engine
-   * sets `runner`.
-   */
-  readonly fragments?: { readonly shards: number; runner: FragmentRunner | undefined };
+  syncCatalog(): Promise<void> | undefined;
+  /** The number of shards that own data, and the query engine's function that runs fragments on them. */
+  readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   /**
    * Acquires retry priority over everything that a conflicted transaction read and wrote. Pass the lock
    * to `begin`, and call its `end` after the last attempt.
@@ -130,8 +112,8 @@ export interface Store {
   readChanges(request: ChangesRequest): Promise<ChangesPage>;
   /** Resolves when there may be a change after `token`, or rejects with the signal's reason. */
   waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void>;
-  /** Returns the resume token after all changes that are visible to a transaction beginning now. */
-  changesEnd(): ResumeToken;
+  /** Returns the resume token after all changes that are committed now, or that `transaction` sees. */
+  changesEnd(transaction?: Transaction): Promise<ResumeToken>;
   /**
    * Whether this node has caught up with a resume token, which may come from a node that is further
    * ahead. @throws INVALID_FIELD

@@ -1,5 +1,6 @@
 import type { Value, ValueObject, Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
 import type { SearchHit, SearchRequest } from './in-memory-index.ts';
@@ -18,6 +19,19 @@ export interface TransactionOptions {
   /** Default `serializable`. */
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
+  /**
+   * Allows a follower to serve a read-only transaction that touches one shard. The value is the tolerated
+   * staleness in milliseconds: 0 for `strong`, Infinity for `eventual`. Default: only leaders are read.
+   */
+  readonly maxLagMs?: number | undefined;
+  /** A commit token. Reads see all commits up to it, and the version of a commit is above it. */
+  readonly after?: Timestamp | undefined;
+  /** Whether reads from a snapshot of several shards are validated too, which rules out causal reverse. */
+  readonly isStrict?: boolean | undefined;
+  /** The monotonic time at which the request arrived. A snapshot taken since then is fresh enough. */
+  readonly arrivedMs?: number | undefined;
+  /** The number of this attempt, from 1. Later attempts use read methods that conflict less. */
+  readonly attempt?: number | undefined;
   /**
    * Reads the state as of this timestamp, which must be within the retention period. Implies `readOnly`.
    * Such reads are repeatable on the leader, because they wait for in-flight commits with an earlier
@@ -69,10 +83,10 @@ export interface ScanRequest {
   readonly reverse?: boolean | undefined;
   readonly limit?: number | undefined;
   /**
-   * Scans only entities with ring tokens below this one, which avoids contacting other shards. Not for
-   * indexes or `asOf`.
+   * The ring ranges that hold all wanted entities, in ascending order. Only their shards are read. An index
+   * scan may still return other entities of those shards. Default: the whole ring.
    */
-  readonly tokensEnd?: bigint | undefined;
+  readonly ringRanges?: readonly TokenRange[] | undefined;
   /** Rows per batch; a hint. */
   readonly batchRows?: number | undefined;
 }
@@ -220,7 +234,7 @@ export interface Transaction {
    * Runs a query fragment on the leader of every shard; see `Store.fragments`. Only for read-only
    * transactions, because a fragment's reads are not validated.
    */
-  runOnShards(collection: CollectionInfo, fragment: Value): readonly ShardRows[];
+  runOnShards(collection: CollectionInfo, fragment: Value): Promise<readonly ShardRows[]>;
   /** Exact within this snapshot. */
   count(collection: CollectionInfo): Promise<number>;
   /**
@@ -317,9 +331,22 @@ export interface Transaction {
   putIdempotencyRecord(key: string, idempotencyRecord: IdempotencyRecord): void;
 
   /**
-   * Resolves with the commit timestamp once the writes are durable and visible. @throws WRITE_CONFLICT,
-   * NOT_LEADER, DISK_FULL, UNKNOWN_OUTCOME
+   * Checks that all values read so far were current at one instant. No row and no error that depends on
+   * them may reach the client before this or `commit` has succeeded. Returns undefined if nothing needs a
+   * check.
+   * @throws WRITE_CONFLICT, NO_LEADER
    */
+  validate(): Promise<void> | undefined;
+  /**
+   * Fixes the state that later reads see, so that they neither conflict nor need validation. Call it before
+   * streaming results. It takes a snapshot of all shards, unless one shard owns all of `ringRanges`.
+   * @throws WRITE_CONFLICT if an earlier read has changed.
+   */
+  pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined;
+  /** Switches to this node's newest catalog, if it agrees on all collections used so far. */
+  refreshCatalog(): void;
+
+  /** Resolves when the writes are durable and visible. Without writes, it validates the reads. */
   commit(): Promise<Timestamp>;
   rollback(): void;
   /**
@@ -383,3 +410,6 @@ export interface AttributeReader {
   }[];
   read(bytes: Uint8Array, start: number, target: Value[], offset?: number): void;
 }
+
+/** The consistency that a request demands. See `TransactionOptions`. */
+export type Consistency = Pick<TransactionOptions, 'maxLagMs' | 'after' | 'isStrict' | 'arrivedMs'>;

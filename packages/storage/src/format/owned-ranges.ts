@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, concatBytes } from '@themisdb/base';
-import type { TokenRange } from '@themisdb/sharding';
+import { tokensEnd, type TokenRange } from '@themisdb/sharding';
 import type { OwnedRanges } from '../contract/shard.ts';
 
 /** `[count]`, then first and last token of each range as u64. */
@@ -67,4 +67,19 @@ export function withoutRange(ranges: OwnedRanges, removed: TokenRange): OwnedRan
       { start: removed.end, end },
     ].filter((part) => part.start < part.end);
   });
+}
+
+export const wholeRing: OwnedRanges = [{ start: 0n, end: tokensEnd }];
+
+export function isWholeRing(ranges: OwnedRanges): boolean {
+  return ranges.length === 1 && ranges[0]!.start === 0n && ranges[0]!.end === tokensEnd;
+}
+
+export function hasToken(ranges: OwnedRanges, token: bigint): boolean {
+  return ranges.some(({ start, end }) => start <= token && token < end);
+}
+
+/** Whether `owned` includes every token of `wanted`. */
+export function coversRanges(owned: OwnedRanges, wanted: readonly TokenRange[]): boolean {
+  return owned.reduce(withoutRange, wanted).length === 0;
 }

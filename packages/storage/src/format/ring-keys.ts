@@ -1,10 +1,13 @@
 import { compareBytes, prefixEnd } from '@themisdb/base';
-import { tokensEnd, type ShardMap } from '@themisdb/sharding';
-import { getU64, setU32, setU64 } from './codec/integers.ts';
-import { ownerBytes, space, spaceOf, type KeyText } from './keys.ts';
+import { tokensEnd, type ShardMap, type TokenRange } from '@themisdb/sharding';
+import { getU32, getU64, setU32, setU64 } from './codec/integers.ts';
+import { ownerBytes, ownerOf, space, spaceOf, type KeyText } from './keys.ts';
 
-/** The placeholder shard number in the coordinator's keys. Such keys are never stored. */
-export const noShard = 0;
+/**
+ * The shard number in the keys of a transaction that may span shards. A key gets its real prefix when it
+ * is sent to its shard, so a database of one shard never copies a key.
+ */
+export const virtualShard = 1;
 
 const prefixBytes = 5;
 
@@ -31,6 +34,7 @@ export function tokenOfKey(key: Uint8Array): bigint | undefined {
 
 /** Returns a copy of the key with the prefix of the given shard. */
 export function onShard(key: Uint8Array, shard: number): Uint8Array {
+  if (getU32(key, 0) === shard) return key;
   const out = key.slice();
   setU32(out, 0, shard);
   return out;
@@ -84,4 +88,18 @@ function later(a: Uint8Array, b: Uint8Array): Uint8Array {
 
 function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
   return compareBytes(a, b) < 0 ? a : b;
+}
+
+/**
+ * Returns the ring tokens that a key range in record, history or series space spans, or undefined for
+ * the other spaces. The range must begin inside one collection.
+ */
+export function ringRangeOf(gte: Uint8Array, lt: Uint8Array): TokenRange | undefined {
+  const where = spaceOf(gte);
+  if (where !== space.record && where !== space.history && where !== space.series) return undefined;
+  const tokenEnd = ownerEnd + 8;
+  const start = gte.length >= tokenEnd ? getU64(gte, ownerEnd) : 0n;
+  const isBounded = lt.length >= tokenEnd && spaceOf(lt) === where && ownerOf(lt) === ownerOf(gte);
+  if (!isBounded) return { start, end: tokensEnd };
+  return { start, end: getU64(lt, ownerEnd) + (lt.length > tokenEnd ? 1n : 0n) };
 }

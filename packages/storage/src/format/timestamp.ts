@@ -66,20 +66,21 @@ export function timestampBytes(timestamp: bigint): Uint8Array {
  */
 export class HybridClock {
   readonly #clock: Clock;
-  readonly #residue: bigint | undefined;
+  readonly #shard: () => number | undefined;
   #last: Timestamp = 0n;
 
-  /** Pass `shard` only in a sharded database. */
-  constructor(clock: Clock, shard?: number) {
+  /** @param shard Returns the number of the shard while other shards commit too. */
+  constructor(clock: Clock, shard: () => number | undefined = () => undefined) {
     this.#clock = clock;
-    this.#residue = shard === undefined ? undefined : BigInt(shard);
+    this.#shard = shard;
   }
 
   /** Greater than every timestamp given or observed so far. */
   next(): Timestamp {
     const wall = timestampOfMs(this.#clock.nowMs());
     this.#last = wall > this.#last ? wall : this.#last + 1n;
-    if (this.#residue !== undefined) this.#last += (this.#residue - this.#last) & (residues - 1n);
+    const shard = this.#shard();
+    if (shard !== undefined) this.#last += (BigInt(shard) - this.#last) & (residues - 1n);
     return this.#last;
   }
 

@@ -6,7 +6,6 @@ import type { AppliedPosition, LogEntry } from '../contract/command-log.ts';
 import { changeCount, versionOfChanges } from '../format/change-codec.ts';
 import { operationsOf, timestampOfCommand } from '../format/command.ts';
 import { idAtEnd, isMeta, metaName } from '../format/keys.ts';
-import type { AppliedCommand } from '../participant/recent-states.ts';
 import { encodeApplied } from './applied.ts';
 import type { StoreContext } from './context.ts';
 import type { PartCollector } from './entries.ts';
@@ -18,8 +17,6 @@ export class ApplyStep {
   readonly operations: KvWrite[] = [];
   /** Commits of this replica among the entries. */
   readonly own: Proposed[] = [];
-  /** Those commits in the form that `RecentStates` needs. Empty if the database is not sharded. */
-  readonly states: AppliedCommand[] = [];
   applied: AppliedPosition;
   catalog: CatalogView;
   /** The catalog changes in this batch, by log index. */
@@ -94,8 +91,7 @@ export class ApplyStep {
     const { built, index, timestamp } = own;
     const { operations, changes } = built.command;
     for (const operation of operations) this.operations.push(operation);
-    const changeOperations = changes === undefined ? [] : this.#addChanges(own, changes);
-    if (this.#isSharded) this.states.push(stateOf(own, changeOperations));
+    if (changes !== undefined) this.#addChanges(own, changes);
     if (built.catalog !== undefined) this.#setCatalog(index, built.catalog);
     this.own.push(own);
     this.commands++;
@@ -116,8 +112,7 @@ export class ApplyStep {
     for (const operation of operations) this.operations.push(operation);
     this.#setCatalog(entry.index, this.#replicated.note(entry.index, operations, this.catalog));
     const changes = this.#replicated.changesOf(operations);
-    if (changes !== undefined && this.#isSharded)
-      this.operations.push(this.#inOrder(entry.index, changes));
+    if (changes !== undefined) this.operations.push(this.#inOrder(entry.index, changes));
     if (changes !== undefined)
       this.lastChange = { index: entry.index, n: changeCount(changes) - 1, timestamp };
     clock.observe(timestamp);
@@ -132,14 +127,10 @@ export class ApplyStep {
     this.catalogs.push({ index, catalog });
   }
 
-  #addChanges({ index, timestamp }: Proposed, changes: Uint8Array): readonly KvOperation[] {
-    const puts: KvOperation[] = [
-      { type: 'put', key: this.#context.keys.change(index), value: changes },
-    ];
-    if (this.#isSharded) puts.push(this.#inOrder(index, changes));
-    for (const put of puts) this.operations.push(put);
+  #addChanges({ index, timestamp }: Proposed, changes: Uint8Array): void {
+    const key = this.#context.keys.change(index);
+    this.operations.push({ type: 'put', key, value: changes }, this.#inOrder(index, changes));
     this.lastChange = { index, n: changeCount(changes) - 1, timestamp };
-    return puts;
   }
 
   /** Indexes the changes by version. A sharded feed uses version order, which can differ from log order. */
@@ -147,19 +138,4 @@ export class ApplyStep {
     const key = this.#context.keys.changeAt(versionOfChanges(changes), index);
     return { type: 'put', key, value: emptyBytes };
   }
-
-  get #isSharded(): boolean {
-    return this.#context.pipeline.states !== undefined;
-  }
 }
-
-function stateOf(
-  { index, timestamp, built }: Proposed,
-  changes: readonly KvOperation[],
-): AppliedCommand {
-  const { command, version = timestamp, counts = noCounts } = built;
-  const operations = [...command.operations, ...changes];
-  return { index, timestamp, version, operations, counts };
-}
-
-const noCounts: ReadonlyMap<number, number> = new Map();

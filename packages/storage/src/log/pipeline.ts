@@ -5,9 +5,11 @@ import type { LastChange } from '../changes/change-log.ts';
 import type { AppliedPosition, CommandLog, LogEntry } from '../contract/command-log.ts';
 import { closingError, notLeading, unknownOutcome } from '../contract/errors.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import { isWholeRing } from '../format/owned-ranges.ts';
 import { ReadView } from '../mvcc/read-views.ts';
 import type { CommitPosition, Proposal, Proposer } from '../mvcc/shard-state.ts';
-import type { RecentStates } from '../participant/recent-states.ts';
+import { ownedIn } from '../participant/preconditions.ts';
+import { appliedCommand } from '../participant/recent-states.ts';
 import { ApplyStep } from './apply-step.ts';
 import type { StoreContext } from './context.ts';
 import { entriesNeeded, entriesOf, partBytesDefault, PartCollector } from './entries.ts';
@@ -81,8 +83,8 @@ export class CommitPipeline implements Proposer {
   membership: Uint8Array | undefined;
   bytesLogged = 0;
   commits = 0;
-  /** The states of the last few seconds. Only set in a sharded database. */
-  states: RecentStates | undefined;
+  /** Applied indexes of about one and two seconds ago. See `#forgetOldWrites`. */
+  #marks = { newer: 0, older: 0, atMs: 0 };
   /** Notified after each applied batch, with the position of its last change, if any. */
   readonly #listeners: ((lastChange: LastChange | undefined) => void)[] = [];
 
@@ -366,8 +368,30 @@ export class CommitPipeline implements Proposer {
     this.#catalogs = this.#catalogs.filter(({ index }) => index < first.firstIndex);
   }
 
+  #recordStates({ own, commands }: ApplyStep): void {
+    const { recentStates, keys } = this.#context;
+    if (!recentStates.isRecording) return;
+    if (own.length < commands) recentStates.clear();
+    else recentStates.note(own.map((each) => appliedCommand(keys, each.built, each)));
+  }
+
+  /**
+   * A read that a follower served is validated by the leader, which has no pin for it. So the leader of
+   * one of several shards keeps its recent writes for at least a second.
+   */
+  #forgetOldWrites(index: number): void {
+    const { views, recent, env } = this.#context;
+    const oldest = views.oldestIndex();
+    if (!this.#isLeading || isWholeRing(ownedIn(this.#context, views.current.catalog)))
+      return recent.forget(oldest);
+    const atMs = env.clock.monotonicMs();
+    if (atMs - this.#marks.atMs >= 1000)
+      this.#marks = { newer: index, older: this.#marks.newer, atMs };
+    recent.forget(Math.min(oldest, this.#marks.older));
+  }
+
   async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<void> {
-    const { views, engine, recent, inMemoryIndexes, collectionVersions, catalogs } = this.#context;
+    const { views, engine, inMemoryIndexes, collectionVersions, catalogs } = this.#context;
     for (const entry of entries) step.add(entry, this.#proposals, this.#parts);
     step.finish();
     this.#ownInFlight = step.own;
@@ -379,7 +403,7 @@ export class CommitPipeline implements Proposer {
     for (const each of step.catalogs) catalogs.note(each.index, each.catalog);
     views.publish(new ReadView(engine, { index, timestamp, catalog: step.catalog }));
     inMemoryIndexes.follow();
-    if (this.#isLeading) this.states?.note(step.states, step.own.length === step.commands);
+    this.#recordStates(step);
     this.#applied = step.applied;
     if (step.membership !== undefined) this.membership = step.membership;
     this.commits += step.commands;
@@ -387,7 +411,7 @@ export class CommitPipeline implements Proposer {
     step.publish();
     assert(views.current.index === index, 'invariant 1: a commit is visible before it resolves');
     for (const each of step.own) each.resolve({ index: each.index, timestamp: each.timestamp });
-    recent.forget(views.oldestIndex());
+    this.#forgetOldWrites(index);
     for (const listener of this.#listeners) listener(step.lastChange);
   }
 

@@ -145,6 +145,7 @@ export class ReplicatedEffects {
       case metaName.ownedRanges: {
         const { owned, moved, addsOwner } = decodeOwnership(value);
         ranges.push(...writtenBy(keys, catalog, { range: moved, addsOwner }));
+        written.push(new WrittenKey(key));
         return catalog.withOwned(owned);
       }
       case metaName.count:

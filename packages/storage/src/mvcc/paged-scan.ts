@@ -4,14 +4,14 @@ import type { CollectionInfo } from '../contract/catalog.ts';
 import { keyText, rangeOf, space } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { rowsAtFirst } from './page-cache.ts';
-import type { ReadView } from './read-views.ts';
+import type { TransactionView } from './read-views.ts';
 import { packRows, RecordPage } from './record-page.ts';
 import type { ShardState } from './shard-state.ts';
 
 const zero = new Uint8Array(1);
 
 interface Reading {
-  readonly view: ReadView;
+  readonly view: TransactionView;
   snapshot(): KvSnapshot;
 }
 

@@ -16,11 +16,12 @@
 // 3. Each `hold` is matched by exactly one `release`.
 import { assert } from '@themisdb/base';
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
+import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 
 /** The state of a shard at one log index. All transactions that begin at that index share the view. */
-export class ReadView {
+export class ReadView implements TransactionView {
   readonly index: number;
   readonly timestamp: Timestamp;
   readonly catalog: CatalogView;
@@ -57,6 +58,11 @@ export class ReadView {
     if (this.#holders === 0) this.#drop();
   }
 
+  /** Releases the engine snapshot if the view has no holder except `ReadViews`. */
+  dropIfIdle(): void {
+    if (this.#holders === 1) this.#drop();
+  }
+
   #drop(): void {
     this.#snapshot?.release();
     this.#snapshot = undefined;
@@ -69,6 +75,8 @@ export class ReadViews {
   #older: ReadView[] = [];
   #openCount = 0;
   #isClosed = false;
+  /** Whether the engine is being written to. */
+  #isFrozen = false;
 
   constructor(first: ReadView) {
     this.#current = first;
@@ -102,6 +110,7 @@ export class ReadViews {
 
   /** Call this right before the engine is written to, so that the current view does not see it. */
   freeze(): void {
+    this.#isFrozen = true;
     if (this.#current.isHeld) this.#current.snapshot();
   }
 
@@ -117,6 +126,7 @@ export class ReadViews {
    */
   replace(next: ReadView): void {
     const previous = this.#current;
+    this.#isFrozen = false;
     this.#current = next;
     if (!this.#isClosed) {
       next.hold();
@@ -139,4 +149,25 @@ export class ReadViews {
     this.#older = this.#older.filter((view) => view.isHeld);
     return this.#older[0]?.index ?? this.#current.index;
   }
+
+  /**
+   * Releases an unused engine snapshot. The shards of a node share the engine, so the snapshot of an idle
+   * shard would keep the deleted data of all others from being compacted.
+   */
+  dropIdleSnapshot(): void {
+    if (!this.#isFrozen && !this.#isClosed) this.#current.dropIfIdle();
+  }
+}
+
+/** The state that a transaction reads: one shard's view, or the coordinator's view of many shards. */
+export interface TransactionView {
+  /** The log index of the state, if it is that of one shard. */
+  readonly index: number;
+  readonly timestamp: Timestamp;
+  readonly catalog: CatalogView;
+  snapshot(): KvSnapshot;
+  /** See `Transaction.validate`. A view of one shard needs none of these three methods. */
+  validate?(): Promise<void> | undefined;
+  pin?(ringRanges: readonly TokenRange[] | undefined): Promise<void> | undefined;
+  refreshCatalog?(): void;
 }

@@ -1,11 +1,16 @@
 import type { CatalogHistory } from '../catalog/catalog-history.ts';
 import type { StoredIds } from '../catalog/stored-ids.ts';
+import type { OwnedRanges } from '../contract/shard.ts';
 import type { ShardContext } from '../transaction/context.ts';
 import type { PreparedTransactions } from './prepared-transactions.ts';
+import type { RecentStates } from './recent-states.ts';
 
 /** The parts of one open shard that its side of two-phase commit needs. */
 export interface ParticipantContext extends ShardContext {
   readonly prepared: PreparedTransactions;
   readonly catalogs: CatalogHistory;
   readonly ids: StoredIds;
+  readonly recentStates: RecentStates;
+  /** The ring ranges that the shard owns until its log says otherwise. */
+  readonly initialRanges: OwnedRanges;
 }

@@ -2,21 +2,10 @@ import { expect, test } from 'vitest';
 import { loadTokenHash } from '@themisdb/sharding';
 import { makeSimEnv } from '@themisdb/testing';
 import { ShardGroup } from '../testing/shard-group.ts';
-import { encodeWriteSet, sinceNothing } from './write-set.ts';
+import { emptyWriteSet as nothing } from './write-set.ts';
 
 // Compiling the hash takes real time, which the simulated clock does not wait for.
 await loadTokenHash();
-
-const nothing = encodeWriteSet({
-  since: sinceNothing,
-  reads: undefined,
-  guards: [],
-  records: [],
-  entries: [],
-  idempotencyRecords: [],
-  points: [],
-  schema: undefined,
-});
 
 test('a transaction that was called aborted is never decided, whatever request comes late', async () => {
   const env = makeSimEnv(1);
@@ -29,8 +18,8 @@ test('a transaction that was called aborted is never decided, whatever request c
     await group.elect(0);
     expect(await shard.outcome(id)).toEqual({ type: 'aborted' });
     await shard.expect();
-    const decision = { others: [2], after: [] };
-    await expect(shard.decide(id, nothing, decision)).rejects.toMatchObject({
+    const decision = { others: [2], own: nothing };
+    await expect(shard.decide(id, decision)).rejects.toMatchObject({
       code: 'WRITE_CONFLICT',
     });
   });
@@ -42,7 +31,7 @@ test('a decision that is asked for twice is made once', async () => {
     const group = await ShardGroup.open(env, 1, 1);
     const shard = group.reach((_, run) => run());
     const id = await shard.expect();
-    const decide = (): Promise<bigint> => shard.decide(id, nothing, { others: [2], after: [] });
+    const decide = (): Promise<bigint> => shard.decide(id, { others: [2], own: nothing });
     const [first, second] = await Promise.allSettled([decide(), decide()]);
     expect([first.status, second.status]).toEqual(['fulfilled', 'rejected']);
     const version = (first as { value: bigint }).value;

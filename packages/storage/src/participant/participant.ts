@@ -1,198 +1,273 @@
-import { Cancellation, hasCode } from '@themisdb/base';
+import { assert, Cancellation, hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { TokenRange } from '@themisdb/sharding';
-import { catalogNumber } from '../catalog/catalog-number.ts';
 import type { ChangeLog } from '../changes/change-log.ts';
-import type {
-  DecideOptions,
-  Outcome,
-  OwnershipChange,
-  Shard,
-  ShardSnapshot,
-} from '../contract/shard.ts';
+import type { OwnedRanges, OwnershipChange } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
-import { keyText, metaName } from '../format/keys.ts';
-import { decodeOwnership, withoutRange } from '../format/owned-ranges.ts';
-import { formatTimestamp, isFarAhead } from '../format/timestamp.ts';
+import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
+import { formatTimestamp } from '../format/timestamp.ts';
 import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
+import { TransactionProposal } from '../transaction/commit.ts';
+import type { Effects } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
+import { affects, PinnedState } from './in-doubt.ts';
 import { PendingTransactions } from './pending-transactions.ts';
-import { endOf, type Prepared } from './prepared-transactions.ts';
-import { DecideProposal, EndProposal, PrepareProposal } from './proposals.ts';
+import {
+  mustMatchSchema,
+  mustOwnKey,
+  mustOwnRanges,
+  ownedIn,
+  schemaChanged,
+} from './preconditions.ts';
+import type { Prepared } from './prepared-transactions.ts';
+import {
+  commitProposal,
+  endProposal,
+  prepareProposal,
+  validateWriteSet,
+  type Deciding,
+} from './proposals.ts';
 import { ReadTimestampLimit } from './read-timestamp-limit.ts';
-import { RecentStates, type StateAt } from './recent-states.ts';
-import { hasPassed, outcomeOf } from './rules.ts';
+import { currentState } from './recent-states.ts';
+import { outcomeOf } from './rules.ts';
+import type {
+  DecideRequest,
+  Outcome,
+  ReadRequest,
+  ReadResult,
+  SchemaVersions,
+  Shard,
+  ShardSnapshot,
+} from './shard.ts';
 import { StateReader, type FragmentHost } from './state-reader.ts';
-import { headOfTransfer, rangeGivenBy } from './transfer.ts';
-import { decodeWriteSet, type ShardWriteSet } from './write-set.ts';
+import { headOfTransfer } from './transfer.ts';
+import { writesAnything, type ShardWriteSet } from './write-set.ts';
 
+/** The longest time that a schema change, or a refused one-phase commit, waits for locks. */
 const lockWaitMsMax = 1000;
-/** Much longer than a large commit takes, or settling one whose coordinator has died. */
-const doubtMsMax = 20_000;
-/** After so long, whoever waits for changes asks again: this replica may not lead any more. */
+/** A wait for changes ends after this time, so that the caller notices a change of leader. */
 const changeWaitMs = 2000;
 
 /**
- * One shard's side of transactions over several: see the contract `Shard`. It does not prove that this replica
- * leads where a commit does not do that by itself; `cluster` does.
+ * This node's replica of a shard, as a coordinator calls it. See `Shard` for the operations.
+ *
+ * The class trusts the replica's own belief that it leads. `LeaderShard` in `@themisdb/cluster` adds the
+ * leadership checks (ReadIndex) that reads need.
  */
 export class Participant implements Shard {
+  /** Runs query fragments. The coordinator of this node provides it. */
+  fragments: FragmentHost | undefined;
+  /** Throws to refuse a change of the ring ranges that this shard owns. */
+  checkTransfer: ((change: OwnershipChange) => void) | undefined;
   readonly #context: ParticipantContext;
-
   readonly #changes: ChangeLog;
   readonly #readLimit: ReadTimestampLimit;
   readonly #pending: PendingTransactions;
-  readonly states: RecentStates;
-  /** Set by the store that spans all shards. */
-  fragments: FragmentHost | undefined;
-  /** Throws to refuse a change of the tokens that this shard owns. */
-  checkTransfer: ((change: OwnershipChange) => void) | undefined;
+  /** The definitions of a schema change that is waiting for locks. They admit no new prepare. */
+  #changing: SchemaVersions | undefined;
 
   constructor(context: ParticipantContext, changes: ChangeLog) {
     this.#context = context;
-
     this.#changes = changes;
     this.#readLimit = new ReadTimestampLimit(context);
     this.#pending = new PendingTransactions(context.env);
-    this.states = new RecentStates(context.views, context.env.clock);
   }
 
   get id(): number {
     return this.#context.keys.shard;
   }
 
-  /** This replica does not lead any more: what it knew in memory only is void. */
-  lose(): void {
+  get isLocal(): boolean {
+    return this.#context.pipeline.isLeading;
+  }
+
+  /** The ring ranges that this replica owns in its current state. */
+  get owned(): OwnedRanges {
+    return ownedIn(this.#context, this.#context.views.current.catalog);
+  }
+
+  /** Discards the state that only a leader may rely on. */
+  stepDown(): void {
     this.#pending.clear();
     this.#readLimit.clear();
-    this.states.clear();
+    this.#context.recentStates.clear();
+  }
+
+  /** @param confirm Implements `ShardSnapshot.confirm`. Default: the leader needs no confirmation. */
+  async read(
+    { keys, ringRanges, schema, freshness, isInteractive }: ReadRequest,
+    confirm?: () => Promise<void>,
+  ): Promise<ReadResult> {
+    const context = this.#context;
+    if (freshness === undefined) this.#mustLead();
+    else context.pipeline.mustBeAlive();
+    // Any of these may be acknowledged already. Those prepared later are concurrent with this read.
+    const atArrival = context.prepared.all;
+    if (atArrival.length > 0) {
+      const isBlocking = (entry: Prepared): boolean =>
+        (isInteractive === true && isEnding(entry)) ||
+        affects(context, entry, { keys }, schema) ||
+        (ringRanges.length > 0 && affects(context, entry, { ringRanges }, schema));
+      await this.#ended(atArrival.filter(isBlocking));
+    }
+    const { owned } = this;
+    if (!isWholeRing(owned)) {
+      for (const key of keys) mustOwnKey(owned, key);
+      mustOwnRanges(owned, ringRanges);
+    }
+    const current = currentState(context.views);
+    const pinned = new PinnedState(
+      context,
+      current,
+      current.timestamp,
+      (entry) => atArrival.includes(entry),
+      confirm,
+    );
+    const state = new StateReader(context, pinned, schema, this.fragments);
+    try {
+      return { state, values: await state.get(keys) };
+    } catch (error) {
+      state.release();
+      throw error;
+    }
+  }
+
+  async validate(reads: ShardWriteSet): Promise<void> {
+    assert(!writesAnything(reads), 'only a read-only participant is validated without a log entry');
+    this.#mustLead();
+    this.#context.clock.observe(reads.after);
+    await this.#readLimit.reach(reads.after);
+    this.#mustLead();
+    validateWriteSet(this.#context, reads);
   }
 
   async latest(): Promise<Timestamp> {
+    const { prepared, views, recentStates } = this.#context;
     this.#mustLead();
-    await this.#settled();
+    // Other locks are awaited by the reads that they affect.
+    if (!prepared.isEmpty)
+      await this.#ended(prepared.all.filter((entry) => entry.changesMetadata || isEnding(entry)));
     this.#mustLead();
-    return this.#context.views.current.timestamp;
+    recentStates.record();
+    return views.current.timestamp;
   }
 
-  async openNow(readTimestamp?: Timestamp): Promise<ShardSnapshot | undefined> {
-    this.#mustLead();
-    const { env, views, prepared } = this.#context;
-    if (readTimestamp === undefined) return this.#openAlone();
-    // The clock of whoever asks may be wrong.
-    if (isFarAhead(readTimestamp, env.clock)) return undefined;
-    if (hasPassed(readTimestamp, { applied: views.current.timestamp, prepared: prepared.all }))
-      return undefined;
-    return this.open(readTimestamp);
-  }
-
-  /** A range that is being given away is left out instead of waited for: it does not concern the other tokens. */
-  async #openAlone(): Promise<ShardSnapshot> {
-    const { views, prepared } = this.#context;
-    const knowsOwned = views.current.catalog.owned !== undefined;
-    await this.#ended(
-      prepared.all.filter(({ writeSet }) => !(knowsOwned && rangeGivenBy(writeSet))),
-    );
-    this.#mustLead();
-    const inDoubt = prepared.all.flatMap(({ writeSet }) => rangeGivenBy(writeSet) ?? []);
-    return this.#reader(this.states.at(views.current.timestamp)!, inDoubt);
-  }
-
-  async open(readTimestamp: Timestamp): Promise<ShardSnapshot> {
-    const { clock, pipeline } = this.#context;
+  async open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
+    const { clock, pipeline, prepared, recentStates } = this.#context;
     this.#mustLead();
     clock.observe(readTimestamp);
     await this.#readLimit.reach(readTimestamp);
     await pipeline.visibleUpTo(readTimestamp);
-    await this.#settled(readTimestamp);
+    await this.#ended(prepared.upTo(readTimestamp).filter(changesMetadata));
     this.#mustLead();
-    const state = this.states.at(readTimestamp);
-    if (state !== undefined) return this.#reader(state);
-    throw themisError('SNAPSHOT_TOO_OLD', {
-      message: `shard ${this.id} has gone on since ${formatTimestamp(readTimestamp)}: ask for a newer moment`,
-    });
+    const state = recentStates.at(readTimestamp);
+    if (state === undefined)
+      throw themisError('SNAPSHOT_TOO_OLD', {
+        message: `shard ${this.id} no longer has its state at ${formatTimestamp(readTimestamp)}; take a new snapshot`,
+      });
+    // The read timestamp is at or above every decision of the shards that took part in the first round.
+    const pinned = new PinnedState(this.#context, state, readTimestamp, ({ primaryShard }) =>
+      absent.includes(primaryShard),
+    );
+    return new StateReader(this.#context, pinned, noSchema, this.fragments);
   }
 
   async changed(after: Timestamp): Promise<Timestamp> {
     this.#mustLead();
-    const changes = this.#changes;
     const timeout = new Cancellation();
     timeout.after(this.#context.env.timers, changeWaitMs, () => undefined);
     try {
-      await changes.waitUntil(({ timestamp }) => timestamp > after, timeout.signal);
+      await this.#changes.waitUntil(({ timestamp }) => timestamp > after, timeout.signal);
     } catch (error) {
       if (!timeout.signal.aborted) throw error;
     } finally {
       timeout.end();
     }
-    return changes.last.timestamp;
+    return this.#changes.last.timestamp;
   }
 
-  async commit(writeSet: Uint8Array): Promise<Timestamp> {
-    const { prepared, env } = this.#context;
-    const proposal = new DecideProposal(this.#context, this.#admit(writeSet), writeSet.length);
+  async commit(writeSet: ShardWriteSet): Promise<Timestamp> {
     try {
-      return await this.#submit(proposal);
+      return await this.#submit(writeSet, commitProposal(this.#context, writeSet));
     } catch (error) {
-      // Run again at once, it would meet the same locks. It holds none itself, so it can wait for them.
-      const ended = endOf(prepared.all);
-      if (hasCode(error, 'WRITE_CONFLICT') && ended !== undefined)
-        await Promise.race([ended, env.timers.sleep(lockWaitMsMax)]);
+      // An immediate retry would meet the same lock. A one-phase commit holds none, so it may wait.
+      if (hasCode(error, 'WRITE_CONFLICT')) await this.#awaitLocksOn(writeSet);
       throw error;
     }
   }
 
-  expect(): Promise<string> {
+  /**
+   * Commits a transaction whose keys already carry this shard's prefix, without converting it to a write
+   * set. The shard must own the whole ring.
+   */
+  async commitInPlace(
+    effects: Effects,
+    { schema, after }: Pick<ShardWriteSet, 'schema' | 'after'>,
+  ): Promise<Timestamp> {
+    const context = this.#context;
+    const { pipeline, clock } = context;
+    const proposal = new TransactionProposal(context, effects);
+    const build = (timestamp: Timestamp): BuiltCommand => {
+      mustOwnRanges(ownedIn(context, pipeline.catalog), wholeRing);
+      mustMatchSchema(pipeline.catalog, schema);
+      return proposal.build(timestamp);
+    };
+    clock.observe(after);
+    return (await pipeline.submit({ build, sizeHint: proposal.sizeHint })).timestamp;
+  }
+
+  async expect(): Promise<string> {
     this.#mustLead();
-    return Promise.resolve(this.#pending.add());
+    return await Promise.resolve(this.#pending.add());
   }
 
-  async prepare(id: string, primaryShard: number, writeSet: Uint8Array): Promise<Timestamp> {
-    if (this.#context.prepared.get(id) !== undefined)
-      throw themisError('WRITE_CONFLICT', {
-        message: `transaction ${id} was prepared before; run it again`,
-      });
-    const given = { id, primaryShard, bytes: writeSet };
-    return this.#submit(new PrepareProposal(this.#context, given, this.#admit(writeSet)));
+  async prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
+    for (const collection of this.#changing?.keys() ?? [])
+      if (writeSet.schema.has(collection)) throw schemaChanged();
+    return await this.#submit(
+      writeSet,
+      prepareProposal(this.#context, { id, primaryShard }, writeSet),
+    );
   }
 
-  async decide(id: string, writeSet: Uint8Array, decision: DecideOptions): Promise<Timestamp> {
-    const { others, after } = decision;
-    // Whoever asked while nobody expected it was told that it is aborted.
-    if (!this.#pending.begin(id))
-      throw themisError('WRITE_CONFLICT', {
-        message: 'the transaction took too long to commit, or the leader changed; run it again',
-      });
+  async decide(id: string, { others, own }: DecideRequest): Promise<Timestamp> {
+    // A participant that asked while the transaction was not pending has been told that it aborted.
+    if (!this.#pending.begin(id)) throw notDecided();
     try {
-      for (const prepareTimestamp of after) this.#context.clock.observe(prepareTimestamp);
-      const decided = { id, others };
-      return await this.#submit(
-        new DecideProposal(this.#context, this.#admit(writeSet), writeSet.length, decided),
-      );
+      const deciding = { id, others };
+      if (typeof own !== 'bigint')
+        return await this.#submit(own, commitProposal(this.#context, own, deciding));
+      const entry = this.#context.prepared.get(id);
+      if (entry === undefined || entry.ending !== undefined) throw notDecided();
+      await this.#end(entry, own, deciding);
+      return own;
     } finally {
       this.#pending.end(id);
     }
   }
 
-  commitPrepared(id: string, version: Timestamp): Promise<boolean> {
-    this.#context.clock.observe(version);
-    return this.#end(id, version);
+  async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
+    this.#mustLead();
+    const entry = this.#context.prepared.get(id);
+    if (entry !== undefined) await this.#end(entry, version);
+    return entry !== undefined;
   }
 
   async abort(id: string): Promise<void> {
+    this.#mustLead();
     this.#pending.giveUp(id);
-    await this.#end(id, undefined);
+    const entry = this.#context.prepared.get(id);
+    if (entry !== undefined) await this.#end(entry, undefined);
   }
 
-  outcome(id: string): Promise<Outcome> {
+  async outcome(id: string): Promise<Outcome> {
     this.#mustLead();
     const version = this.#context.prepared.decisions.get(id)?.version;
-    return Promise.resolve(outcomeOf({ version, isPending: this.#pending.has(id) }));
+    return await Promise.resolve(outcomeOf({ version, isPending: this.#pending.has(id) }));
   }
 
   async forget(ids: readonly string[]): Promise<void> {
-    const { keys, prepared } = this.#context;
+    const { keys, prepared, pipeline } = this.#context;
     const known = ids.filter((id) => prepared.decisions.has(id));
     if (known.length === 0) return;
     const build = (timestamp: Timestamp): BuiltCommand => {
@@ -201,68 +276,68 @@ export class Participant implements Shard {
       const applied = (): void => known.forEach((id) => prepared.decisions.delete(id));
       return { command: command.finish(), written: [], applied };
     };
-    await this.#submit({ build, sizeHint: known.length * 64 });
+    await pipeline.submit({ build, sizeHint: known.length * 64 });
   }
 
-  #admit(bytes: Uint8Array): ShardWriteSet {
-    const writeSet = decodeWriteSet(bytes);
+  async #submit(writeSet: ShardWriteSet, proposal: Proposal): Promise<Timestamp> {
+    const { clock, pipeline, prepared } = this.#context;
     if (writeSet.transfer !== undefined) this.checkTransfer?.(headOfTransfer(writeSet.transfer));
-    return writeSet;
+    clock.observe(writeSet.after);
+    if (writeSet.schemaStep === undefined || prepared.isEmpty)
+      return (await pipeline.submit(proposal)).timestamp;
+    // A steady stream of transactions would starve a schema change, so it blocks new prepares and waits.
+    const { schema } = writeSet;
+    this.#changing = schema;
+    try {
+      const isInTheWay = (entry: Prepared): boolean =>
+        entry.changesMetadata || [...schema.keys()].some((id) => entry.writeSet.schema.has(id));
+      await this.#ended(prepared.all.filter(isInTheWay), lockWaitMsMax).catch(() => undefined);
+      return (await pipeline.submit(proposal)).timestamp;
+    } finally {
+      if (this.#changing === schema) this.#changing = undefined;
+    }
   }
 
-  /** Waits for what was prepared up to `moment`, or at all. */
-  #settled(readTimestamp?: Timestamp): Promise<unknown> | undefined {
-    return this.#ended(this.#context.prepared.upTo(readTimestamp));
+  async #awaitLocksOn({ records, entries, schema }: ShardWriteSet): Promise<void> {
+    const context = this.#context;
+    const target = { keys: [...records, ...entries].map(({ key }) => key) };
+    const holders = context.prepared.all.filter((entry) => affects(context, entry, target, schema));
+    await this.#ended(holders, lockWaitMsMax).catch(() => undefined);
   }
 
-  /** NO_LEADER if the shard that decides stays silent. */
-  #ended(entries: readonly Prepared[]): Promise<unknown> | undefined {
-    const { prepared, env } = this.#context;
-    const ended = endOf(entries);
-    if (ended === undefined) return undefined;
-    return new Promise((resolve, reject) => {
-      const timer = env.timers.after(doubtMsMax, () => {
-        const shard = prepared.all[0]?.primaryShard;
-        const message = `shard ${this.id} cannot be read until shard ${shard} tells what became of a transaction`;
-        reject(themisError('NO_LEADER', { message, details: { shard } }));
-      });
-      void ended.then(resolve, reject).finally(() => timer.cancel());
-    });
+  #ended(entries: readonly Prepared[], timeoutMs?: number): Promise<unknown> {
+    return Promise.all(entries.map((entry) => entry.ended(this.#context.env.timers, timeoutMs)));
   }
 
-  #reader(state: StateAt, inDoubt: readonly TokenRange[] = []): StateReader {
-    const { catalogs, views, keys } = this.#context;
-    const catalog = catalogs.at(state.index) ?? views.current.catalog;
-    // A range that another shard has taken was gone from the version of its decision on, and that may lie before
-    // the command that said so here.
-    const laid = state.writeBuffer?.get(keyText(keys.meta(metaName.ownedRanges)));
-    const owned =
-      laid === undefined ? state.view.catalog.owned : decodeOwnership(laid.value!).owned;
-    return new StateReader(this.#context, state, {
-      catalog: catalogNumber(catalog),
-      owned: owned && inDoubt.reduce(withoutRange, owned),
-      release: (held) => this.states.release(held),
-      fragments: this.fragments,
-    });
-  }
-
-  async #end(id: string, version: Timestamp | undefined): Promise<boolean> {
-    this.#mustLead();
-    const entry = this.#context.prepared.get(id);
-    if (entry === undefined) return false;
-    entry.ending ??= this.#submit(new EndProposal(this.#context, entry, version)).finally(
-      () => (entry.ending = undefined),
-    );
-    await entry.ending;
-    return true;
-  }
-
-  async #submit(proposal: Proposal): Promise<Timestamp> {
-    const { timestamp } = await this.#context.pipeline.submit(proposal);
-    return timestamp;
+  #end(entry: Prepared, version: Timestamp | undefined, deciding?: Deciding): Promise<unknown> {
+    const context = this.#context;
+    if (version !== undefined) context.clock.observe(version);
+    return (entry.ending ??= context.pipeline
+      .submit(endProposal(context, entry, version, deciding))
+      .finally(() => (entry.ending = undefined)));
   }
 
   #mustLead(): void {
     this.#context.pipeline.mustLead();
   }
+}
+
+const noSchema: SchemaVersions = new Map();
+
+function changesMetadata(entry: Prepared): boolean {
+  return entry.changesMetadata;
+}
+
+/**
+ * Whether the outcome of a transaction is being logged, which takes one round of this shard alone. A client may
+ * have been told of the commit already, and a state pinned before it would conflict with the client's own writes.
+ */
+function isEnding(entry: Prepared): boolean {
+  return entry.ending !== undefined;
+}
+
+function notDecided(): Error {
+  return themisError('WRITE_CONFLICT', {
+    message: 'the transaction took too long to commit, or the leader changed; run it again',
+  });
 }

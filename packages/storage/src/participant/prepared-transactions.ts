@@ -1,3 +1,5 @@
+import type { Timers } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -12,110 +14,133 @@ import {
 import { PendingPoints } from '../series/pending-points.ts';
 import { Footprint, footprintOf, writesInto } from '../transaction/footprint.ts';
 import type { Effects, Locks } from '../transaction/validation.ts';
+import type { AppliedCommand } from './recent-states.ts';
 import { isAwaited, isLockedOut } from './rules.ts';
 import { decodeWriteSet, indexOfEntry, type ShardWriteSet } from './write-set.ts';
 
-/** A transaction over several shards that is prepared on this one: it will be finished or aborted. */
+/** The effect of a prepared transaction that has committed on this replica as the leader. */
+export type CommittedWrites = Pick<AppliedCommand, 'version' | 'operations' | 'counts'>;
+
+/** A write set that is prepared on this shard. It holds its locks until it commits or aborts. */
 export class Prepared {
   readonly id: string;
-  /** The shard that decides it. */
   readonly primaryShard: number;
-  /** When it was prepared: its version will be above. */
+  /** The version of the transaction will be at or above this timestamp. */
   readonly prepareTimestamp: Timestamp;
   readonly bytes: Uint8Array;
-  /** Resolves when its end is visible. */
-  readonly ended: Promise<void>;
-  /** False once its end is on its way to the log: what it changed is then validated like any commit. */
+  /** False once its last command is built. From then on its writes are validated like any commit. */
   isLocking = true;
-  /** Its end while that is on its way. It may be lost, which all who ask for it meanwhile must hear. */
+  /** The proposal that commits or aborts it, while that is in flight. Concurrent callers share it. */
   ending: Promise<unknown> | undefined;
-  settle!: () => void;
+  /** Set when it has ended. `unknown` means that it ended through another leader's command. */
+  result: CommittedWrites | 'aborted' | 'unknown' | undefined;
+  #outage: Error | undefined;
+  readonly #waiters = new Set<(error?: Error) => void>();
   #writeSet: ShardWriteSet | undefined;
   #locks: HeldLocks | undefined;
 
-  constructor(given: Pick<Prepared, 'id' | 'primaryShard' | 'prepareTimestamp' | 'bytes'>) {
+  constructor(
+    given: Pick<Prepared, 'id' | 'primaryShard' | 'prepareTimestamp' | 'bytes'>,
+    writeSet?: ShardWriteSet,
+  ) {
     this.id = given.id;
     this.primaryShard = given.primaryShard;
     this.prepareTimestamp = given.prepareTimestamp;
     this.bytes = given.bytes;
-    this.ended = new Promise((resolve) => (this.settle = resolve));
+    this.#writeSet = writeSet;
   }
 
   get writeSet(): ShardWriteSet {
     return (this.#writeSet ??= decodeWriteSet(this.bytes));
   }
 
-  /** They are made when somebody asks: followers never do. */
-  locks(
-    keys: KeySpace,
-    catalog: CatalogView,
-    changeLocks: (writeSet: ShardWriteSet) => Locks | undefined,
-  ): HeldLocks {
-    return (this.#locks ??= locksOf(this.writeSet, keys, catalog, changeLocks(this.writeSet)));
+  /** Whether it changes a definition or the ownership of a ring range. */
+  get changesMetadata(): boolean {
+    return this.writeSet.schemaStep !== undefined || this.writeSet.transfer !== undefined;
+  }
+
+  /** The locks are computed on first use, which followers rarely need. */
+  locks(make: (writeSet: ShardWriteSet) => HeldLocks): HeldLocks {
+    return (this.#locks ??= make(this.writeSet));
+  }
+
+  /**
+   * Resolves when the transaction has ended on this replica.
+   * @throws NO_LEADER after `timeoutMs`, or at once while the primary shard is known to be unavailable.
+   */
+  ended(timers: Timers, timeoutMs: number = inDoubtMsMax): Promise<void> {
+    if (this.result !== undefined) return Promise.resolve();
+    if (this.#outage !== undefined) return Promise.reject(this.#outage);
+    return new Promise((resolve, reject) => {
+      const wake = (error?: Error): void => {
+        timer.cancel();
+        this.#waiters.delete(wake);
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+      const timer = timers.after(timeoutMs, () => wake(this.#inDoubtError()));
+      this.#waiters.add(wake);
+    });
+  }
+
+  /** Records whether the primary shard could be asked for the outcome. If not, all waits fail. */
+  setPrimaryAvailable(isAvailable: boolean): void {
+    this.#outage = isAvailable ? undefined : this.#inDoubtError();
+    if (!isAvailable) for (const wake of this.#waiters) wake(this.#outage);
+  }
+
+  settle(result: NonNullable<Prepared['result']>): void {
+    this.result = result;
+    for (const wake of this.#waiters) wake();
+  }
+
+  #inDoubtError(): Error {
+    const shard = this.primaryShard;
+    return themisError('NO_LEADER', {
+      message: `the data is locked by a transaction in doubt until shard ${shard} has a leader that reports its outcome; see themisdb topology`,
+      details: { shard },
+    });
   }
 }
 
-interface HeldLocks {
+/** Much longer than a large commit takes, or the recovery of one whose coordinator has died. */
+const inDoubtMsMax = 20_000;
+
+export interface HeldLocks {
   readonly written: Footprint;
-  /** What is written or was read. */
+  /** The keys that are written or were read. */
   readonly touched: Footprint;
-  /** Where points are added. Others may add theirs, but must not rely on what they have read there. */
+  /** The ranges to which points are added. Other transactions may add points too, but not read them. */
   readonly appended: Footprint;
+  /** The ids of the collections whose data is written. */
+  readonly collections: ReadonlySet<number>;
 }
 
-function locksOf(
-  writeSet: ShardWriteSet,
-  keys: KeySpace,
-  catalog: CatalogView,
-  change: Locks | undefined,
-): HeldLocks {
-  const texts = new Set<KeyText>(change?.keys);
-  const touched = new Set<KeyText>([...writeSet.guards, ...(writeSet.reads?.keys ?? [])]);
-  const collections = new Set<number>();
-  for (const { key } of writeSet.records) {
-    texts.add(keyText(key));
-    collections.add(ownerOf(key));
-  }
-  for (const { key } of writeSet.entries) {
-    texts.add(keyText(key));
-    const index = indexOfEntry(catalog, key);
-    if (index !== undefined) collections.add(index.collectionId);
-  }
-  // The definitions it was planned with must stay as they are, or it could not be finished.
-  for (const id of collections) touched.add(keyText(keys.meta(metaName.collection, id)));
-  for (const [name] of writeSet.idempotencyRecords)
-    texts.add(keyText(keys.idempotencyRecord(idempotencySuffix(name))));
-  const days: TextRange[] = [];
-  PendingPoints.of(writeSet.points).forEachRange((range) => days.push(range));
-  const written = new Footprint(texts, change?.ranges ?? []);
-  return {
-    written,
-    touched: written.with(new Footprint(touched, writeSet.reads?.ranges ?? [])),
-    appended: new Footprint(new Set(), days),
-  };
-}
-
-/** A transaction over several shards that this one has decided to commit. */
+/** A commit decision of this shard, kept until all other participants have applied it. */
 export interface Decision {
   readonly version: Timestamp;
-  /** The shards that have to be told. */
   readonly others: readonly number[];
 }
 
+export interface PreparedTransactionsDeps {
+  readonly keys: KeySpace;
+  /** Returns the newest catalog. */
+  catalog(): CatalogView;
+  /** Returns the keys that a schema change or a range move locks. */
+  metadataLocks(writeSet: ShardWriteSet): Locks | undefined;
+}
+
 /**
- * Transactions over several shards as far as this shard knows them: those prepared here, and those decided here
- * whose other shards may not know it yet. Rebuilt from txn space at opening, and kept by followers as they
- * apply.
+ * The write sets prepared on this shard, and its commit decisions. Both are stored in txn space, loaded
+ * when the shard opens, and maintained by followers as they apply the log.
  */
 export class PreparedTransactions {
-  readonly #entries = new Map<string, Prepared>();
   readonly decisions: Map<string, Decision> = new Map<string, Decision>();
+  readonly #entries = new Map<string, Prepared>();
+  readonly #deps: PreparedTransactionsDeps;
 
-  readonly #changeLocks: (writeSet: ShardWriteSet) => Locks | undefined;
-
-  /** @param changeLocks Returns the keys that a schema change or a range move locks. */
-  constructor(changeLocks: (writeSet: ShardWriteSet) => Locks | undefined) {
-    this.#changeLocks = changeLocks;
+  constructor(deps: PreparedTransactionsDeps) {
+    this.#deps = deps;
   }
 
   get isEmpty(): boolean {
@@ -123,7 +148,7 @@ export class PreparedTransactions {
   }
 
   get all(): readonly Prepared[] {
-    return [...this.#entries.values()];
+    return this.isEmpty ? none : [...this.#entries.values()];
   }
 
   get(id: string): Prepared | undefined {
@@ -134,20 +159,29 @@ export class PreparedTransactions {
     this.#entries.set(entry.id, entry);
   }
 
-  /** Its end is visible, or it never came into the log. */
-  remove(id: string): void {
-    this.#entries.get(id)?.settle();
+  /** Call this when the end of the transaction is visible, or its prepare command was withdrawn. */
+  remove(id: string, result: NonNullable<Prepared['result']> = 'unknown'): void {
+    this.#entries.get(id)?.settle(result);
     this.#entries.delete(id);
   }
 
   clear(): void {
-    for (const { settle } of this.#entries.values()) settle();
-    this.#entries.clear();
+    for (const { id } of this.all) this.remove(id);
     this.decisions.clear();
   }
 
-  /** Whether a commit writes what is locked here, or has read what is being written. */
-  locksOut(effects: Effects, keys: KeySpace, catalog: CatalogView): boolean {
+  /** The entries that may commit with a version at or below `readTimestamp`. */
+  upTo(readTimestamp: Timestamp): readonly Prepared[] {
+    return this.isEmpty ? none : this.all.filter((entry) => isAwaited(entry, readTimestamp));
+  }
+
+  locksOf(entry: Prepared): HeldLocks {
+    return entry.locks(this.#makeLocks);
+  }
+
+  /** Whether a commit writes a locked key, or has read a key that is being written. */
+  locksOut(effects: Effects): boolean {
+    const { keys } = this.#deps;
     let all: Footprint | undefined;
     const wanted = {
       writesInto: (locked: Footprint) => writesInto(effects, keys, locked),
@@ -155,24 +189,46 @@ export class PreparedTransactions {
     };
     return this.all.some((entry) => {
       if (!entry.isLocking) return false;
-      const held = entry.locks(keys, catalog, this.#changeLocks);
+      const held = this.locksOf(entry);
       if (entry.writeSet.points.length > 0 && hasScanned(effects, held.appended)) return true;
       return isLockedOut(wanted, held);
     });
   }
 
-  /** What was prepared at or before `moment`, or at all. */
-  upTo(readTimestamp?: Timestamp): readonly Prepared[] {
-    return this.all.filter(
-      (entry) => readTimestamp === undefined || isAwaited(entry, readTimestamp),
-    );
-  }
+  readonly #makeLocks = (writeSet: ShardWriteSet): HeldLocks => {
+    const { keys } = this.#deps;
+    const catalog = this.#deps.catalog();
+    const metadata = this.#deps.metadataLocks(writeSet);
+    const texts = new Set<KeyText>(metadata?.keys);
+    const touched = new Set<KeyText>([...writeSet.guards, ...(writeSet.reads?.keys ?? [])]);
+    const collections = new Set<number>();
+    for (const { key } of writeSet.records) {
+      texts.add(keyText(key));
+      collections.add(ownerOf(key));
+    }
+    for (const { key } of writeSet.entries) {
+      texts.add(keyText(key));
+      const index = indexOfEntry(catalog, key);
+      if (index !== undefined) collections.add(index.collectionId);
+    }
+    for (const { recordKey } of writeSet.points) collections.add(ownerOf(recordKey));
+    // The definitions must stay as they are, or the write set could not be applied.
+    for (const id of collections) touched.add(keyText(keys.meta(metaName.collection, id)));
+    for (const [name] of writeSet.idempotencyRecords)
+      texts.add(keyText(keys.idempotencyRecord(idempotencySuffix(name))));
+    const days: TextRange[] = [];
+    PendingPoints.of(writeSet.points).forEachRange((range) => days.push(range));
+    const written = new Footprint(texts, metadata?.ranges ?? []);
+    return {
+      written,
+      touched: written.with(new Footprint(touched, writeSet.reads?.ranges ?? [])),
+      appended: new Footprint(new Set(), days),
+      collections,
+    };
+  };
 }
 
-/** Resolves when all have ended and that is visible; undefined if there are none. */
-export function endOf(entries: readonly Prepared[]): Promise<unknown> | undefined {
-  return entries.length === 0 ? undefined : Promise.all(entries.map(({ ended }) => ended));
-}
+const none: readonly Prepared[] = [];
 
 function hasScanned({ reads }: Effects, footprint: Footprint): boolean {
   let isTouched = false;
@@ -183,14 +239,16 @@ function hasScanned({ reads }: Effects, footprint: Footprint): boolean {
   return isTouched;
 }
 
-/** All that was read and written, answers too, with the definitions of the collections written to. */
+/** The read and written keys, including idempotency records and the definitions of written collections. */
 function withDefinitions(effects: Effects, keys: KeySpace): Footprint {
   const texts = new Set<KeyText>();
   const note = (id: number): unknown => texts.add(keyText(keys.meta(metaName.collection, id)));
   const { writeBuffer } = effects;
   if (writeBuffer.bulk !== undefined) note(writeBuffer.bulk.collection.id);
-  else writeBuffer.records.forEach(({ parts }) => note(parts.collection.id));
-  writeBuffer.entries.forEach(({ index }) => note(index.collectionId));
+  else {
+    writeBuffer.records.forEach(({ parts }) => note(parts.collection.id));
+    writeBuffer.entries.forEach(({ index }) => note(index.collectionId));
+  }
   for (const name of effects.idempotencyRecords.keys())
     texts.add(keyText(keys.idempotencyRecord(idempotencySuffix(name))));
   return footprintOf(effects, keys).with(new Footprint(texts, []));

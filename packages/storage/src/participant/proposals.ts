@@ -1,192 +1,237 @@
 import { assert, ByteReader, ByteWriter } from '@themisdb/base';
-import { decodeStep } from '../catalog/schema-step.ts';
+import { themisError } from '@themisdb/protocol';
+import type { CatalogView } from '../catalog/catalog.ts';
+import { catalogAfter, decodeStep, type SchemaStep } from '../catalog/schema-step.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
+import { withoutRange } from '../format/owned-ranges.ts';
 import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
 import { EffectsWriter, type CommitTimestamps } from '../transaction/effects-writer.ts';
 import { Validation, type Effects, type Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
+import { mustMatchSchema, mustOwnWriteSet, ownedIn } from './preconditions.ts';
 import { Prepared, type Decision } from './prepared-transactions.ts';
-import { SchemaWriter } from './schema-writer.ts';
+import { appliedCommand } from './recent-states.ts';
+import { definitionsKey, SchemaWriter } from './schema-writer.ts';
 import {
-  decodeTransfer,
   buildTransfer,
+  decodeTransfer,
   locksOfTransfer,
   mustHaveArrivedWhole,
   mustOwnStill,
+  rangeGivenBy,
 } from './transfer.ts';
-import { effectsOf, type ShardWriteSet } from './write-set.ts';
+import { effectsOf, encodeWriteSet, type ShardWriteSet } from './write-set.ts';
+
+// The log commands of one-phase and two-phase commit.
 
 const commandOverhead = 1024;
 
-/** Writes what a part changes into a command, beside other things. */
+type Built = Omit<BuiltCommand, 'command'>;
+
+/** A write set that has passed validation. */
+interface Validated {
+  readonly effects: Effects;
+  /** The definitions that the shard must add before it applies the write set. */
+  readonly missing: readonly SchemaStep[];
+}
+
+/**
+ * Checks a write set against all commands built so far, and against the locks of prepared write sets.
+ * @throws WRITE_CONFLICT
+ */
+export function validateWriteSet(context: ParticipantContext, writeSet: ShardWriteSet): Validated {
+  const { pipeline, prepared, keys } = context;
+  const owned = ownedIn(context, pipeline.catalog);
+  if (writeSet.transfer !== undefined) {
+    const transfer = decodeTransfer(writeSet.transfer);
+    mustOwnStill(transfer, owned);
+    mustHaveArrivedWhole(transfer);
+  }
+  const leaving = prepared.all.flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);
+  mustOwnWriteSet(leaving.reduce(withoutRange, owned), writeSet);
+  const missing = missingDefinitions(pipeline.catalog, writeSet);
+  const catalog = missing.reduce(catalogAfter, pipeline.catalog);
+  mustMatchSchema(catalog, writeSet.schema);
+  const effects = effectsOf(catalog, writeSet);
+  const locks =
+    metadataLocks(context, writeSet) ??
+    (missing.length > 0 ? { keys: [definitionsKey(keys)], ranges: [] } : undefined);
+  new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();
+  return { effects, missing };
+}
+
+/** A range move also brings newer definitions, because a shard without tokens misses schema changes. */
+function missingDefinitions(catalog: CatalogView, writeSet: ShardWriteSet): readonly SchemaStep[] {
+  return writeSet.definitions.map(decodeStep).filter((step) => {
+    if (step.type !== 'collection') return true;
+    const { id, schemaVersion } = step.entry.info;
+    const known = catalog.entry(id)?.info.schemaVersion ?? 0;
+    return writeSet.transfer === undefined ? known === 0 : known < schemaVersion;
+  });
+}
+
+/** Returns the keys that a schema change or a range move locks. */
+export function metadataLocks(
+  context: ParticipantContext,
+  { schemaStep, transfer }: ShardWriteSet,
+): Locks | undefined {
+  if (transfer !== undefined) return locksOfTransfer(context, decodeTransfer(transfer));
+  return schemaStep && new SchemaWriter(context).locksOf(decodeStep(schemaStep));
+}
+
+/** Adds the writes of a write set to a command, after the definitions that it needs. */
 function applyWriteSet(
   context: ParticipantContext,
   command: CommandWriter,
   writeSet: ShardWriteSet,
-  effects: Effects,
+  { effects, missing }: Validated,
   at: CommitTimestamps,
-): Omit<BuiltCommand, 'command'> {
-  if (writeSet.schema !== undefined)
-    return {
-      ...new SchemaWriter(context).build(command, decodeStep(writeSet.schema), at),
-      version: at.version,
-    };
-  if (writeSet.transfer !== undefined)
-    return {
-      ...buildTransfer(context, command, decodeTransfer(writeSet.transfer), at.version),
-      version: at.version,
-    };
+): Built {
+  const { version } = at;
+  const schema = new SchemaWriter(context);
+  if (writeSet.schemaStep !== undefined)
+    return { ...schema.build(command, decodeStep(writeSet.schemaStep), at), version };
+  const { catalog, written } = schema.addDefinitions(command, missing);
+  if (writeSet.transfer !== undefined) {
+    const transfer = decodeTransfer(writeSet.transfer);
+    const base = catalog ?? context.pipeline.catalog;
+    const built = buildTransfer(context, command, transfer, { version, catalog: base });
+    return { ...built, written: [...written, ...built.written], version };
+  }
   const writer = new EffectsWriter(context, effects);
-  const { counts } = effects;
+  const built = writer.write(command, at);
   return {
-    ...writer.write(command, at),
-    counts,
-    version: at.version,
+    written: written.length === 0 ? built.written : [...written, ...built.written],
+    undo: built.undo,
+    catalog,
+    counts: effects.counts,
+    version,
     applied: () => writer.applied(),
   };
 }
 
-function validated(context: ParticipantContext, writeSet: ShardWriteSet): Effects {
-  if (writeSet.transfer !== undefined) {
-    const transfer = decodeTransfer(writeSet.transfer);
-    mustOwnStill(transfer, context.pipeline.catalog.owned);
-    mustHaveArrivedWhole(transfer);
-  }
-  const effects = effectsOf(context, writeSet);
-  const locks = locksOfChange(context, writeSet);
-  new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();
-  return effects;
+/** The commit decision that a command of the primary shard records. */
+export interface Deciding {
+  readonly id: string;
+  readonly others: readonly number[];
 }
 
-/** What a change of the catalogue, or of the owner of a range, locks beyond keys that it names. */
-export function locksOfChange(
+/** Completes a command, and adds the decision if other participants have to learn it. */
+function finishCommand(
+  { keys, prepared }: ParticipantContext,
+  command: CommandWriter,
+  built: Built,
+  deciding: Deciding | undefined,
+): BuiltCommand {
+  if (deciding === undefined || deciding.others.length === 0)
+    return { ...built, command: command.finish() };
+  const decision = { version: built.version!, others: deciding.others };
+  command.put(keys.transaction('decided', deciding.id), encodeDecision(decision));
+  return {
+    ...built,
+    command: command.finish(),
+    applied: (position) => {
+      prepared.decisions.set(deciding.id, decision);
+      built.applied?.(position);
+    },
+  };
+}
+
+/** Validates and applies a write set in one command: a one-phase commit, or a commit decision. */
+export function commitProposal(
   context: ParticipantContext,
-
-  { schema: step, transfer }: ShardWriteSet,
-): Locks | undefined {
-  if (transfer !== undefined) return locksOfTransfer(context, decodeTransfer(transfer));
-  return step && new SchemaWriter(context).locksOf(decodeStep(step));
+  writeSet: ShardWriteSet,
+  deciding?: Deciding,
+): Proposal {
+  const sizeHint = sizeOfWriteSet(writeSet) + commandOverhead;
+  const build = (timestamp: Timestamp): BuiltCommand => {
+    assert(timestamp > writeSet.after, 'a version is above the timestamps that it depends on');
+    const validated = validateWriteSet(context, writeSet);
+    const command = new CommandWriter(timestamp, sizeHint);
+    const at = { timestamp, version: timestamp };
+    const built = applyWriteSet(context, command, writeSet, validated, at);
+    return finishCommand(context, command, built, deciding);
+  };
+  return { sizeHint, build };
 }
 
-/** Validates a part and locks what is in it, until the transaction is finished or aborted. */
-export class PrepareProposal implements Proposal {
-  readonly #context: ParticipantContext;
-  readonly #given: Pick<Prepared, 'id' | 'primaryShard' | 'bytes'>;
-  readonly #writeSet: ShardWriteSet;
-  readonly sizeHint: number;
-
-  constructor(
-    context: ParticipantContext,
-    given: Pick<Prepared, 'id' | 'primaryShard' | 'bytes'>,
-    writeSet: ShardWriteSet,
-  ) {
-    this.#context = context;
-    this.#given = given;
-    this.#writeSet = writeSet;
-    this.sizeHint = given.bytes.length + commandOverhead;
-  }
-
-  build(timestamp: Timestamp): BuiltCommand {
-    const { keys, prepared } = this.#context;
-    validated(this.#context, this.#writeSet);
-    const entry = new Prepared({ ...this.#given, prepareTimestamp: timestamp });
-    const command = new CommandWriter(timestamp, this.sizeHint);
+/** Validates a write set, stores it and takes its locks. */
+export function prepareProposal(
+  context: ParticipantContext,
+  given: Pick<Prepared, 'id' | 'primaryShard'>,
+  writeSet: ShardWriteSet,
+): Proposal {
+  const { keys, prepared } = context;
+  const bytes = encodeWriteSet(writeSet);
+  const sizeHint = bytes.length + commandOverhead;
+  const build = (timestamp: Timestamp): BuiltCommand => {
+    if (prepared.get(given.id) !== undefined)
+      throw themisError('WRITE_CONFLICT', {
+        message: `transaction ${given.id} was already prepared; run it again`,
+      });
+    const { missing } = validateWriteSet(context, writeSet);
+    const command = new CommandWriter(timestamp, sizeHint);
+    // The definitions are committed elsewhere, so they stay even if this transaction aborts.
+    const definitions = new SchemaWriter(context).addDefinitions(command, missing);
+    const entry = new Prepared({ ...given, bytes, prepareTimestamp: timestamp }, writeSet);
     command.put(keys.transaction('prepared', entry.id), encodePrepared(entry));
     prepared.add(entry);
-    const undo = (): void => prepared.remove(entry.id);
-    return { command: command.finish(), written: [], undo };
-  }
+    return { ...definitions, command: command.finish(), undo: () => prepared.remove(entry.id) };
+  };
+  return { sizeHint, build };
 }
 
-/** Commits a part that needs no other shard, or whose others have all prepared. */
-export class DecideProposal implements Proposal {
-  readonly #context: ParticipantContext;
-  readonly #writeSet: ShardWriteSet;
-  readonly #decided: { readonly id: string; readonly others: readonly number[] } | undefined;
-  readonly sizeHint: number;
-
-  constructor(
-    context: ParticipantContext,
-    writeSet: ShardWriteSet,
-    bytes: number,
-    decided?: { readonly id: string; readonly others: readonly number[] },
-  ) {
-    this.#context = context;
-    this.#writeSet = writeSet;
-    this.#decided = decided;
-    this.sizeHint = bytes * 2 + commandOverhead;
-  }
-
-  build(timestamp: Timestamp): BuiltCommand {
-    const effects = validated(this.#context, this.#writeSet);
-    const command = new CommandWriter(timestamp, this.sizeHint);
-    const at = { timestamp, version: timestamp };
-    const built = applyWriteSet(this.#context, command, this.#writeSet, effects, at);
-    if (this.#decided === undefined) return { ...built, command: command.finish() };
-    const { keys, prepared } = this.#context;
-    const { id, others } = this.#decided;
-    const decision = { version: timestamp, others };
-    command.put(keys.transaction('decided', id), encodeDecision(decision));
-    return {
-      ...built,
-      command: command.finish(),
-      applied: (place) => {
-        prepared.decisions.set(id, decision);
-        built.applied?.(place);
-      },
-    };
-  }
-}
-
-/** Ends a prepared part: with its effects at the version of the decision, or without them. */
-export class EndProposal implements Proposal {
-  readonly #context: ParticipantContext;
-  readonly #entry: Prepared;
-  /** Undefined: aborted. */
-  readonly #version: Timestamp | undefined;
-  readonly sizeHint: number;
-
-  constructor(context: ParticipantContext, entry: Prepared, version: Timestamp | undefined) {
-    this.#context = context;
-    this.#entry = entry;
-    this.#version = version;
-    this.sizeHint = entry.bytes.length * 2 + commandOverhead;
-  }
-
-  build(timestamp: Timestamp): BuiltCommand {
-    const { keys, prepared } = this.#context;
-    const entry = this.#entry;
-    assert(entry.isLocking, 'a prepared part ends once');
-    const command = new CommandWriter(timestamp, this.sizeHint);
+/** Applies a prepared write set at `version` and releases its locks. Without a version it aborts. */
+export function endProposal(
+  context: ParticipantContext,
+  entry: Prepared,
+  version: Timestamp | undefined,
+  deciding?: Deciding,
+): Proposal {
+  const { keys, prepared, pipeline } = context;
+  const sizeHint = sizeOfWriteSet(entry.writeSet) + commandOverhead;
+  const apply = (command: CommandWriter, timestamp: Timestamp): Built => {
+    if (version === undefined) return { written: [] };
+    assert(version >= entry.prepareTimestamp, 'a version is not below a prepare timestamp');
+    const validated = { effects: effectsOf(pipeline.catalog, entry.writeSet), missing: [] };
+    return applyWriteSet(context, command, entry.writeSet, validated, { timestamp, version });
+  };
+  const build = (timestamp: Timestamp): BuiltCommand => {
+    assert(entry.isLocking, 'a prepared write set ends once');
+    const command = new CommandWriter(timestamp, sizeHint);
     command.delete(keys.transaction('prepared', entry.id));
-    const built = this.#effects(command, timestamp);
+    const built = finishCommand(context, command, apply(command, timestamp), deciding);
     entry.isLocking = false;
     return {
       ...built,
-      command: command.finish(),
       undo: () => {
         entry.isLocking = true;
         built.undo?.();
       },
-      applied: (place) => {
-        built.applied?.(place);
-        prepared.remove(entry.id);
+      applied: (position) => {
+        built.applied?.(position);
+        const result = version === undefined ? 'aborted' : appliedCommand(keys, built, position);
+        prepared.remove(entry.id, result);
       },
     };
-  }
-
-  #effects(command: CommandWriter, timestamp: Timestamp): Omit<BuiltCommand, 'command'> {
-    if (this.#version === undefined) return { written: [] };
-    const { writeSet } = this.#entry;
-    const effects = effectsOf(this.#context, writeSet);
-    const at = { timestamp, version: this.#version };
-    return applyWriteSet(this.#context, command, writeSet, effects, at);
-  }
+  };
+  return { sizeHint, build };
 }
 
-/** `[stamp u64][primaryShard u32][part]`. */
+/** Estimates the bytes of the command that applies a write set. */
+function sizeOfWriteSet({ records, entries, points, definitions, ...rest }: ShardWriteSet): number {
+  let bytes = (rest.schemaStep?.length ?? 0) + 2 * (rest.transfer?.length ?? 0);
+  for (const { body, committed } of records)
+    bytes += 150 + (body?.length ?? 0) + (committed?.length ?? 0);
+  for (const { key, value } of entries) bytes += 8 + key.length + (value?.length ?? 0);
+  for (const { blocks } of points) for (const block of blocks) bytes += 100 + block.bytes.length;
+  for (const step of definitions) bytes += 32 + step.length;
+  return bytes;
+}
+
+/** `[prepare timestamp u64][primary shard u32][write set]`. */
 function encodePrepared({ prepareTimestamp, primaryShard, bytes }: Prepared): Uint8Array {
   const out = new ByteWriter(bytes.length + 12);
   out.u64(prepareTimestamp);

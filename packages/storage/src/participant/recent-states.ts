@@ -1,38 +1,40 @@
-import type { Env } from '@themisdb/base';
-import type { KvWrite } from '@themisdb/kv';
-import { eachOperation } from '@themisdb/kv';
+import { emptyBytes, type Env, type TimerHandle } from '@themisdb/base';
+import { eachOperation, type KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
-import { keyText, type KeyText } from '../format/keys.ts';
-import { SortedTexts } from '../mvcc/sorted-texts.ts';
+import { keyText, type KeySpace, type KeyText } from '../format/keys.ts';
 import type { ReadView, ReadViews } from '../mvcc/read-views.ts';
+import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
+import { SortedTexts } from '../mvcc/sorted-texts.ts';
 
 /** A command as it was applied. */
 export interface AppliedCommand {
   readonly index: number;
   readonly timestamp: Timestamp;
-  /** The version of what it wrote; below `timestamp` where another shard decided the transaction. */
+  /** The version of its writes, which is below `timestamp` after a two-phase commit. */
   readonly version: Timestamp;
   readonly operations: readonly KvWrite[];
-  /** Change of the number of entities, by collection. */
+  /** The change in the number of entities, by collection. */
   readonly counts: ReadonlyMap<number, number>;
+  /** Whether it changed the catalog or the ownership of a ring range. */
+  readonly changesCatalog: boolean;
 }
 
-/** One key as it was at a moment, where the view differs; no value: it was not there. */
-export interface Rewound {
+/** A key whose value at the read timestamp differs from the view. Undefined means that it was absent. */
+export interface Patch {
   readonly text: KeyText;
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
 }
 
-/** The state at a moment: a view, and what has to be laid over it. Release it. */
+/** The state at a read timestamp: a pinned view, and the later writes that belong to the state. */
 export interface StateAt {
   readonly view: ReadView;
-  /** The last command whose timestamp is not above the moment, and that timestamp. */
+  /** The last command at or below the read timestamp, and its timestamp. */
   readonly index: number;
   readonly timestamp: Timestamp;
-  readonly writeBuffer: SortedTexts<Rewound> | undefined;
-  /** What the numbers of entities in the view lack. */
-  readonly counts: ReadonlyMap<number, number>;
+  patches: SortedTexts<Patch> | undefined;
+  /** The change in the number of entities that the patches cause, by collection. */
+  counts: Map<number, number> | undefined;
 }
 
 interface Segment {
@@ -42,101 +44,138 @@ interface Segment {
   operations: number;
 }
 
-/** How far back a moment may lie. */
+/** The longest time between the two rounds of a snapshot. */
 const keptMs = 5000;
-/** A new base is taken after so long, or so many operations: what follows it is laid over by hand. */
+/** A new segment begins after this time or this many operations, which bounds the patches of a state. */
 const segmentMs = 100;
 const segmentOperations = 5000;
 
 /**
- * The states of the last few seconds, for reads of several shards at one moment: the leader of a shard is asked for a
- * moment that lies a little in the past, when it has gone on already. So it keeps a view every now and then, with the
- * commands after it; the state at a moment is the view before it and the commands up to there.
+ * Reconstructs the states of the last few seconds. The read timestamp of a snapshot is chosen after its
+ * first round, and the shard may have applied more commands by the second. So the leader keeps a view
+ * at intervals, with the commands that followed it. It does so only for five seconds after a first round;
+ * point reads and writes alone cost nothing here.
  */
 export class RecentStates {
   readonly #views: ReadViews;
-  readonly #clock: Env['clock'];
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
   #segments: Segment[] = [];
+  #untilMs = 0;
+  #timer: TimerHandle | undefined;
 
-  constructor(views: ReadViews, clock: Env['clock']) {
+  constructor(views: ReadViews, env: Pick<Env, 'clock' | 'timers'>) {
     this.#views = views;
-    this.#clock = clock;
+    this.#env = env;
   }
 
-  /** Commands were applied and are visible. `isOwn`: formed here, so that all is known of them. */
-  note(commands: readonly AppliedCommand[], isOwn: boolean): void {
-    const nowMs = this.#clock.monotonicMs();
+  get isRecording(): boolean {
+    return this.#segments.length > 0;
+  }
+
+  /** Keeps the current state and all later ones for the next five seconds. */
+  record(): void {
+    const nowMs = this.#env.clock.monotonicMs();
+    this.#untilMs = nowMs + keptMs;
+    if (!this.isRecording) this.#beginSegment(nowMs);
+    this.#timer ??= this.#env.timers.after(keptMs, () => this.#expire());
+  }
+
+  /** Adds commands that have just become visible. Call it only while `isRecording`. */
+  note(commands: readonly AppliedCommand[]): void {
+    const nowMs = this.#env.clock.monotonicMs();
     while (this.#segments.length > 1 && this.#segments[1]!.startedMs < nowMs - keptMs)
       this.#views.release(this.#segments.shift()!.base);
-    if (!isOwn) this.clear();
-    const last = this.#segments[this.#segments.length - 1];
-    if (last !== undefined) {
-      for (const command of commands) {
-        last.commands.push(command);
-        last.operations += command.operations.length;
-      }
-      const isFull = last.operations > segmentOperations || last.startedMs < nowMs - segmentMs;
-      // The catalogue of a state is that of its view.
-      const isSameCatalog = last.base.catalog === this.#views.current.catalog;
-      if (!isFull && isSameCatalog && !commands.some(clearsRange)) return;
+    const last = this.#segments.at(-1)!;
+    for (const command of commands) {
+      last.commands.push(command);
+      last.operations += command.operations.length;
     }
-    this.#segments.push({
-      base: this.#views.hold(),
-      commands: [],
-      startedMs: nowMs,
-      operations: 0,
-    });
+    const isFull = last.operations > segmentOperations || last.startedMs < nowMs - segmentMs;
+    if (isFull || !commands.every(isPatchable)) this.#beginSegment(nowMs);
   }
 
-  /** Nothing is known of the past any more. */
   clear(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
     for (const { base } of this.#segments.splice(0)) this.#views.release(base);
   }
 
   /**
-   * The state that holds everything with a version up to `moment`, and nothing else. All that was stamped up to it
-   * must be visible. Undefined where the moment is too long ago.
+   * Pins the state that has exactly the applied writes with a version up to `readTimestamp`. All commands
+   * up to that timestamp must be applied. Returns undefined if the state cannot be reconstructed.
    */
   at(readTimestamp: Timestamp): StateAt | undefined {
-    const { current } = this.#views;
-    if (current.timestamp <= readTimestamp)
-      return {
-        view: this.#views.hold(),
-        index: current.index,
-        timestamp: current.timestamp,
-        writeBuffer: undefined,
-        counts: new Map(),
-      };
+    if (this.#views.current.timestamp <= readTimestamp) return currentState(this.#views);
     const first = this.#segments.findLastIndex(({ base }) => base.timestamp <= readTimestamp);
     if (first === -1) return undefined;
     const { base } = this.#segments[first]!;
-    let { index, timestamp } = base;
-    const writeBuffer = new SortedTexts<Rewound>();
-    const counts = new Map<number, number>();
+    const { index, timestamp } = base;
+    const state = { view: base, index, timestamp, patches: undefined, counts: undefined };
     for (const { commands } of this.#segments.slice(first))
       for (const command of commands) {
-        if (command.timestamp <= readTimestamp) ({ index, timestamp } = command);
         if (command.version > readTimestamp) continue;
-        if (clearsRange(command)) return undefined;
-        for (const [id, change] of command.counts) counts.set(id, (counts.get(id) ?? 0) + change);
-        for (const operation of eachOperation(command.operations)) {
-          if (operation.type === 'deleteRange') continue;
-          const { key } = operation;
-          const text = keyText(key);
-          const value = operation.type === 'put' ? operation.value : undefined;
-          writeBuffer.set(text, { text, key, value });
-        }
+        if (!isPatchable(command)) return undefined;
+        addToState(state, command);
+        if (command.timestamp > readTimestamp) continue;
+        state.index = command.index;
+        state.timestamp = command.timestamp;
       }
     this.#views.holdAgain(base);
-    return { view: base, index, timestamp, writeBuffer, counts };
+    return state;
   }
 
-  release({ view }: StateAt): void {
-    this.#views.release(view);
+  #beginSegment(startedMs: number): void {
+    this.#segments.push({ base: this.#views.hold(), commands: [], startedMs, operations: 0 });
+  }
+
+  #expire(): void {
+    const leftMs = this.#untilMs - this.#env.clock.monotonicMs();
+    if (leftMs <= 0) this.clear();
+    else this.#timer = this.#env.timers.after(leftMs, () => this.#expire());
   }
 }
 
-/** Collections are dropped and truncated by ranges, which cannot be laid over a view key by key. */
-function clearsRange({ operations }: AppliedCommand): boolean {
-  return operations.some(({ type }) => type === 'deleteRange');
+/** Pins the current state. */
+export function currentState(views: ReadViews): StateAt {
+  const view = views.hold();
+  const { index, timestamp } = view;
+  return { view, index, timestamp, patches: undefined, counts: undefined };
+}
+
+/** Adds the writes of a command to a state. */
+export function addToState(
+  state: StateAt,
+  { operations, counts }: Pick<AppliedCommand, 'operations' | 'counts'>,
+): void {
+  const patches = (state.patches ??= new SortedTexts<Patch>());
+  const sums = (state.counts ??= new Map<number, number>());
+  for (const [id, change] of counts) sums.set(id, (sums.get(id) ?? 0) + change);
+  for (const operation of eachOperation(operations)) {
+    if (operation.type === 'deleteRange') continue;
+    const { key } = operation;
+    const text = keyText(key);
+    patches.set(text, { text, key, value: operation.type === 'put' ? operation.value : undefined });
+  }
+}
+
+/** Whether the command can be added to a view key by key. */
+function isPatchable({ operations, changesCatalog }: AppliedCommand): boolean {
+  return !changesCatalog && operations.every(({ type }) => type !== 'deleteRange');
+}
+
+/** Describes a command that this replica built and has applied, with its entries in the change log. */
+export function appliedCommand(
+  keys: KeySpace,
+  built: BuiltCommand,
+  { index, timestamp }: CommitPosition,
+): AppliedCommand {
+  const { command, version = timestamp, counts = new Map<number, number>() } = built;
+  const operations = [...command.operations];
+  if (command.changes !== undefined)
+    operations.push(
+      { type: 'put', key: keys.change(index), value: command.changes },
+      { type: 'put', key: keys.changeAt(version, index), value: emptyBytes },
+    );
+  const changesCatalog = built.catalog !== undefined;
+  return { index, timestamp, version, operations, counts, changesCatalog };
 }

@@ -1,6 +1,6 @@
 import { hasCode } from '@themisdb/base';
-import type { Outcome } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import type { Outcome } from './shard.ts';
 
 // The rules of distributed transactions that are pure functions. The store and the model checker in
 // `packages/simulator` share them.
@@ -10,20 +10,6 @@ export { ownsStill, withoutRange, withRange } from '../format/owned-ranges.ts';
 
 interface HasPrepareTimestamp {
   readonly prepareTimestamp: Timestamp;
-}
-
-/** Whether the shard may have acknowledged a commit with a version above `readTimestamp`. */
-export function hasPassed(
-  readTimestamp: Timestamp,
-  {
-    applied,
-    prepared,
-  }: { readonly applied: Timestamp; readonly prepared: readonly HasPrepareTimestamp[] },
-): boolean {
-  return (
-    applied > readTimestamp ||
-    prepared.some(({ prepareTimestamp }) => prepareTimestamp > readTimestamp)
-  );
 }
 
 /**

@@ -3,13 +3,22 @@ import { encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry } from '../catalog/catalog.ts';
 import { encodeGraphs } from '../catalog/graphs.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
-import type { SchemaStep } from '../catalog/schema-step.ts';
+import { catalogAfter, entriesOfStep, type SchemaStep } from '../catalog/schema-step.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { encodeChanges } from '../format/change-codec.ts';
 import { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
-import { keyText, metaName, rangeOf, space, type TextRange } from '../format/keys.ts';
+import {
+  keyText,
+  metaName,
+  rangeOf,
+  space,
+  type KeySpace,
+  type KeyText,
+  type TextRange,
+} from '../format/keys.ts';
+import type { Written } from '../mvcc/recent-writes.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { CommitTimestamps } from '../transaction/effects-writer.ts';
 import type { Locks } from '../transaction/validation.ts';
@@ -35,51 +44,78 @@ export class SchemaWriter {
     return this.#context.pipeline.submit({ build, sizeHint: 1024 });
   }
 
-  /** Writes a step into a command. */
+  /** Adds a schema change to a command. */
   build(
     command: CommandWriter,
-    step: SchemaStep,
+    given: SchemaStep,
     at: CommitTimestamps,
   ): Omit<BuiltCommand, 'command'> {
-    if (step.type === 'collection') return this.#buildEntry(command, step, at);
-    const { keys, pipeline } = this.#context;
-    const { type, ...named } = step;
-    const encoded =
-      step.type === 'graphs' ? encodeGraphs(step.graphs) : encodeAnalyzers(step.analyzers);
-    command.put(keys.meta(metaName[type]), encoded);
-    return { written: [], ranges: [], catalog: pipeline.catalog.withNamed(named) };
+    const isClearing = given.type === 'collection' && given.clear === 'collection';
+    const step = isClearing
+      ? { ...given, entry: { ...given.entry, historyStart: at.version } }
+      : given;
+    const written = this.#putDefinitions(command, step);
+    const catalog = catalogAfter(this.#context.pipeline.catalog, step);
+    if (step.type !== 'collection') return { written, catalog };
+    return { written, catalog, ...this.#clearData(command, step, at) };
   }
 
-  /** Returns the keys that are locked while a step is being committed. */
+  /**
+   * Adds definitions that were committed on shard 1 earlier. This is not a schema change, so it conflicts
+   * only with a range move, which would otherwise leave the collection's first records behind.
+   */
+  addDefinitions(
+    command: CommandWriter,
+    steps: readonly SchemaStep[],
+  ): Pick<BuiltCommand, 'written' | 'catalog'> {
+    if (steps.length === 0) return { written: [], catalog: undefined };
+    const { keys, pipeline } = this.#context;
+    for (const step of steps) this.#putDefinitions(command, step);
+    return {
+      written: [{ text: definitionsKey(keys) }],
+      catalog: steps.reduce(catalogAfter, pipeline.catalog),
+    };
+  }
+
+  /** Returns the keys that no other transaction may use while the step commits. */
   locksOf(step: SchemaStep): Locks {
     const { keys } = this.#context;
-    if (step.type !== 'collection')
-      return { keys: [keyText(keys.meta(metaName[step.type]))], ranges: [] };
+    const locked = entriesOfStep(step).map(({ info }) => keys.meta(metaName.collection, info.id));
+    const texts = [...locked, keys.meta(metaName.ownedRanges)].map(keyText);
+    if (step.type !== 'collection') return { keys: texts, ranges: [] };
     const { id } = step.entry.info;
     const ranges = this.#clearedIndexes(id, step.clear).map(({ id: index }) =>
       textRangeOf(keys.owned(space.index, index)),
     );
     if (step.clear === 'collection') ranges.push(textRangeOf(keys.owned(space.record, id)));
-    const transfers = keyText(keys.meta(metaName.ownedRanges));
-    return { keys: [keyText(keys.meta(metaName.collection, id)), transfers], ranges };
+    return { keys: texts, ranges };
   }
 
-  #buildEntry(
+  #putDefinitions(command: CommandWriter, step: SchemaStep): Written[] {
+    const { keys, ids } = this.#context;
+    if (step.type === 'graphs') command.put(keys.meta(metaName.graphs), encodeGraphs(step.graphs));
+    if (step.type === 'analyzers')
+      command.put(keys.meta(metaName.analyzers), encodeAnalyzers(step.analyzers));
+    const written = entriesOfStep(step).map((entry) => {
+      const { id, indexes } = entry.info;
+      const key = keys.meta(metaName.collection, id);
+      command.put(key, encodeEntry(entry));
+      ids.noteTaken('collection', id + 1);
+      for (const index of indexes) ids.noteTaken('index', Math.max(index.id, index.claimsId) + 1);
+      this.#startKeyFilters(entry);
+      return { text: keyText(key) };
+    });
+    command.put(keys.meta(metaName.ids), ids.encode());
+    return written;
+  }
+
+  #clearData(
     command: CommandWriter,
-    { entry: given, clear, change }: Extract<SchemaStep, { type: 'collection' }>,
+    { entry, clear, change }: Extract<SchemaStep, { type: 'collection' }>,
     at: CommitTimestamps,
-  ): Omit<BuiltCommand, 'command'> {
+  ): Pick<BuiltCommand, 'ranges' | 'applied' | 'undo'> {
     const { keys, statistics } = this.#context;
-    const { id, indexes } = given.info;
-    const entry = clear === 'collection' ? { ...given, historyStart: at.version } : given;
-    const key = keys.meta(metaName.collection, id);
-    command.put(key, encodeEntry(entry));
-    // Advance the local counters past ids that another shard allocated.
-    this.#context.ids.noteTaken('collection', id + 1);
-    for (const index of indexes)
-      this.#context.ids.noteTaken('index', Math.max(index.id, index.claimsId) + 1);
-    command.put(keys.meta(metaName.ids), this.#context.ids.encode());
-    this.#startKeyFilters(entry);
+    const { id } = entry.info;
     const ranges: TextRange[] = [];
     const cleared = this.#clearedIndexes(id, clear);
     for (const index of cleared) {
@@ -94,9 +130,7 @@ export class SchemaWriter {
       command.changes(encodeChanges(at.timestamp, changes, extras));
     }
     return {
-      written: [{ text: keyText(key) }],
       ranges,
-      catalog: this.#context.pipeline.catalog.with(entry),
       applied: () => cleared.forEach((index) => statistics.drop(index.id)),
       ...(undo && { undo }),
     };
@@ -112,7 +146,7 @@ export class SchemaWriter {
   /** Starts Bloom filters for new collections and unique indexes, which are known to be empty. */
   #startKeyFilters(entry: CatalogEntry): void {
     const { keyFilters } = this.#context;
-    const known = this.#context.views.current.catalog.entry(entry.info.id);
+    const known = this.#context.pipeline.catalog.entry(entry.info.id);
     if (known === undefined) keyFilters.start(space.record, entry.info.id);
     for (const index of entry.info.indexes) {
       const isNew =
@@ -144,4 +178,9 @@ export class SchemaWriter {
 function textRangeOf(prefix: Uint8Array): TextRange {
   const { gte, lt } = rangeOf(prefix);
   return { gte: keyText(gte), lt: keyText(lt) };
+}
+
+/** A key that is never stored. It stands for the addition of a definition in read sets and write sets. */
+export function definitionsKey(keys: KeySpace): KeyText {
+  return keyText(keys.meta(metaName.collection));
 }

@@ -1,11 +1,11 @@
-import type { Value } from '@themisdb/base';
+import { emptyBytes, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
-import { themisError, uuidFromBytes } from '@themisdb/protocol';
+import { uuidFromBytes } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
-import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
+import type { EdgeList, EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { SearchRequest } from '../contract/in-memory-index.ts';
-import type { OwnedRanges, RecordHit, ShardSnapshot } from '../contract/shard.ts';
+import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeCount, encodeCount } from '../format/counters.ts';
 import {
@@ -20,61 +20,71 @@ import {
 import { CommittedRecord } from '../format/record.ts';
 import type { EntityChange } from '../index/memory/index-reader.ts';
 import { pagedScan, type PagedBatch } from '../mvcc/paged-scan.ts';
-import type { TransactionContext } from '../transaction/context.ts';
 import { mergeScan } from '../transaction/merge-scan.ts';
 import type { ParticipantContext } from './context.ts';
-import type { Rewound, StateAt } from './recent-states.ts';
+import type { PinnedState } from './in-doubt.ts';
+import { ownedIn } from './preconditions.ts';
+import type { Patch } from './recent-states.ts';
+import type { RecordHit, SchemaVersions, ShardSnapshot } from './shard.ts';
 
-const noKey = '' as Rewound['text'];
+/** Runs query fragments on a pinned state of a shard. The caller keeps the state pinned until the end. */
+export interface FragmentHost {
+  run(
+    pinned: {
+      readonly shard: number;
+      readonly state: ShardSnapshot;
+      readonly catalog: CatalogView;
+    },
+    fragment: Value,
+  ): AsyncGenerator<Value, void>;
+}
 
-/** Reads the state at a moment: its view, with what differs laid over it. */
+/** Reads a pinned state of this node's replica. See `ShardSnapshot`. */
 export class StateReader implements ShardSnapshot {
-  readonly catalog: number;
-  readonly owned: OwnedRanges | undefined;
+  readonly index: number;
+  readonly timestamp: Timestamp;
+  readonly historyStart: Timestamp;
+  readonly owned: OwnedRanges;
   readonly #context: ParticipantContext;
-  readonly #state: StateAt;
-  readonly #release: (state: StateAt) => void;
+  readonly #pinned: PinnedState;
+  readonly #schema: SchemaVersions;
   readonly #fragments: FragmentHost | undefined;
-  #isReleased = false;
 
   constructor(
     context: ParticipantContext,
-    state: StateAt,
-    parts: Pick<ShardSnapshot, 'catalog' | 'owned'> & {
-      readonly release: (state: StateAt) => void;
-      readonly fragments: FragmentHost | undefined;
-    },
+    pinned: PinnedState,
+    schema: SchemaVersions,
+    fragments: FragmentHost | undefined,
   ) {
-    this.catalog = parts.catalog;
-    this.owned = parts.owned;
+    this.index = pinned.state.index;
+    this.timestamp = pinned.state.timestamp;
+    this.historyStart = context.retained.current.historyStart;
+    this.owned = ownedIn(context, pinned.state.view.catalog);
     this.#context = context;
-    this.#state = state;
-    this.#release = parts.release;
-    this.#fragments = parts.fragments;
-    // Taken now: the engine may be written to before anybody reads.
-    state.view.snapshot();
+    this.#pinned = pinned;
+    this.#schema = schema;
+    this.#fragments = fragments;
   }
 
-  get index(): number {
-    return this.#state.index;
-  }
-
-  get timestamp(): Timestamp {
-    return this.#state.timestamp;
+  withSchema(schema: SchemaVersions): ShardSnapshot {
+    return new StateReader(this.#context, this.#pinned, schema, this.#fragments);
   }
 
   async get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const settling = this.#pinned.settle({ keys }, this.#schema);
+    if (settling !== undefined) await settling;
+    if (keys.length === 0) return [];
     if (keys.length === 1 && isMeta(keys[0]!, metaName.collectionVersion))
       return [this.#collectionVersion(idAtEnd(keys[0]!))];
-    const { view, writeBuffer, counts } = this.#state;
-    const values = await this.#context.engine.multiGet(keys, { snapshot: view.snapshot() });
-    if (writeBuffer === undefined) return values;
+    const values = await this.#stored(keys);
+    const { patches, counts } = this.#pinned.state;
+    if (patches === undefined) return values;
     return values.map((value, i) => {
       const key = keys[i]!;
       if (isMeta(key, metaName.count))
-        return encodeCount(decodeCount(value) + (counts.get(idAtEnd(key)) ?? 0));
-      const there = writeBuffer.get(keyText(key));
-      return there === undefined ? value : there.value;
+        return encodeCount(decodeCount(value) + (counts!.get(idAtEnd(key)) ?? 0));
+      const patch = patches.get(keyText(key));
+      return patch === undefined ? value : patch.value;
     });
   }
 
@@ -82,115 +92,130 @@ export class StateReader implements ShardSnapshot {
     range: KvRange,
     options: Omit<ScanOptions, 'snapshot'>,
   ): AsyncIterableIterator<KvEntry[]> {
-    const { view, writeBuffer } = this.#state;
+    await this.#pinned.settle({ range }, this.#schema);
+    const { view, patches } = this.#pinned.state;
+    const { engine } = this.#context;
     const snapshot = view.snapshot();
-    const { gte, lt } = range;
-    const over =
-      writeBuffer?.slice(gte === undefined ? noKey : keyText(gte), lt && keyText(lt)) ?? [];
-    if (over.length === 0) {
-      yield* this.#context.engine.scan(range, { ...options, snapshot });
-      return;
-    }
+    const { gte = emptyBytes, lt } = range;
+    const own = patches?.slice(keyText(gte), lt && keyText(lt)) ?? [];
+    if (own.length === 0) return yield* engine.scan(range, { ...options, snapshot });
     const { limit, ...rest } = options;
     let left = limit ?? Infinity;
-    const parts = {
-      own: over,
+    const sources = {
+      own,
       fromEngine: (entry: KvEntry): KvEntry => entry,
-      fromOwn: ({ key, value }: Rewound): KvEntry | undefined => value && { key, value },
+      fromOwn: ({ key, value }: Patch): KvEntry | undefined => value && { key, value },
     };
-    const batches = this.#context.engine.scan(range, { ...rest, snapshot });
-    for await (const { rows } of mergeScan(batches, parts, options.reverse ?? false)) {
+    const batches = engine.scan(range, { ...rest, snapshot });
+    for await (const { rows } of mergeScan(batches, sources, options.reverse ?? false)) {
       yield rows.length > left ? rows.slice(0, left) : rows;
       left -= rows.length;
       if (left <= 0) return;
     }
   }
 
+  /** Cached pages show the view, so they are usable only if the collection has no patches. */
+  async scanPages(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined> {
+    await this.#pinned.settle({ collection: collection.id }, this.#schema);
+    const { view } = this.#pinned.state;
+    if (view.catalog.byId(collection.id) === undefined) return undefined;
+    if (this.#changesOf(collection.id).length > 0) return undefined;
+    return pagedScan({ view, snapshot: () => view.snapshot() }, this.#context, collection);
+  }
+
   async *search(id: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void> {
-    const index = this.#mustHave(id);
-    const { indexReader } = this.#context;
-    const changes = this.#changesOf(index);
-    for await (const hits of indexReader.search(this.#state.view, index, request, changes))
+    const index = await this.#index(id);
+    if (index === undefined) return;
+    const changes = this.#changesOf(index.collectionId);
+    const found = this.#context.indexReader.search(
+      this.#pinned.state.view,
+      index,
+      request,
+      changes,
+    );
+    for await (const hits of found)
       yield hits.map(({ record, score }) => {
         const { recordKey: key, envelope: value } = record as CommittedRecord;
         return { key, value, score };
       });
   }
 
-  edges(collectionId: number, request: EdgeRequest): Promise<EdgeLists> {
-    const changes = this.#changesOf({ collectionId });
-    return this.#context.indexReader.edges(this.#state.view, collectionId, request, changes);
+  async *measure(id: number, query: Value): AsyncGenerator<void, readonly number[], void> {
+    const index = await this.#index(id);
+    if (index === undefined) return [];
+    const changes = this.#changesOf(index.collectionId);
+    return yield* this.#context.indexReader.measure(this.#pinned.state.view, index, query, changes);
   }
 
-  measure(id: number, query: Value): AsyncGenerator<void, readonly number[], void> {
-    const index = this.#mustHave(id);
-    const { indexReader } = this.#context;
-    return indexReader.measure(this.#state.view, index, query, this.#changesOf(index));
+  async edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {
+    await this.#pinned.settle({ collection }, this.#schema);
+    const { view } = this.#pinned.state;
+    if (view.catalog.byId(collection) === undefined) return request.vertices.map(() => noEdges);
+    return this.#context.indexReader.edges(view, collection, request, this.#changesOf(collection));
   }
 
-  async *run(fragment: Value): AsyncGenerator<Value, void> {
+  async *run(collection: number, fragment: Value): AsyncGenerator<Value, void> {
+    await this.#pinned.settle({ collection }, this.#schema);
     const { views, keys } = this.#context;
-    const { view } = this.#state;
-    // Whoever asked may release the state while this is still at work.
+    const { view } = this.#pinned.state;
+    const { catalog } = view;
+    if (catalog.byId(collection) === undefined) return;
+    // The caller may release the state while the fragment is still running.
     views.holdAgain(view);
     try {
-      const held = { state: this, catalog: view.catalog, scanCached: this.#scanCached.bind(this) };
-      yield* this.#fragments!.run(keys.shard, held, fragment);
+      yield* this.#fragments!.run({ shard: keys.shard, state: this, catalog }, fragment);
     } finally {
       views.release(view);
     }
   }
 
-  /** Pages show the view, so they serve only where nothing is laid over it. */
-  #scanCached(collection: CollectionInfo): AsyncIterable<PagedBatch> | undefined {
-    if (this.#changesOf({ collectionId: collection.id }).length > 0) return undefined;
-    const { view } = this.#state;
-    return pagedScan({ view, snapshot: () => view.snapshot() }, this.#context, collection);
+  confirm(): Promise<void> {
+    return this.#pinned.confirm();
+  }
+
+  release(): void {
+    this.#pinned.release();
+  }
+
+  /** Reads from the view, except for the keys that a key filter rules out. */
+  async #stored(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const { engine, keyFilters } = this.#context;
+    const isAbsent = keys.map((key) => keyFilters.isSurelyAbsent(key));
+    const wanted = keys.filter((_, i) => !isAbsent[i]);
+    if (wanted.length === 0) return keys.map(() => undefined);
+    const options = { snapshot: this.#pinned.state.view.snapshot() };
+    if (keys.length === 1) return [await engine.get(keys[0]!, options)];
+    const values = await engine.multiGet(wanted, options);
+    let next = 0;
+    return isAbsent.map((absent) => (absent ? undefined : values[next++]));
+  }
+
+  /** Returns undefined if the shard has no definition of the collection, which is then empty here. */
+  async #index(id: number): Promise<IndexInfo | undefined> {
+    const index = this.#pinned.state.view.catalog.indexById(id);
+    const target = index === undefined ? { keys: [] } : { collection: index.collectionId };
+    await this.#pinned.settle(target, this.#schema);
+    return index;
   }
 
   #collectionVersion(collectionId: number): Uint8Array | undefined {
     const { collectionVersions, views } = this.#context;
-    const collectionVersion = collectionVersions.of(collectionId, {
-      index: this.index,
-      current: views.current.index,
-    });
-    return collectionVersion === undefined ? undefined : encodeCount(collectionVersion);
+    const at = { index: this.index, current: views.current.index };
+    const version = collectionVersions.of(collectionId, at);
+    return version === undefined ? undefined : encodeCount(version);
   }
 
-  #mustHave(index: number): IndexInfo {
-    const found = this.#state.view.catalog.indexById(index);
-    if (found !== undefined) return found;
-    throw themisError('WRITE_CONFLICT', {
-      message: 'an index is not ready on all shards yet; run the query again',
-    });
-  }
-
-  /** Entities of a collection as they were at the moment, where the view differs. */
-  #changesOf({ collectionId }: Pick<IndexInfo, 'collectionId'>): readonly EntityChange[] {
-    const { view, writeBuffer } = this.#state;
+  /** Returns the entities of a collection that differ from the view. */
+  #changesOf(collectionId: number): readonly EntityChange[] {
+    const { view, patches } = this.#pinned.state;
+    if (patches === undefined) return [];
     const { gte, lt } = rangeOf(this.#context.keys.owned(space.record, collectionId));
     const collection = view.catalog.byId(collectionId)!;
-    const changed = writeBuffer?.slice(keyText(gte), keyText(lt)) ?? [];
-    return changed.map(({ key, value }) => ({
+    return patches.slice(keyText(gte), keyText(lt)).map(({ key, value }) => ({
       uuid: uuidFromBytes(key, uuidOffsetInRecordKey()),
       after: value && new CommittedRecord(collection, key, value),
     }));
   }
-
-  release(): void {
-    if (this.#isReleased) return;
-    this.#isReleased = true;
-    this.#release(this.#state);
-  }
 }
 
-/** Runs query fragments on a pinned state of a shard. The caller keeps the state pinned until the end. */
-export interface FragmentHost {
-  run(shard: number, pinned: PinnedState, fragment: Value): AsyncGenerator<Value, void>;
-}
-
-export interface PinnedState {
-  readonly state: ShardSnapshot;
-  readonly catalog: CatalogView;
-  readonly scanCached: NonNullable<TransactionContext['scanCached']>;
-}
+const noEdges: EdgeList = { targets: [], ownerAt: () => emptyBytes };

@@ -124,7 +124,7 @@ export function claimOf(owned: OwnedRanges): ShardWriteSet {
 
 export function writeSetOfTransfer(
   transfer: Uint8Array,
-  rest: Pick<ShardWriteSet, 'since' | 'reads'>,
+  rest: Partial<Pick<ShardWriteSet, 'since' | 'reads' | 'definitions'>>,
 ): ShardWriteSet {
   return { ...emptyWriteSet, ...rest, transfer };
 }
@@ -217,10 +217,10 @@ export function buildTransfer(
   context: ParticipantContext,
   command: CommandWriter,
   transfer: Transfer,
-  version: Timestamp,
+  { version, catalog }: { readonly version: Timestamp; readonly catalog: CatalogView },
 ): Omit<BuiltCommand, 'command'> {
   const { range, after, operations, counts, addsOwner } = transfer;
-  const { keys, pipeline, pages, keyFilters, counters, statistics } = context;
+  const { keys, pages, keyFilters, counters, statistics } = context;
   for (const operation of operations) {
     if (operation.type === 'deleteRange') {
       command.deleteRange(operation.gte, operation.lt);
@@ -247,10 +247,10 @@ export function buildTransfer(
     encodeOwnership({ owned: after, moved: range, addsOwner }),
   );
   return {
-    written: [],
-    ranges: writtenBy(keys, pipeline.catalog, transfer),
+    written: [{ text: keyText(keys.meta(metaName.ownedRanges)) }],
+    ranges: writtenBy(keys, catalog, transfer),
     counts: new Map(counts),
-    catalog: pipeline.catalog.withOwned(after),
+    catalog: catalog.withOwned(after),
     undo: () => previous.forEach((count, id) => counters.set(id, count)),
     applied: () => {
       for (const operation of operations)
@@ -269,8 +269,8 @@ export function buildTransfer(
  * @throws WRITE_CONFLICT if the shard's ranges changed since the transfer was built. `now` is undefined
  * if they never have.
  */
-export function mustOwnStill({ before }: Transfer, now: OwnedRanges | undefined): void {
-  if (now === undefined || ownsStill(before, now)) return;
+export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
+  if (ownsStill(before, now)) return;
   throw themisError('WRITE_CONFLICT', {
     message: 'the shard owns other tokens than when the transfer began',
   });

@@ -7,9 +7,11 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { themisError, uuidFromBytes } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
-import type { IdempotencyRecord } from '../contract/transaction.ts';
+import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
+import { getU64 } from '../format/codec/integers.ts';
 import {
   keyBytes,
   keyText,
@@ -20,39 +22,48 @@ import {
   type KeyText,
   type TextRange,
 } from '../format/keys.ts';
+import { encodeOwned, readOwned } from '../format/owned-ranges.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { PendingPoints, type PointWrites } from '../series/pending-points.ts';
 import { ReadSet } from '../transaction/read-set.ts';
 import type { Effects } from '../transaction/validation.ts';
 import { PendingEntry, PendingRecord, WriteBuffer } from '../transaction/write-buffer.ts';
-import type { ParticipantContext } from './context.ts';
+import type { SchemaVersions } from './shard.ts';
 
 /**
- * The part of a transaction that concerns one shard, as it travels to its leader and stands in its log
- * between prepare and finish. Keys are those of the shard.
+ * The share of a transaction that concerns one shard. It is sent to the leader, and stays in the log from
+ * prepare to commit. All keys carry the prefix of that shard.
  */
 export interface ShardWriteSet {
-  /** The log index of the state that was read there: what was written later may conflict. */
+  /** The log index of the state that was read. Later writes may conflict. */
   readonly since: number;
-  /** What was read; absent where reads are not validated. */
+  /** The read set; undefined if reads are not validated. */
   readonly reads:
     { readonly keys: readonly KeyText[]; readonly ranges: readonly TextRange[] } | undefined;
   readonly guards: readonly KeyText[];
   readonly records: readonly RecordWrite[];
   readonly entries: readonly EntryWrite[];
   readonly idempotencyRecords: readonly (readonly [string, IdempotencyRecord])[];
-  /** What was done to points of time series. */
+  /** Changes to the points of time series. */
   readonly points: readonly PointWrites[];
-  /** A change of the catalogue, as `SchemaStep` encodes it; there is nothing else in the part then. */
-  readonly schema: Uint8Array | undefined;
-  /** A range of tokens that changes its owner, as `encodeTransfer` writes it; nothing else is written then. */
+  /** The definitions that the transaction was planned with. */
+  readonly schema: SchemaVersions;
+  /** Encoded schema steps that add definitions which the shard may not have yet. */
+  readonly definitions: readonly Uint8Array[];
+  /** Ring ranges that the shard must own, besides those of the keys. */
+  readonly ringRanges: readonly TokenRange[];
+  /** The version of the commit must be above this timestamp. */
+  readonly after: Timestamp;
+  /** An encoded `SchemaStep`. Such a write set writes nothing else. */
+  readonly schemaStep?: Uint8Array | undefined;
+  /** An encoded `Transfer` of a ring range. Such a write set writes nothing else. */
   readonly transfer?: Uint8Array | undefined;
 }
 
 export interface RecordWrite {
   readonly key: Uint8Array;
-  /** Undefined: removed. */
+  /** Undefined for a removal. */
   readonly body: Uint8Array | undefined;
   /** The envelope in the state that was read. */
   readonly committed: Uint8Array | undefined;
@@ -60,15 +71,15 @@ export interface RecordWrite {
 
 export interface EntryWrite {
   readonly key: Uint8Array;
-  /** Undefined: removed. */
+  /** Undefined for a removal. */
   readonly value: Uint8Array | undefined;
   readonly existed: boolean;
 }
 
-/** For `since`: it was made from no state, and only locks can be in its way. */
+/** The `since` of a write set that read nothing, so that only locks can conflict with it. */
 export const sinceNothing: number = 2 ** 50;
 
-/** The part of a shard in which nothing was read or written. */
+/** A write set that reads and writes nothing. */
 export const emptyWriteSet: ShardWriteSet = {
   since: sinceNothing,
   reads: undefined,
@@ -77,14 +88,17 @@ export const emptyWriteSet: ShardWriteSet = {
   entries: [],
   idempotencyRecords: [],
   points: [],
-  schema: undefined,
+  schema: new Map(),
+  definitions: [],
+  ringRanges: [],
+  after: 0n,
 };
 
-/** Whether anything would change. A part that was only read is there to be validated. */
+/** False for the write set of a read-only participant. */
 export function writesAnything(writeSet: ShardWriteSet): boolean {
-  const { records, entries, idempotencyRecords, points, schema, transfer } = writeSet;
+  const { records, entries, idempotencyRecords, points, schemaStep, transfer } = writeSet;
   const count = records.length + entries.length + idempotencyRecords.length + points.length;
-  return count > 0 || schema !== undefined || transfer !== undefined;
+  return count > 0 || schemaStep !== undefined || transfer !== undefined;
 }
 
 export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
@@ -110,7 +124,14 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   list(out, writeSet.idempotencyRecords, ([name, { fingerprint, body }]) =>
     out.sized(sealValue(objectFrom({ name, fingerprint, body }))),
   );
-  out.optional(writeSet.schema);
+  list(out, [...writeSet.schema], ([id, version]) => {
+    out.varint(id);
+    out.varint(version);
+  });
+  list(out, writeSet.definitions, (step) => out.sized(step));
+  out.raw(encodeOwned(writeSet.ringRanges));
+  out.u64(writeSet.after);
+  out.optional(writeSet.schemaStep);
   list(out, writeSet.points, ({ recordKey, isCleared, blocks }) => {
     out.u8(isCleared ? 1 : 0);
     out.sized(recordKey);
@@ -123,7 +144,7 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   return out.subarray();
 }
 
-/** Views of `bytes`, which must not change. */
+/** The result refers to `bytes`, which must not change afterwards. */
 export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
   const from = new ByteReader(bytes);
   const text = (): KeyText => keyText(from.sized());
@@ -145,17 +166,20 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
       return { existed, key: from.sized(), value: from.optional() };
     }),
     idempotencyRecords: listOf(from, () =>
-      idempotencyRecordOf(openValue(from.sized(), 'an answer to be remembered')),
+      idempotencyRecordOf(openValue(from.sized(), 'an idempotency record')),
     ),
-    schema: from.optional(),
+    schema: new Map(listOf(from, () => [from.varint(), from.varint()] as const)),
+    definitions: listOf(from, () => from.sized()),
+    ringRanges: readOwned(from),
+    after: getU64(from.raw(8), 0),
+    schemaStep: from.optional(),
     points: listOf(from, () => {
       const isCleared = from.u8() === 1;
       const recordKey = from.sized();
       const blocks = listOf(from, () => ({ day: from.varint(), bytes: from.sized() }));
       return { recordKey, isCleared, blocks };
     }),
-    // Older parts end before it.
-    transfer: from.isAtEnd ? undefined : from.optional(),
+    transfer: from.optional(),
   };
 }
 
@@ -174,13 +198,13 @@ function listOf<T>(from: ByteReader, read: () => T): T[] {
 }
 
 /**
- * The part as if its transaction had been on this shard alone. WRITE_CONFLICT where a collection or index of
- * it is gone.
+ * Converts a write set to the form of a single-shard transaction.
+ * @throws WRITE_CONFLICT if one of its collections or indexes was dropped.
  */
-export function effectsOf(context: ParticipantContext, writeSet: ShardWriteSet): Effects {
+export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effects {
   const writeBuffer = new WriteBuffer();
   const counts = new Map<number, number>();
-  const { catalog } = context.pipeline;
+
   const cell = { version: 0n };
   for (const { key, body, committed } of writeSet.records) {
     const collection = catalog.byId(ownerOf(key)) ?? gone('collection');

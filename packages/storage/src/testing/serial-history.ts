@@ -64,7 +64,7 @@ export async function attempt(
   const own: Attempt = { name, reads, writes, told: 'unknown' };
   let t: Transaction | undefined;
   try {
-    await store.refresh();
+    await store.syncCatalog();
     t = store.begin();
     for (let left = prng.between(1, 5); left > 0; left--) {
       await timers.sleep(prng.float());
@@ -128,8 +128,7 @@ export async function checkHistory(
   attempts: readonly Attempt[],
   unique = false,
 ): Promise<number> {
-  await store.refresh();
-  const t = store.begin({ readOnly: true });
+  const t = await store.beginSnapshot({ readOnly: true });
   const committed: Committed[] = [];
   for (const each of attempts) {
     const { name, writes, told } = each;

@@ -1,14 +1,16 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
+import { equalArcs } from '@themisdb/sharding';
 import type { SimEnv } from '@themisdb/testing';
 import type { CommandLog, LogEntry, Proposed, StateMachine } from '../contract/command-log.ts';
-import type { Shard } from '../contract/shard.ts';
 import { notLeading } from '../contract/errors.ts';
 import { openMachine } from '../open.ts';
+import type { ReadRequest, ReadResult, Shard } from '../participant/shard.ts';
 import type { ShardStore } from '../store.ts';
 
 /** What has to be true now, and not only when this replica last heard of the others. */
-const provenCalls: readonly (keyof Shard)[] = ['latest', 'openNow', 'outcome', 'commitPrepared'];
+const provenCalls: readonly (keyof Shard)[] = ['latest', 'validate', 'outcome', 'commitPrepared'];
 
 /** Carries a call to a replica, or does not. */
 export type ReplicaTransport = (name: keyof Shard, run: () => Promise<unknown>) => Promise<unknown>;
@@ -34,10 +36,15 @@ export class ShardGroup {
   }
 
   /** The first replica leads. */
-  static async open(env: SimEnv, id: number, nodes: number): Promise<ShardGroup> {
+  static async open(env: SimEnv, id: number, nodes: number, shards = 1): Promise<ShardGroup> {
     const group = new ShardGroup(env, id);
     for (let node = 0; node < nodes; node++) {
-      const options = { env, engine: makeMemoryEngine(), shard: id, isSharded: true };
+      const options = {
+        env,
+        engine: makeMemoryEngine(),
+        shard: id,
+        initialRanges: equalArcs(shards).rangesOf(id),
+      };
       const { store, machine } = await openMachine(options);
       group.replicas.push(new ShardReplica(group, store as ShardStore, machine));
     }
@@ -109,7 +116,7 @@ export class ShardGroup {
     };
     return new Proxy({ id: this.id } as Shard, {
       get: (target, name: keyof Shard) =>
-        name === 'id' || name === 'outage'
+        name === 'id' || name === 'outage' || name === 'isLocal'
           ? target[name]
           : (...given: readonly unknown[]) => call(name, given),
     });
@@ -153,13 +160,25 @@ export class ShardReplica implements CommandLog {
   async call(name: keyof Shard, given: readonly unknown[]): Promise<unknown> {
     const { term } = this;
     if (term === undefined) throw notLeading(undefined);
+    if (name === 'read') return this.#read(term, given[0] as ReadRequest);
     const { participant } = this.store;
     const member = (participant as Shard)[name] as (...given: unknown[]) => Promise<unknown>;
     const result = await member.call(participant, ...given);
-    if (!provenCalls.includes(name)) return result;
-    await this.#env.timers.sleep(this.#env.random.float());
-    if (!this.#group.isLedBy(this, term)) throw notLeading(undefined);
+    if (provenCalls.includes(name)) await this.#checkLeadership(term, notLeading(undefined));
     return result;
+  }
+
+  async #read(term: number, request: ReadRequest): Promise<ReadResult> {
+    if (request.freshness !== undefined) await this.#checkLeadership(term, notLeading(undefined));
+    const lost = themisError('WRITE_CONFLICT', { message: 'the leader has changed' });
+    const confirm =
+      request.freshness === undefined ? () => this.#checkLeadership(term, lost) : undefined;
+    return this.store.participant.read(request, confirm);
+  }
+
+  async #checkLeadership(term: number, otherwise: Error): Promise<void> {
+    await this.#env.timers.sleep(this.#env.random.float());
+    if (!this.#group.isLedBy(this, term)) throw otherwise;
   }
 
   /** Applies what is committed. A leader that does not know of the next one hears nothing from it. */

@@ -1,11 +1,15 @@
 import type { Env, Value } from '@themisdb/base';
-import type { KvEngine, KvSnapshot } from '@themisdb/kv';
+import type { KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } from '@themisdb/kv';
 import type { TokenHash } from '@themisdb/sharding';
-import type { CatalogView } from '../catalog/catalog.ts';
 import type { IndexKinds } from '../catalog/index-kinds.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { CollectionRules } from '../contract/store.ts';
-import type { ShardRows, StoredRecord, Timestamp } from '../contract/transaction.ts';
+import type {
+  ScanRequest,
+  ShardRows,
+  Timestamp,
+  TransactionOptions,
+} from '../contract/transaction.ts';
 import type { KeySpace } from '../format/keys.ts';
 import type { StoreLimits } from '../format/limits.ts';
 import type { HybridClock } from '../format/timestamp.ts';
@@ -15,7 +19,8 @@ import type { IndexReader } from '../index/memory/index-reader.ts';
 import type { IndexStatisticsCache } from '../index/statistics.ts';
 import type { CollectionVersions } from '../mvcc/collection-versions.ts';
 import type { KeyFilters } from '../mvcc/key-filter.ts';
-import type { ReadView } from '../mvcc/read-views.ts';
+import type { PagedBatch } from '../mvcc/paged-scan.ts';
+import type { TransactionView } from '../mvcc/read-views.ts';
 import type { CommitPosition, ShardState } from '../mvcc/shard-state.ts';
 import type { Sealer } from '../series/sealer.ts';
 import type { BodyArena } from './document.ts';
@@ -27,13 +32,21 @@ import type { Effects } from './validation.ts';
 /** The dependencies of a transaction, whether it runs on one shard or across several. */
 export interface TransactionContext {
   readonly env: Env;
-  readonly engine: Pick<KvEngine, 'get' | 'multiGet' | 'scan'>;
+  readonly engine: Pick<KvEngine, 'get' | 'multiGet'> & {
+    scan(
+      range: KvRange,
+      options: ScanOptions & Pick<ScanRequest, 'ringRanges'>,
+    ): AsyncIterableIterator<KvEntry[]>;
+  };
   readonly keys: KeySpace;
   readonly limits: StoreLimits;
   readonly clock: HybridClock;
   readonly tokenOf: TokenHash;
   readonly retryPriority: RetryPriority;
-  readonly views: { hold(): ReadView; release(view: ReadView): void };
+  readonly views: {
+    hold(options: TransactionOptions): TransactionView;
+    release(view: TransactionView): void;
+  };
   readonly keyMaker: KeyMaker;
   readonly arena: BodyArena;
   readonly keyFilters: KeyFilters;
@@ -43,19 +56,23 @@ export interface TransactionContext {
   rulesOf(collection: CollectionInfo): CollectionRules | undefined;
   /** The shard of a single-shard transaction; undefined for a distributed one. */
   readonly shard: ShardContext | undefined;
-  /** Only where there are several shards: see `Transaction`. */
-  readonly runOnShards?: (snapshot: KvSnapshot, fragment: Value) => readonly ShardRows[];
+  /** This node's replica of the shard whose prefix `keys` has. */
+  readonly home: ShardContext;
+  /** The coordinator provides the next three functions. See `Transaction`. */
+  readonly runOnShards?: (
+    snapshot: KvSnapshot,
+    collectionId: number,
+    fragment: Value,
+  ) => Promise<readonly ShardRows[]>;
   readonly collectionVersionOnShards?: (
     snapshot: KvSnapshot,
     collectionId: number,
   ) => Promise<string | undefined>;
-  /**
-   * Set only for query fragments: scans a collection through the shard's page cache, if that matches the
-   * read timestamp.
-   */
+  /** Scans a whole collection through the page cache, if one local state holds all of it. */
   readonly scanCached?: (
+    snapshot: KvSnapshot,
     collection: CollectionInfo,
-  ) => AsyncIterable<{ readonly rows: StoredRecord[] }> | undefined;
+  ) => Promise<AsyncIterable<PagedBatch> | undefined>;
   /** @throws STORE_FAILED */
   mustBeAlive(): void;
   /** See `CommitPipeline.visibleUpTo`. */
@@ -75,7 +92,7 @@ export interface ShardContext extends Omit<TransactionContext, keyof ShardState>
   /** The locks held by transactions that are prepared on this shard. */
   readonly prepared: {
     readonly isEmpty: boolean;
-    locksOut(effects: Effects, keys: KeySpace, catalog: CatalogView): boolean;
+    locksOut(effects: Effects): boolean;
   };
   readonly shard: ShardContext;
 }

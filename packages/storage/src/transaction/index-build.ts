@@ -25,8 +25,6 @@ export interface IndexFiller {
   readonly context: TransactionContext;
   /** Returns the approximate number of records in a collection. */
   readonly count: (collectionId: number) => number;
-  /** See `Store.refresh`. */
-  readonly refresh?: () => Promise<void>;
 }
 
 const batchRowsMax = 1000;
@@ -52,7 +50,7 @@ const zero = new Uint8Array(1);
  * and writers keep them current.
  */
 export async function buildIndex(
-  { context, count, refresh }: IndexFiller,
+  { context, count }: IndexFiller,
   index: IndexInfo,
   onProgress: IndexProgress | undefined,
 ): Promise<void> {
@@ -61,7 +59,6 @@ export async function buildIndex(
   let rows = batchRowsMax;
   let done = 0;
   for (;;) {
-    await refresh?.();
     const batch = await tryBatch(context, index, { gte: from, lt }, rows);
     if (batch === 'conflict') {
       rows = Math.max(1, rows >> 2);

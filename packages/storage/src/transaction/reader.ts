@@ -1,6 +1,7 @@
 import { assert, compareBytes, concatBytes, type Value } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
+import { tokensEnd, type TokenRange } from '@themisdb/sharding';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexEntry, IndexRange, ScanRequest, StoredRecord } from '../contract/transaction.ts';
 import { decodeCount } from '../format/counters.ts';
@@ -17,7 +18,7 @@ import type { TransactionState } from './state.ts';
 import { ringRangesOfEntries } from '../catalog/shard-key.ts';
 
 const scanBatchEntries = 512;
-const lastReadMax = 64;
+const lastReadMax = 1000;
 const noValue = new Uint8Array(0);
 
 export async function readRecord(
@@ -79,22 +80,53 @@ export async function readRecords(
   return out;
 }
 
-export async function* scanRecords(
+export function scanRecords(
   state: TransactionState,
   collection: CollectionInfo,
   request: ScanRequest,
 ): AsyncIterableIterator<StoredRecord[]> {
-  const { tokensEnd: end } = request;
+  if (request.ringRanges !== undefined)
+    return scanRingRanges(state, collection, request, request.ringRanges);
+  const range = rangeOf(state.context.keys.owned(space.record, collection.id));
+  return scanRecordRange(state, collection, range, request);
+}
+
+async function* scanRingRanges(
+  state: TransactionState,
+  collection: CollectionInfo,
+  request: ScanRequest,
+  ringRanges: readonly TokenRange[],
+): AsyncIterableIterator<StoredRecord[]> {
   const prefix = state.context.keys.owned(space.record, collection.id);
-  const range = end === undefined ? rangeOf(prefix) : { gte: prefix, lt: withToken(prefix, end) };
+  let { limit } = request;
+  for (const { start, end } of request.reverse === true ? ringRanges.toReversed() : ringRanges) {
+    const lt = end === tokensEnd ? rangeOf(prefix).lt : withToken(prefix, end);
+    const range = { gte: withToken(prefix, start), lt };
+    for await (const rows of scanRecordRange(state, collection, range, { ...request, limit })) {
+      if (limit !== undefined) limit -= rows.length;
+      yield rows;
+    }
+  }
+}
+
+async function* scanRecordRange(
+  state: TransactionState,
+  collection: CollectionInfo,
+  range: KeyRange,
+  request: ScanRequest,
+): AsyncIterableIterator<StoredRecord[]> {
   const own = state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt));
-  const isWhole = request.limit === undefined && request.reverse !== true && end === undefined;
+  const isWhole =
+    request.limit === undefined && request.reverse !== true && request.ringRanges === undefined;
   const { shard } = state.context;
   if (own.length === 0 && isWhole && shard !== undefined) {
     yield* scanPages(state, shard, collection, range);
     return;
   }
-  const cached = isWhole ? state.context.scanCached?.(collection) : undefined;
+  const cached =
+    isWhole && state.readOnly
+      ? await state.context.scanCached?.(state.snapshot(), collection)
+      : undefined;
   if (cached !== undefined) {
     state.mustBeOpen();
     for await (const { rows } of cached) {
@@ -230,6 +262,7 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   const { engine } = state.context;
   const batches = engine.scan(range, {
     snapshot: state.snapshot(),
+    ringRanges: request.ringRanges,
     reverse: request.reverse,
     limit: parts.own.length === 0 ? request.limit : undefined,
     batchEntries: request.batchRows ?? Math.min(parts.rowsAtOnce, request.limit ?? Infinity),

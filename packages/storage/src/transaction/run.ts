@@ -1,10 +1,11 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, isThemisError } from '@themisdb/base';
+import { revealsState } from '../contract/errors.ts';
 import type { Store } from '../contract/store.ts';
 import type {
+  PriorityLock,
   Timestamp,
   Transaction,
   TransactionOptions,
-  PriorityLock,
 } from '../contract/transaction.ts';
 
 export interface RetryOptions {
@@ -17,14 +18,12 @@ export interface RetryOptions {
   readonly check?: (() => void) | undefined;
   /** Returns a signal that aborts waiting for other transactions. Called only if there is a wait. */
   readonly signal?: (() => AbortSignal | undefined) | undefined;
-  /** For the first attempt; see `RefreshOptions`. */
-  readonly sinceMs?: number | undefined;
 }
 
 export interface RunOptions extends Omit<TransactionOptions, 'priorityLock'>, RetryOptions {}
 
 /** The part of a store that begins transactions and grants retry priority. */
-export type TransactionSource = Pick<Store, 'begin' | 'acquirePriority' | 'refresh'>;
+export type TransactionSource = Pick<Store, 'begin' | 'acquirePriority'>;
 
 export const attemptsMaxDefault = 20;
 
@@ -35,21 +34,26 @@ export const attemptsMaxDefault = 20;
  */
 export async function retryOnConflict<Result>(
   store: TransactionSource,
-  { attemptsMax = attemptsMaxDefault, check, signal, sinceMs }: RetryOptions,
+  { attemptsMax = attemptsMaxDefault, check, signal }: RetryOptions,
   attempt: (begin: Store['begin'], number: number) => Promise<Result>,
 ): Promise<Result> {
   let priorityLock: PriorityLock | undefined;
   let last: Transaction | undefined;
+  let number = 1;
   const begin: Store['begin'] = (options) =>
-    (last = store.begin({ ...options, priorityLock, signal: options?.signal ?? signal }));
+    (last = store.begin({
+      ...options,
+      priorityLock,
+      attempt: number,
+      signal: options?.signal ?? signal,
+    }));
   try {
-    for (let number = 1; ; number++) {
+    for (; ; number++) {
       check?.();
-      const refreshing = store.refresh(number === 1 ? { sinceMs } : {});
-      if (refreshing !== undefined) await refreshing;
       try {
         return await attempt(begin, number);
-      } catch (error) {
+      } catch (thrown) {
+        const error = last === undefined ? thrown : await validatedError(last, thrown);
         last?.rollback();
         if (!hasCode(error, 'WRITE_CONFLICT') || number >= attemptsMax || last === undefined)
           throw error;
@@ -75,13 +79,27 @@ export interface CommittedRun<Result> {
  */
 export function runTransaction<Result>(
   store: TransactionSource,
-  { attemptsMax, check, signal, sinceMs, ...options }: RunOptions,
+  { attemptsMax, check, signal, ...options }: RunOptions,
   work: (transaction: Transaction) => Promise<Result>,
 ): Promise<CommittedRun<Result>> {
-  return retryOnConflict(store, { attemptsMax, check, signal, sinceMs }, async (begin) => {
+  return retryOnConflict(store, { attemptsMax, check, signal }, async (begin) => {
     const transaction = begin(options);
     const result = await work(transaction);
     check?.();
     return { result, timestamp: await transaction.commit() };
   });
+}
+
+/**
+ * Returns the error that a failed transaction should report. An error such as ENTITY_NOT_FOUND depends on
+ * the reads, so it counts only if they validate; otherwise the validation's error replaces it.
+ */
+export async function validatedError(transaction: Transaction, error: unknown): Promise<unknown> {
+  if (isThemisError(error) && !revealsState(error)) return error;
+  try {
+    await transaction.validate();
+    return error;
+  } catch (failure) {
+    return failure;
+  }
 }

@@ -4,22 +4,24 @@ import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { IdempotencyRecord, Timestamp, TransactionOptions } from '../contract/transaction.ts';
-import type { TransactionContext } from './context.ts';
 import type { KeyText } from '../format/keys.ts';
-import { provisionalFrom } from '../format/timestamp.ts';
 import type { VersionCell } from '../format/record.ts';
+import { provisionalFrom } from '../format/timestamp.ts';
+import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
-import { WriteBuffer } from './write-buffer.ts';
+import type { TransactionContext } from './context.ts';
 import { ReadSet } from './read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from './retry-priority.ts';
-import type { ReadView } from '../mvcc/read-views.ts';
+import { WriteBuffer } from './write-buffer.ts';
 
 /** The state shared by the read, write and commit paths of one transaction. */
 export class TransactionState {
   readonly context: TransactionContext;
-  view: ReadView;
+  view: TransactionView;
   readonly readOnly: boolean;
   readonly asOf: Timestamp | undefined;
+  /** The version of the commit must be above this timestamp. */
+  readonly after: Timestamp;
   readonly writeBuffer: WriteBuffer = new WriteBuffer();
   /** Absent where reads are not validated. */
   readonly reads: ReadSet | undefined;
@@ -50,13 +52,14 @@ export class TransactionState {
   constructor(context: TransactionContext, options: TransactionOptions) {
     this.context = context;
     this.asOf = options.asOf;
+    this.after = options.after ?? 0n;
     this.readOnly = options.readOnly === true || options.asOf !== undefined;
     const isSerializable = (options.isolation ?? 'serializable') === 'serializable';
     this.reads = isSerializable && !this.readOnly ? new ReadSet() : undefined;
     this.priorityLock = options.priorityLock as PriorityHolder | undefined;
     this.waitFor = waitUntil(options.signal);
     this.cell = { version: provisionalVersion(context) };
-    this.view = context.views.hold();
+    this.view = context.views.hold(options);
     if (this.asOf !== undefined) this.#awaitTimestamp(this.asOf);
   }
 
@@ -74,7 +77,7 @@ export class TransactionState {
     this.#settling = this.context.visibleUpTo(readTimestamp)?.then(() => {
       if (this.status !== 'open') return;
       views.release(this.view);
-      this.view = views.hold();
+      this.view = views.hold({});
     });
     // Readers get the error from `settled`. Avoid an unhandled rejection if there are none.
     this.#settling?.catch(() => undefined);

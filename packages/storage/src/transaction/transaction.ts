@@ -1,5 +1,6 @@
 import { assert, type Value, type ValueObject, type Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
 import { idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
@@ -14,12 +15,12 @@ import type {
 } from '../contract/series.ts';
 import type {
   EncodedRows,
+  IdempotencyRecord,
   IndexEntry,
   IndexRange,
   InsertOptions,
   PutOptions,
   RefusedRow,
-  IdempotencyRecord,
   ScanRequest,
   ShardRows,
   StoredRecord,
@@ -139,10 +140,23 @@ export class StoreTransaction implements Transaction {
     return measureIndex(this.#state, collection, index, query);
   }
 
-  runOnShards(_collection: CollectionInfo, fragment: Value): readonly ShardRows[] {
+  async runOnShards(collection: CollectionInfo, fragment: Value): Promise<readonly ShardRows[]> {
     this.#state.mustBeOpen();
-    assert(this.readOnly, 'a fragment notes no reads');
-    return this.#state.context.runOnShards!(this.#state.snapshot(), fragment);
+    assert(this.readOnly, 'the reads of a fragment are not added to a read set');
+    return await this.#state.context.runOnShards!(this.#state.snapshot(), collection.id, fragment);
+  }
+
+  validate(): Promise<void> | undefined {
+    return this.#state.status === 'open' ? this.#state.view.validate?.() : undefined;
+  }
+
+  pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
+    this.#state.mustBeOpen();
+    return this.#state.view.pin?.(ringRanges);
+  }
+
+  refreshCatalog(): void {
+    this.#state.view.refreshCatalog?.();
   }
 
   async count(collection: CollectionInfo): Promise<number> {
@@ -253,6 +267,8 @@ export class StoreTransaction implements Transaction {
       state.points === undefined &&
       state.idempotencyRecords.size === 0
     ) {
+      const validating = state.view.validate?.();
+      if (validating !== undefined) return this.#commitReads(validating);
       state.end('committed');
       return this.readTimestamp;
     }
@@ -288,6 +304,19 @@ export class StoreTransaction implements Transaction {
 
   rollback(): void {
     if (this.#state.status === 'open') this.#state.end('rolled-back');
+  }
+
+  async #commitReads(validating: Promise<void>): Promise<Timestamp> {
+    const state = this.#state;
+    state.status = 'committing';
+    try {
+      await validating;
+    } catch (error) {
+      state.end('rolled-back');
+      throw error;
+    }
+    state.end('committed');
+    return this.readTimestamp;
   }
 
   #writer(): TransactionWriter {

@@ -60,8 +60,8 @@ export class Validation {
 
   run(): void {
     const { view, writeBuffer, reads, guards, idempotencyRecords } = this.#effects;
-    const { recent, prepared, keys, pipeline } = this.#context;
-    if (!prepared.isEmpty && prepared.locksOut(this.#effects, keys, pipeline.catalog))
+    const { recent, prepared, keys } = this.#context;
+    if (!prepared.isEmpty && prepared.locksOut(this.#effects))
       this.#conflict('something it read or wrote is being changed by another transaction');
     const from = view.index;
     if (recent.isForgotten(from)) this.#conflict('it was open for too long, or the leader changed');

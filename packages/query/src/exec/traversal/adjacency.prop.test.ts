@@ -16,7 +16,6 @@ async function isInMemory(database: TestDatabase, transaction: Transaction): Pro
 
 /** Begins two transactions on the same snapshot. The read-write one uses the on-disk index. */
 async function beginBoth({ store }: TestDatabase): Promise<readonly [Transaction, Transaction]> {
-  await store.refresh();
   return [store.begin({ readOnly: true }), store.begin()];
 }
 

@@ -1,23 +1,33 @@
+import { resolveReference, type EntityReference } from '@themisdb/database';
+import { tokenOf } from '@themisdb/sharding';
+import type { RequestContext } from './request-context.ts';
+
+type PathParams = Readonly<Record<string, string>>;
+
 /**
  * The node on which a request runs:
  *
- * - `here`: the node that received it.
- * - `fresh`: the node that received it, once its data is as fresh as X-Themis-Consistency requires.
- * `consistency`
+ * - `here`: the node that received it, without any consistency guarantee.
+ * - `catalog`: the node that received it, once its catalog is as fresh as X-Themis-Consistency requires.
+ * - `read`: the node that received it. Its transaction contacts the shards that it reads. `consistency`
  *   overrides the header.
- * - `leader`: the leader, to which the request is forwarded. During an election, the request waits.
- * - `manager`: the leader of shard 1, whether or not the other shards are available.
- * - `anywhere`: replaces `fresh` and `leader` in a database with several shards. The receiving node
- * coordinates the
- *   reads and writes.
+ * - `write`: the leader of the shard that the request writes first, which saves RPCs. That shard owns
+ *   `ringToken` if it is given, and otherwise the idempotency record.
+ * - `leader`: the leader of shard 1, which holds the catalog and the users. The request waits for an election.
+ * - `manager`: the same node, for operations on the cluster.
  * - `owner`: the node that holds the given transaction or cursor.
  */
 export type Placement =
   | { readonly type: 'here' }
-  | { readonly type: 'fresh'; readonly consistency?: string | undefined }
+  | { readonly type: 'catalog' }
+  | { readonly type: 'read'; readonly consistency?: string | undefined }
+  | {
+      readonly type: 'write';
+      /** Returns undefined if the request names no entity. It may throw the error of an invalid name. */
+      readonly ringToken?: (ctx: RequestContext, path: PathParams) => bigint | undefined;
+    }
   | { readonly type: 'leader' }
   | { readonly type: 'manager' }
-  | { readonly type: 'anywhere' }
   | {
       readonly type: 'owner';
       readonly of: 'transaction' | 'cursor';
@@ -27,6 +37,21 @@ export type Placement =
     };
 
 export const here: Placement = { type: 'here' };
-export const fresh: Placement = { type: 'fresh' };
+export const currentCatalog: Placement = { type: 'catalog' };
+export const dataRead: Placement = { type: 'read' };
+export const dataWrite: Placement = { type: 'write' };
 export const leader: Placement = { type: 'leader' };
 export const manager: Placement = { type: 'manager' };
+
+/** Returns the placement of a write whose first entity is `reference`. */
+export function writeOf(reference: (path: PathParams) => EntityReference | undefined): Placement {
+  return {
+    type: 'write',
+    ringToken({ services: { data }, namespace }, path) {
+      const named = reference(path);
+      if (named === undefined) return undefined;
+      const { collection, uuid } = resolveReference(data.store.catalog(), namespace, named);
+      return tokenOf(collection, uuid);
+    },
+  };
+}

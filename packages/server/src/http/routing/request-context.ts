@@ -10,14 +10,14 @@ import {
   type Lease,
 } from '@themisdb/base';
 import {
+  anonymous,
   denial,
   Session,
-  anonymous,
   systemNamespace,
   holderOf,
   takeSlot,
-  type Caller,
   type Authorizer,
+  type Caller,
   type IdempotencyKey,
   type Permission,
   type Principal,
@@ -34,17 +34,18 @@ import {
   type Problem,
   type ChargeBytes,
 } from '@themisdb/protocol';
+import type { Consistency } from '@themisdb/storage';
 import type { AcceptedRequest } from '../../signed-requests/signed-requests.ts';
-import type { HttpResponse } from '../transport/response.ts';
-import type { RequestTransport } from '../transport/request-transport.ts';
 import { checkContentEncoding, checkContentType } from '../transport/media-type.ts';
 import { originOf } from '../transport/origin.ts';
 import { problemOf } from '../transport/problem.ts';
+import type { RequestTransport } from '../transport/request-transport.ts';
+import type { HttpResponse } from '../transport/response.ts';
 import { brokenInvariant } from './broken-invariant.ts';
 import {
+  commitTimedOut,
   CommitTimeout,
   stoppedDuringCommit,
-  commitTimedOut,
   type Describe,
 } from './late-commit.ts';
 import type { Services } from './services.ts';
@@ -102,6 +103,8 @@ export class RequestContext implements Caller {
   denied: Error | undefined;
   /** The commit token to send with an error that depends on the state of the data. */
   readToken: string | undefined;
+  /** The consistency of the request's transactions, once its placement is known. */
+  consistency: Consistency | undefined;
 
   readonly arrivedMs: number;
 

@@ -38,7 +38,7 @@ export function readInput(
   return andThen(readBody(spec, ctx), (body) => ({ params, query, body }) as unknown as Input);
 }
 
-function decodeParams(
+export function decodeParams(
   names: readonly string[],
   values: readonly string[],
 ): Readonly<Record<string, string>> {

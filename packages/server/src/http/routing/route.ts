@@ -1,10 +1,10 @@
+import type { z } from 'zod';
 import type { AuditEvent } from '@themisdb/auth';
 import type { Permission } from '@themisdb/database';
 import type { Capability, ErrorCode } from '@themisdb/protocol';
-import type { z } from 'zod';
 import type { HttpResponse } from '../transport/response.ts';
-import type { RequestContext } from './request-context.ts';
 import type { Placement } from './placement.ts';
+import type { RequestContext } from './request-context.ts';
 
 export interface ResponseSpec {
   readonly description: string;
@@ -52,8 +52,8 @@ export interface Route<
    * the route runs on the node that holds the transaction.
    */
   readonly runs: Placement | Runs<z.output<Query>, z.output<Body>>;
-  /** Set if the request names its entities. If they are all on one shard, only that shard is contacted. */
-  readonly concerns?: 'entity';
+  /** Whether its latency counts towards the p99 that throttles range moves. */
+  readonly isInteractive?: true;
   handle(
     ctx: RequestContext,
     input: RouteInput<z.output<Query>, z.output<Body>>,

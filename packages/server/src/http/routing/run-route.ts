@@ -1,17 +1,17 @@
-import { andThen, hasCode, type Awaitable } from '@themisdb/base';
-import { revealsState, tokenAhead } from '@themisdb/cluster';
-import { mustBeAllowed } from '@themisdb/database';
-import { formatTimestamp } from '@themisdb/storage';
+import { andThen, hasCode, isThemisError, type Awaitable, type ThemisError } from '@themisdb/base';
+import { tokenAhead } from '@themisdb/cluster';
+import { idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
+import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
 import type { HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
-import { freshnessOf } from './consistency.ts';
 import { audited } from './audited.ts';
-import type { RequestContext } from './request-context.ts';
+import { commitTokenOf, readConsistency } from './consistency.ts';
 import type { Placement } from './placement.ts';
+import type { RequestContext } from './request-context.ts';
+import { decodeParams, readInput, type PathValues } from './route-input.ts';
 import type { Route, RouteInput } from './route.ts';
-import { readInput, type PathValues } from './route-input.ts';
 import { RoutedRequest } from './routed-request.ts';
-import { requiresSignature, mustBeSigned } from './signed.ts';
+import { mustBeSigned, requiresSignature } from './signed.ts';
 
 type Input = RouteInput<never, never>;
 
@@ -46,27 +46,25 @@ export async function runRoute(
   const runs = transactionOf(route, ctx) ?? route.runs;
   const placing =
     typeof runs === 'function' ? withInput((given) => runs(ctx, given as never)) : runs;
-  let placement = placing instanceof Promise ? await placing : placing;
-  if (ctx.services.sharded !== undefined) placement = await awaitCommitToken(ctx, placement);
+  const placement = placing instanceof Promise ? await placing : placing;
+  if (placement.type === 'catalog' || placement.type === 'read' || placement.type === 'write') {
+    cluster.mustNotBeRemoved();
+    const checking = setConsistency(ctx, placement);
+    if (checking !== undefined) await checking;
+  }
   switch (placement.type) {
     case 'here':
       return execute();
-    case 'fresh': {
-      const modes = freshnessOf(ctx, placement.consistency);
-      const waiting = cluster.requests.awaitFresh(ctx, modes);
-      if (waiting !== undefined) await waiting;
+    case 'catalog':
+      if (ctx.consistency!.maxLagMs !== Infinity || ctx.consistency!.after !== undefined)
+        await ctx.services.database.store.syncCatalog();
       return await withReadToken(ctx, execute);
-    }
-    case 'anywhere':
-      return cluster.requests.anywhere(
-        new RoutedRequest(ctx, async () => {
-          // A route that names its entities refreshes only their shard.
-          if (route.concerns !== 'entity') {
-            const { store } = ctx.services.database;
-            await store.refresh({ sinceMs: ctx.arrivedMs });
-          }
-          return withReadToken(ctx, execute);
-        }),
+    case 'read':
+      return await withReadToken(ctx, execute, isCatalogError);
+    case 'write':
+      return await cluster.requests.nearShard(
+        new RoutedRequest(ctx, () => withReadToken(ctx, execute, isCatalogError)),
+        shardOfWrite(ctx, placement, path),
       );
     case 'manager':
     case 'leader':
@@ -74,11 +72,14 @@ export async function runRoute(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute)),
       );
     case 'owner':
-      return cluster.requests.atOwner(new RoutedRequest(ctx, async () => execute()), {
-        ...placement,
-        findStoredResponse: (otherwise) => findResponse(ctx, otherwise),
-        fence: () => fence(ctx),
-      });
+      return cluster.requests.atOwner(
+        new RoutedRequest(ctx, () => withReadToken(ctx, execute, isUnknownName)),
+        {
+          ...placement,
+          findStoredResponse: (otherwise) => findResponse(ctx, otherwise),
+          fence: () => fence(ctx),
+        },
+      );
   }
 }
 
@@ -95,27 +96,92 @@ function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<
   );
 }
 
-/**
- * Adapts the placement to a database with several shards, after waiting for any commit token in the
- * request. Such a
- * database gets a read timestamp from the shard leaders, which satisfies every consistency level.
- */
-async function awaitCommitToken(ctx: RequestContext, placement: Placement): Promise<Placement> {
-  if (placement.type !== 'fresh' && placement.type !== 'leader') return placement;
-  ctx.services.cluster.mustNotBeRemoved();
-  const consistency = placement.type === 'fresh' ? placement.consistency : undefined;
-  const tokens = freshnessOf(ctx, consistency).flatMap((mode) =>
-    mode.type === 'atLeast' ? [mode.timestamp] : [],
-  );
-  const { store } = ctx.services.database;
-  for (const asOf of tokens) {
-    try {
-      await store.refresh({ asOf });
-    } catch (error) {
-      throw hasCode(error, 'SNAPSHOT_IN_FUTURE') ? tokenAhead(asOf, store.lastCommit) : error;
-    }
+/** Reads the consistency from the request, and refuses a commit token that this database cannot have issued. */
+function setConsistency(ctx: RequestContext, placement: Placement): Promise<void> | undefined {
+  const { arrivedMs, services } = ctx;
+  const isWrite = placement.type === 'write';
+  const inBody = placement.type === 'read' ? placement.consistency : undefined;
+  const { after } = (ctx.consistency = isWrite
+    ? { arrivedMs, after: commitTokenOf(ctx) }
+    : readConsistency(ctx, inBody));
+  const { store } = services.database;
+  if (after === undefined || after <= store.lastCommit) return undefined;
+  // Another node may have issued the token, unless there is none.
+  const isPlausible = isWrite || services.cluster.nodes.hasOthers;
+  if (isPlausible && !isFarAhead(after, services.env.clock)) return undefined;
+  return store.beginSnapshot({ readOnly: true }).then((transaction) => {
+    transaction.rollback();
+    if (after > store.lastCommit) throw tokenAhead(after, store.lastCommit);
+  });
+}
+
+/** Returns the shard on whose leader a write should run; undefined if no shard is better than another. */
+function shardOfWrite(
+  ctx: RequestContext,
+  { ringToken }: Extract<Placement, { type: 'write' }>,
+  path: PathValues,
+): number | undefined {
+  const map = ctx.services.data.shardMap;
+  if (map.shards.length === 1) return map.shards[0];
+  if (ctx.transport.forwardedBy !== undefined) return undefined;
+  try {
+    const key = ctx.isKeyed ? ctx.header('idempotency-key') : undefined;
+    const token =
+      ringToken?.(ctx, decodeParams(path.names, path.values)) ??
+      (key === undefined ? undefined : idempotencyToken(idempotencyRecordKey(ctx, key)));
+    return token === undefined ? undefined : map.shardOf(token);
+  } catch (error) {
+    // The handler reports an invalid name.
+    if (!isThemisError(error)) throw error;
+    return undefined;
   }
-  return { type: 'anywhere' };
+}
+
+const unknownNameCodes = [
+  'COLLECTION_NOT_FOUND',
+  'NAMESPACE_NOT_FOUND',
+  'GRAPH_NOT_FOUND',
+  'ANALYZER_NOT_FOUND',
+  'INDEX_NOT_FOUND',
+];
+
+/** Errors that come from the data of a shard, which has checked the definitions. */
+const dataErrorCodes = [
+  'ENTITY_NOT_FOUND',
+  'KEY_EXISTS',
+  'UNIQUE_VIOLATION',
+  'FOREIGN_KEY_VIOLATION',
+  'PRECONDITION_FAILED',
+  'IDEMPOTENCY_MISMATCH',
+];
+
+function isUnknownName(error: unknown): boolean {
+  return hasCode(error, ...unknownNameCodes);
+}
+
+/** Whether an error may come from this node's catalog alone, and no part of the request has committed. */
+function isCatalogError(error: unknown): boolean {
+  return (
+    revealsState(error) &&
+    !hasCode(error, ...dataErrorCodes) &&
+    (error as ThemisError).details['committed'] === undefined
+  );
+}
+
+/** Lets this node's catalog catch up after `error`, and returns whether the request should run again. */
+async function hasNewerCatalog(
+  ctx: RequestContext,
+  version: number,
+  error: unknown,
+): Promise<boolean> {
+  const { database, cluster } = ctx.services;
+  if (!ctx.isRepeatable) return false;
+  // Only the absence of a name is worth waiting for a leader of shard 1.
+  const mustKnow = isUnknownName(error) && ctx.consistency?.maxLagMs !== Infinity;
+  if (mustKnow) await database.store.syncCatalog();
+  else if (cluster.leadership.leader !== undefined)
+    await database.store.syncCatalog()?.catch(() => undefined);
+  return database.store.catalog().version !== version;
 }
 
 /** A request with an open transaction runs on the node that holds it. */
@@ -134,11 +200,16 @@ function transactionOf(route: Route, { transactionId }: RequestContext): Placeme
 async function withReadToken(
   ctx: RequestContext,
   run: () => Awaitable<HttpResponse>,
+  mayBeStale?: (error: unknown) => boolean,
 ): Promise<HttpResponse> {
+  const { version } = ctx.services.database.store.catalog();
   let response: HttpResponse;
   try {
     response = await run();
   } catch (error) {
+    // This node's catalog may lag behind shard 1.
+    if (mayBeStale?.(error) === true && (await hasNewerCatalog(ctx, version, error)))
+      return withReadToken(ctx, run);
     if (revealsState(error)) ctx.readToken = readToken(ctx);
     throw error;
   }

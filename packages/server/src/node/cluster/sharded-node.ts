@@ -90,7 +90,7 @@ export class ShardedNode {
       metadata,
       orders: deps.signedRequests,
       copy,
-      ranges: data.ranges!,
+      ranges: data.coordinator,
       everyMs: settings.manageMs,
     });
     void this.#measureDisk();
@@ -112,9 +112,9 @@ export class ShardedNode {
       state: { uuid: copy.state?.uuid, version: copy.state?.version },
       is_full: this.#isFull,
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
-      repeated_scan_ms: data.ranges!.repeatedScanMs,
+      repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,
-      shard_count: data.ranges!.shardCount,
+      shard_count: data.coordinator.shardCount,
     };
   }
 
@@ -137,6 +137,7 @@ export class ShardedNode {
       const isInitial = shard === state.shards && data.replica.status().replicaId > 0;
       const replica = await data.addShard(isInitial ? initialVoters : []);
       shards.add(shard, replica);
+      data.coordinator.addReplica(replica.store);
       onReplica(replica);
     }
     this.#addElectedShards();
@@ -176,15 +177,15 @@ export class ShardedNode {
    */
   #addElectedShards(): void {
     const { data, shards } = this.#deps;
-    const ranges = data.ranges!;
+    const ranges = data.coordinator;
     this.#timer?.cancel();
     for (let shard = ranges.shardCount + 1; shard <= shards.shards.size; shard++) {
-      const { leader, replica } = shards.leaderships.get(shard)!;
+      const { leader } = shards.leaderships.get(shard)!;
       if (leader === undefined) {
         this.#timer = data.env.timers.after(pollMs, () => this.#addElectedShards());
         return;
       }
-      ranges.addShard(shards.shards.get(shard)!, replica.store);
+      ranges.addShard(shards.shards.get(shard)!);
     }
   }
 
@@ -222,7 +223,7 @@ function guardOf(
     settings: config.cluster,
     nodes: cluster.nodes,
     shards: cluster.shards,
-    ranges: data.ranges!,
+    ranges: data.coordinator,
     copy,
     read,
     admissions,

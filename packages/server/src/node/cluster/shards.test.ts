@@ -69,7 +69,6 @@ test('any node searches the vectors and texts of all shards', async () => {
     return objectFrom({ _key: `p${n}`, place: [n, 0], text });
   });
   await atLeader(nodes, 1, async ({ data: { store } }) => {
-    await store.refresh();
     const collection = await store.createCollection('default', { name: 'points' });
     await runTransaction(store, {}, (t) => t.insertMany(collection, points));
     const params = objectFrom({ dimension: 2, metric: 'l2' });
@@ -83,7 +82,6 @@ test('any node searches the vectors and texts of all shards', async () => {
     nodes.map(async ({ data: { store } }) => {
       const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
       const engine = makeQueryEngine({ store, env });
-      await store.refresh();
       const ask = async (text: string): Promise<readonly unknown[]> =>
         (await engine.execute({ text, namespace: 'default' })).all();
       return [await ask(nearest), await ask(best)];
@@ -94,7 +92,6 @@ test('any node searches the vectors and texts of all shards', async () => {
   expect(first![1]!.map((row) => (row as [string])[0])).toEqual(['p31', 'p0', 'p12']);
   expect(responses).toEqual([first, first, first]);
   await atLeader(nodes, 1, async ({ data: { store } }) => {
-    await store.refresh();
     await store.dropCollection(store.catalog().find('default', 'points')!);
   });
 });
@@ -102,7 +99,6 @@ test('any node searches the vectors and texts of all shards', async () => {
 test('a write on one node invalidates a cached result on another', async () => {
   const [reader, writer] = nodes as [TestNode, TestNode];
   await atLeader(nodes, 1, async ({ data: { store } }) => {
-    await store.refresh();
     await store.createCollection('default', { name: 'votes' });
   });
   const request = { text: 'RETURN COUNT(votes)', namespace: 'default', options: { cache: true } };
@@ -116,7 +112,6 @@ test('a write on one node invalidates a cached result on another', async () => {
     await (await writer.data.queries.execute({ ...request, text: 'INSERT {} INTO votes' })).all();
   }
   await atLeader(nodes, 1, async ({ data: { store } }) => {
-    await store.refresh();
     await store.dropCollection(store.catalog().find('default', 'votes')!);
   });
 });

@@ -1,6 +1,7 @@
 import { Cancellation, type Disk } from '@themisdb/base';
 import { firstMembers } from '@themisdb/cluster';
 import type { NodeReplicas, Replica, ReplicaOptions } from '@themisdb/replication';
+import { equalArcs } from '@themisdb/sharding';
 import { mustNotShrink, readShardList, writeShardList, type ShardList } from './shard-list.ts';
 
 export interface NodeShardsOptions {
@@ -70,7 +71,9 @@ export class NodeShards {
 
   /** Opens all replicas. If one fails to open, the others are closed again. */
   async open(host: NodeReplicas, shared: ReplicaOptions): Promise<void> {
-    this.#open = (options) => host.open({ ...shared, isSharded: this.isSharded, ...options });
+    const map = this.first === undefined ? undefined : equalArcs(this.first);
+    this.#open = (options) =>
+      host.open({ ...shared, initialRanges: map?.rangesOf(options.shard!) ?? [], ...options });
     await this.#openListed(shared.rebuild === true);
     // The membership may have changed since the configuration was written.
     const { members } = this.replicas.get(1)!.status();

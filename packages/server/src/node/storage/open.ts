@@ -1,3 +1,4 @@
+import { firstReplicaOf } from '@themisdb/cluster';
 import { getHeapStatistics } from 'node:v8';
 import { tmpdir, totalmem } from 'node:os';
 import { resolve } from 'node:path';
@@ -59,6 +60,8 @@ export interface OpenDataOptions extends OpenOptions {
   readonly clock?: ClusterClock | undefined;
   /** Makes this node a member of a cluster. Without it, the node runs standalone. */
   readonly member?: MemberOptions | undefined;
+  /** The longest time that the catalog may take to catch up. Default 5000. */
+  readonly leaderWaitMs?: number | undefined;
   /**
    * The number of shards, which cannot be reduced. Default: the existing number, or one in a new folder.
    */
@@ -134,14 +137,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const shards = held.replicas;
   const firstMap = equalArcs(held.first ?? shards.size);
   const replica = shards.get(1)!;
-  const ranges = held.isSharded
-    ? await openCoordinator(env, shards, {
-        ...options,
-        firstMap,
-        isMapKnown: held.first !== undefined,
-      })
-    : undefined;
-  const store = ranges ?? replica.store;
+  const store = openCoordinator(env, shards, firstMap, options);
   cipher.keyrings.followCatalogOf(store);
   const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * workingHeapShare);
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
@@ -153,17 +149,18 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     store,
     shards,
     replica,
-    ranges,
+    coordinator: store,
+    isManaged: held.isSharded,
     addShard: (initialVoters) => held.add(initialVoters),
     get shardMap() {
-      return ranges?.shardMap ?? firstMap;
+      return store.shardMap;
     },
     queries,
     cipher,
     checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
     stats: { engine: () => engine.stats(), wal: () => wal.stats() },
     close: async () => {
-      if (store !== replica.store) await store.close();
+      await store.close();
       await Promise.all([...shards.values()].map((shard) => shard.close()));
       for (const part of [clock, wal, engine]) await part.close();
     },
@@ -176,30 +173,17 @@ type WithRules = OpenDataOptions & { readonly rules: RulesFactory };
 function openCoordinator(
   env: Env,
   replicas: ReadonlyMap<number, Replica>,
-  {
-    rules,
-    connectShards = localShards,
-    firstMap,
-    isMapKnown,
-  }: WithRules & { readonly firstMap: ShardMap; readonly isMapKnown: boolean },
-): Promise<Coordinator> {
-  const first = replicas.get(1)!;
-  return Coordinator.open({
+  map: ShardMap,
+  { connectShards = localShards, leaderWaitMs: timeoutMs = 5000 }: OpenDataOptions,
+): Coordinator {
+  return new Coordinator({
     env,
-    map: firstMap,
-    isMapKnown,
+    map,
     shards: connectShards(replicas),
     stores: new Map([...replicas].map(([shard, { store }]) => [shard, store])),
-    rules,
-    catchUp: async (timestamp) => {
-      if (first.isAlone) return;
-      await first.awaitReadable({ type: 'atLeast', timestamp }, { timeoutMs: catchUpMsMax });
-    },
+    firstReplica: firstReplicaOf(replicas.get(1)!, timeoutMs),
   });
 }
-
-/** How long to wait for this node to apply a catalog change. */
-const catchUpMsMax = 5000;
 
 /** Shards whose only replicas are on this node. */
 function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number, Shard> {

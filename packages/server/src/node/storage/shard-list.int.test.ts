@@ -13,7 +13,6 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 test('data keeps its original number of shards, and every shard keeps its catalog', async () => {
   const created = await openData(folder, { shards: 4 });
-  await created.store.refresh();
   await created.store.createCollection('default', { name: 'films' });
   await created.close();
   const again = await openData(folder, {});
@@ -33,7 +32,7 @@ test('data keeps its original number of shards, and every shard keeps its catalo
   });
   // A higher shard count is accepted. The new shards start empty.
   const grown = await openData(folder, { shards: 8 });
-  await grown.ranges!.refresh();
+  await grown.coordinator.refreshMap();
   expect(grown.shardMap.shards).toEqual([1, 2, 3, 4]);
   await grown.close();
   expect((await openAndClose({})).shards.size).toBe(8);

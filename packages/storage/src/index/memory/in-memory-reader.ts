@@ -11,7 +11,7 @@ import type {
 } from '../../contract/in-memory-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { CommittedRecord } from '../../format/record.ts';
-import type { ReadView } from '../../mvcc/read-views.ts';
+import type { TransactionView } from '../../mvcc/read-views.ts';
 import type { ShardState } from '../../mvcc/shard-state.ts';
 import type { Generation } from './generation.ts';
 import { hitOrder } from './hit-order.ts';
@@ -38,7 +38,7 @@ export class InMemoryReader implements IndexReader {
   }
 
   async *search(
-    view: ReadView,
+    view: TransactionView,
     index: IndexInfo,
     request: SearchRequest,
     changes: readonly EntityChange[],
@@ -80,7 +80,7 @@ export class InMemoryReader implements IndexReader {
   }
 
   async *measure(
-    view: ReadView,
+    view: TransactionView,
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],
@@ -97,7 +97,7 @@ export class InMemoryReader implements IndexReader {
   }
 
   async edges(
-    view: ReadView,
+    view: TransactionView,
     collectionId: number,
     request: EdgeRequest,
     changes: readonly EntityChange[],
@@ -121,7 +121,7 @@ export class InMemoryReader implements IndexReader {
   }
 
   /** The index as the view needs it; yields while it is still being loaded. */
-  async *#loaded(index: IndexInfo, view: ReadView): AsyncGenerator<void, Generation, void> {
+  async *#loaded(index: IndexInfo, view: TransactionView): AsyncGenerator<void, Generation, void> {
     const { inMemoryIndexes, env } = this.#context;
     const endMs = env.clock.monotonicMs() + waitMsMax;
     for (;;) {
@@ -134,7 +134,7 @@ export class InMemoryReader implements IndexReader {
   }
 
   async #withRecords(
-    view: ReadView,
+    view: TransactionView,
     index: IndexInfo,
     search: IndexSearch,
     found: readonly { readonly uuid: Uuid; readonly score: number }[],

@@ -4,7 +4,7 @@ import type { EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
 import type { IndexInfo } from '../../contract/catalog.ts';
 import type { SearchHit, SearchRequest } from '../../contract/in-memory-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
-import type { ReadView } from '../../mvcc/read-views.ts';
+import type { TransactionView } from '../../mvcc/read-views.ts';
 
 /**
  * Reads in-memory indexes as of a view, on one shard or across several. `changes` overrides the view's
@@ -12,19 +12,19 @@ import type { ReadView } from '../../mvcc/read-views.ts';
  */
 export interface IndexReader {
   search(
-    view: ReadView,
+    view: TransactionView,
     index: IndexInfo,
     request: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void>;
   edges(
-    view: ReadView,
+    view: TransactionView,
     collectionId: number,
     request: EdgeRequest,
     changes: readonly EntityChange[],
   ): Promise<EdgeLists>;
   measure(
-    view: ReadView,
+    view: TransactionView,
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],

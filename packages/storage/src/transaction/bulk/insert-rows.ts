@@ -21,11 +21,10 @@ export function mayInsertRows(
   rows: RowBatch,
 ): boolean {
   const { writeBuffer, context, writes } = state;
-  const { limits, shard } = context;
+  const { limits, home } = context;
   return (
     writeBuffer.isEmpty &&
-    shard !== undefined &&
-    takesRows(shard, collection) &&
+    takesRows(home, collection) &&
     writes + rows.count <= limits.transactionWritesMax &&
     rows.bytes.length * 2 + rows.count * 512 <= limits.transactionBytesMax
   );
@@ -56,7 +55,7 @@ export async function insertRows(
     refused.push({ error: keyExists(collection, rows.key(i)) });
   }
   if (accepted.length > 0) {
-    const bulk = new BulkInsert(state, state.context.shard!, collection, {
+    const bulk = new BulkInsert(state, state.context.home, collection, {
       rows,
       keys,
       accepted,

@@ -1,7 +1,7 @@
-import { AuditCheck, entryOf, type AuditEntry } from '@themisdb/auth';
 import { z } from 'zod';
+import { AuditCheck, entryOf, type AuditEntry } from '@themisdb/auth';
+import { currentCatalog } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { fresh } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
 
@@ -36,7 +36,7 @@ export const auditSearchRoutes: readonly Route[] = [
     method: 'GET',
     path: '/api/admin/audit/search',
     permission: 'audit:read',
-    runs: fresh,
+    runs: currentCatalog,
     summary: 'Search the audit log of the responding node and verify its hash chain.',
     description:
       'Reads the whole log. This is a self-check by the node; use `themis-admin audit verify` for a check that does not trust the node.',

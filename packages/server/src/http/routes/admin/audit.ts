@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { fresh, here } from '../../routing/placement.ts';
+import { currentCatalog, here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
 
@@ -47,7 +47,7 @@ export const auditRoutes: readonly Route[] = [
   defineRoute({
     ...place,
     path: '/api/admin/audit/heads',
-    runs: fresh,
+    runs: currentCatalog,
     summary: 'List the hourly checkpoints of the audit log of each node.',
     description:
       'The checkpoints are stored in the database, so that a truncated or rewritten log can be detected.',

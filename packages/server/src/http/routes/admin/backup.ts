@@ -1,17 +1,17 @@
-import { backUp, nameOf } from '@themisdb/database';
 import { z } from 'zod';
+import { backUp, nameOf } from '@themisdb/database';
+import { dataRead } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { fresh } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { ndjsonType } from '../../transport/media-type.ts';
 import { anyJson } from '../../routing/schemas.ts';
+import { ndjsonType } from '../../transport/media-type.ts';
 
 export const backupRoutes: readonly Route[] = [
   defineRoute({
     tag: 'server',
     method: 'GET',
     path: '/api/admin/backup',
-    runs: fresh,
+    runs: dataRead,
     permission: 'server:backup',
     audit: 'BACKUP_READ',
     summary: 'Read a consistent copy of the whole database, for `themisdb backup`.',

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { fresh, leader } from '../../routing/placement.ts';
+import { currentCatalog, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import type { Services } from '../../routing/services.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
@@ -44,7 +44,7 @@ export const encryptionRoutes: readonly Route[] = [
     ...place,
     method: 'GET',
     path: '/api/admin/encryption',
-    runs: fresh,
+    runs: currentCatalog,
     summary:
       'Show the key version of each encrypted collection, and whether a key rotation is in progress.',
     errors: [],

@@ -100,15 +100,15 @@ function clusterErrors({ runs, headers, path }: Route): readonly ErrorCode[] {
   if (path.startsWith('/transaction/') || headers?.includes('X-Themis-Transaction') === true) {
     out.push('TRANSACTION_LOST');
   }
-  const mayLead = typeof runs === 'function' || runs.type === 'leader';
+  const mayLead = typeof runs === 'function' || runs.type === 'leader' || runs.type === 'write';
   if (mayLead) out.push('NO_LEADER', 'UNKNOWN_OUTCOME');
-  else if (runs.type === 'fresh') out.push('NO_LEADER');
+  else if (runs.type === 'read' || runs.type === 'catalog') out.push('NO_LEADER');
   return out;
 }
 
 /** Whether the route honours X-Themis-Consistency. */
 function takesConsistency({ runs, path }: Route): boolean {
-  if (typeof runs !== 'function') return runs.type === 'fresh';
+  if (typeof runs !== 'function') return runs.type === 'read' || runs.type === 'catalog';
   return !/^\/(transaction|cursor)\/(?!begin)/.test(path);
 }
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { signatureOf, type AcceptedRequest } from '../../../signed-requests/signed-requests.ts';
-import { fresh } from '../../routing/placement.ts';
+import { currentCatalog } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
 
@@ -28,7 +28,7 @@ export const signedRequestRoutes: readonly Route[] = [
     method: 'GET',
     path: '/api/admin/signed-requests',
     permission: 'server:manage',
-    runs: fresh,
+    runs: currentCatalog,
     summary: 'List the signed requests that the cluster has accepted.',
     description: 'Each entry contains everything needed to verify its signature again.',
     responses: {

@@ -63,9 +63,9 @@ export async function topologyOf(services: Services): Promise<Topology> {
  * Refreshes the shard map, because ranges may have moved since the last read. Keeps the known map if a
  * leader is unavailable.
  */
-export async function refreshShardMap({ data: { ranges, env } }: Services): Promise<void> {
-  const refreshing = ranges?.refresh();
-  if (refreshing === undefined) return;
+export async function refreshShardMap({ data: { coordinator, env } }: Services): Promise<void> {
+  if (coordinator.shardCount === 1) return;
+  const refreshing = coordinator.refreshMap();
   const heard = refreshing.catch((error: unknown) => {
     if (!isThemisError(error)) throw error;
   });

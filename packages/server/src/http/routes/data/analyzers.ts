@@ -1,12 +1,12 @@
+import { z } from 'zod';
 import { objectFrom } from '@themisdb/base';
 import { Analyzers } from '@themisdb/database';
 import type { AnalyzerBody } from '@themisdb/protocol';
 import type { AnalyzerInfo } from '@themisdb/storage';
-import { z } from 'zod';
-import { fresh, leader } from '../../routing/placement.ts';
+import { currentCatalog, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { empty, json } from '../../transport/response.ts';
 import { jsonObject } from '../../routing/schemas.ts';
+import { empty, json } from '../../transport/response.ts';
 
 const shape = {
   name: z.string(),
@@ -51,7 +51,7 @@ export const analyzerRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/analyzers',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'List the named analyzers of the namespace.',
     responses: {

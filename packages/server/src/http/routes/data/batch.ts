@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { isObject, type Value, type ValueObject } from '@themisdb/base';
 import { getEntities, removeEntities, writeEntities } from '@themisdb/database';
 import {
@@ -6,13 +7,9 @@ import {
   type BatchDeleteRequest,
   type BatchPutRequest,
 } from '@themisdb/protocol';
-import { z } from 'zod';
+import { dataRead, writeOf } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { fresh, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { validate } from '../../routing/validate.ts';
-import { json, type HttpResponse } from '../../transport/response.ts';
-import { responseToWrite } from '../../transport/write-response.ts';
 import {
   entity,
   entityMeta,
@@ -21,6 +18,10 @@ import {
   reference,
   rev,
 } from '../../routing/schemas.ts';
+import { validate } from '../../routing/validate.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
+import { keyedReference } from './entity.ts';
 
 const getRequest = z.strictObject({ items: z.array(reference) }).meta({ id: 'BatchGetRequest' });
 const putRequest = z
@@ -75,8 +76,8 @@ export const batchRoutes: readonly Route[] = [
   defineRoute({
     method: 'POST',
     path: '/batch/get',
-    runs: fresh,
-    concerns: 'entity',
+    runs: dataRead,
+    isInteractive: true,
     tag: 'entities',
     permission: 'entity:read',
     summary: 'Read many entities.',
@@ -90,7 +91,14 @@ export const batchRoutes: readonly Route[] = [
   defineRoute({
     method: 'POST',
     path: '/batch/put',
-    runs: leader,
+    runs: (
+      _,
+      {
+        body: {
+          items: [first],
+        },
+      },
+    ) => writeOf(() => first?.ref ?? keyedReference(first?.collection ?? '', first?.entity)),
     tag: 'entities',
     permission: 'entity:write',
     summary: 'Write many entities in one transaction.',
@@ -110,7 +118,14 @@ export const batchRoutes: readonly Route[] = [
   defineRoute({
     method: 'POST',
     path: '/batch/delete',
-    runs: leader,
+    runs: (
+      _,
+      {
+        body: {
+          items: [first],
+        },
+      },
+    ) => writeOf(() => (typeof first === 'string' ? first : first?.ref)),
     tag: 'entities',
     permission: 'entity:write',
     summary: 'Remove many entities in one transaction.',

@@ -4,7 +4,8 @@ import type { ChangefeedResponse } from '@themisdb/protocol';
 import type { ChangesPage } from '@themisdb/storage';
 import { z } from 'zod';
 import { eventHeaders, streamChanges } from './change-stream.ts';
-import { changeBody, placementOfFeed } from './change-body.ts';
+import { dataRead } from '../../routing/placement.ts';
+import { changeBody } from './change-body.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { empty, json } from '../../transport/response.ts';
@@ -48,7 +49,7 @@ export const changefeedRoutes: readonly Route[] = [
     tag: 'changes',
     method: 'GET',
     path: '/changefeed',
-    runs: (ctx, { query: { after: from } }) => placementOfFeed(ctx, from),
+    runs: dataRead,
     permission: 'changes:read',
     summary: 'Read the changes of the namespace in order, and optionally wait for new ones.',
     description:
@@ -88,7 +89,7 @@ export const changefeedRoutes: readonly Route[] = [
     tag: 'changes',
     method: 'GET',
     path: '/changefeed/stream',
-    runs: (ctx, input) => placementOfFeed(ctx, startOf(ctx, input.query.after)),
+    runs: dataRead,
     permission: 'changes:read',
     summary: 'Follow the changes of the namespace as server-sent events.',
     description:

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { objectFrom } from '@themisdb/base';
 import {
   Collections,
@@ -8,11 +9,9 @@ import {
 } from '@themisdb/database';
 import type { CollectionSpecBody, SchemaBody } from '@themisdb/protocol';
 import type { CollectionInfo, CollectionSpec, SchemaSpec } from '@themisdb/storage';
-import { z } from 'zod';
+import { currentCatalog, leader } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { fresh, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { empty, json, type HttpResponse } from '../../transport/response.ts';
 import {
   collectionResponse,
   collectionSpec,
@@ -24,6 +23,7 @@ import {
   schemaResponse,
   schemaSpec,
 } from '../../routing/schemas.ts';
+import { empty, json, type HttpResponse } from '../../transport/response.ts';
 
 const change = z
   .strictObject({
@@ -43,7 +43,7 @@ export const collectionRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/namespaces',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'List the namespaces that hold collections the caller may see.',
     responses: {
@@ -91,7 +91,7 @@ export const collectionRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/collections',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'List the collections of the namespace.',
     responses: {
@@ -112,7 +112,7 @@ export const collectionRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/collections/{name}',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'Describe a collection.',
     params: name,
@@ -189,7 +189,7 @@ export const collectionRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/collections/{name}/schema',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'Read the JSON Schema of a collection.',
     params: name,
@@ -264,7 +264,7 @@ export const collectionRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/collections/{name}/indexes',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'List the indexes of a collection.',
     params: name,

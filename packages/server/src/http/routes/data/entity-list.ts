@@ -1,10 +1,10 @@
-import { runQuery } from '@themisdb/database';
 import { z } from 'zod';
-import { pagesOrStream } from '../query/query-format.ts';
-import { fresh } from '../../routing/placement.ts';
+import { runQuery } from '@themisdb/database';
+import { dataRead } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { jsonType, ndjsonType } from '../../transport/media-type.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
+import { pagesOrStream } from '../query/query-format.ts';
 import { queryResponse } from '../query/query.ts';
 
 const limitDefault = 100;
@@ -14,7 +14,7 @@ export const entityListRoutes: readonly Route[] = [
     tag: 'entities',
     method: 'GET',
     path: '/collections/{name}/entities',
-    runs: fresh,
+    runs: dataRead,
     permission: 'entity:read',
     summary: 'List the entities of a collection.',
     description:

@@ -1,23 +1,23 @@
-import type { ValueObject } from '@themisdb/base';
-import { isObject } from '@themisdb/base';
+import { z } from 'zod';
+import { isObject, type ValueObject } from '@themisdb/base';
 import {
   getEntity,
   insertEntity,
   removeEntity,
   writeEntity,
+  type EntityReference,
   type WriteMode,
 } from '@themisdb/database';
 import { themisError, type WriteResponse } from '@themisdb/protocol';
 import { formatTimestamp, type WriteCheck } from '@themisdb/storage';
-import { z } from 'zod';
+import { dataRead, writeOf } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { fresh, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { empty, json, type HttpResponse } from '../../transport/response.ts';
+import { entity, jsonObject, writeResponse } from '../../routing/schemas.ts';
 import { isNotModified, preconditions } from '../../transport/conditional.ts';
 import { jsonType, mergePatchType } from '../../transport/media-type.ts';
+import { empty, json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
-import { entity, jsonObject, writeResponse } from '../../routing/schemas.ts';
 
 const returns = {
   return_new: z
@@ -65,7 +65,7 @@ function postRoute(path: string): Route {
     params: { urn: 'Name of the collection.' },
     method: 'POST',
     path,
-    runs: leader,
+    runs: (_, { params, body }) => writeOf(() => keyedReference(params['urn']!, body)),
     permission: 'entity:write',
     summary: 'Create an entity; a missing `_key` is generated.',
     query: z.strictObject({ return_new: returns.return_new }),
@@ -97,8 +97,8 @@ function getRoute(path: string): Route {
     ...place,
     method: 'GET',
     path,
-    runs: fresh,
-    concerns: 'entity',
+    runs: dataRead,
+    isInteractive: true,
     permission: 'entity:read',
     summary: 'Read an entity.',
     headers: ['If-None-Match', 'X-Themis-Transaction'],
@@ -129,8 +129,8 @@ function putRoute(path: string): Route {
     ...place,
     method: 'PUT',
     path,
-    runs: leader,
-    concerns: 'entity',
+    runs: writeOf((path) => path['urn']),
+    isInteractive: true,
     permission: 'entity:write',
     summary: 'Create or replace an entity.',
     description:
@@ -161,8 +161,8 @@ function patchRoute(path: string): Route {
     ...place,
     method: 'PATCH',
     path,
-    runs: leader,
-    concerns: 'entity',
+    runs: writeOf((path) => path['urn']),
+    isInteractive: true,
     permission: 'entity:write',
     summary: 'Update an entity by merging attributes into it.',
     description:
@@ -192,8 +192,8 @@ function deleteRoute(path: string): Route {
     ...place,
     method: 'DELETE',
     path,
-    runs: leader,
-    concerns: 'entity',
+    runs: writeOf((path) => path['urn']),
+    isInteractive: true,
     permission: 'entity:write',
     summary: 'Remove an entity.',
     query: z.strictObject({ return_old: returns.return_old }),
@@ -258,4 +258,10 @@ export function mustDocument(body: unknown): ValueObject {
     message: 'the body must be a JSON object',
     details: { path: [] },
   });
+}
+
+/** Returns the reference of a document that has a `_key`. */
+export function keyedReference(collection: string, document: unknown): EntityReference | undefined {
+  const key = (document as { readonly _key?: unknown } | null)?._key;
+  return typeof key === 'string' ? { collection, key } : undefined;
 }

@@ -1,8 +1,8 @@
+import { z } from 'zod';
 import { Graphs } from '@themisdb/database';
 import type { GraphBody, GraphSpecBody } from '@themisdb/protocol';
 import type { GraphInfo } from '@themisdb/storage';
-import { z } from 'zod';
-import { fresh, leader } from '../../routing/placement.ts';
+import { currentCatalog, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { empty, json } from '../../transport/response.ts';
 
@@ -47,7 +47,7 @@ export const graphRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/graphs',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'List the named graphs of the namespace.',
     responses: {
@@ -60,7 +60,7 @@ export const graphRoutes: readonly Route[] = [
     tag,
     method: 'GET',
     path: '/graphs/{name}',
-    runs: fresh,
+    runs: currentCatalog,
     permission: 'collection:read',
     summary: 'Describe a named graph.',
     params,

@@ -1,11 +1,11 @@
+import { z } from 'zod';
 import { beginImport, type ImportCounts } from '@themisdb/database';
 import { NdjsonReader, type ImportResponse } from '@themisdb/protocol';
-import { z } from 'zod';
-import { leader } from '../../routing/placement.ts';
+import { dataWrite } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { json } from '../../transport/response.ts';
-import { ndjsonType } from '../../transport/media-type.ts';
 import { anyJson, errorBody } from '../../routing/schemas.ts';
+import { ndjsonType } from '../../transport/media-type.ts';
+import { json } from '../../transport/response.ts';
 
 const errorsDefault = 20;
 
@@ -39,7 +39,7 @@ export const importRoutes: readonly Route[] = [
     tag: 'collections',
     method: 'POST',
     path: '/collections/{name}/import',
-    runs: leader,
+    runs: dataWrite,
     permission: 'entity:write',
     summary: 'Import any amount of newline-delimited JSON, one entity per line.',
     description:

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { isArray, type Value } from '@themisdb/base';
 import { TimeSeries } from '@themisdb/database';
 import type {
@@ -5,8 +6,7 @@ import type {
   SeriesPutRequest,
   SeriesQueryRequest,
 } from '@themisdb/protocol';
-import { z } from 'zod';
-import { fresh, leader } from '../../routing/placement.ts';
+import { dataRead, dataWrite } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
@@ -129,7 +129,7 @@ export const seriesRoutes: readonly Route[] = [
     tag,
     method: 'POST',
     path: '/ts/put',
-    runs: leader,
+    runs: dataWrite,
     permission: 'entity:write',
     summary: 'Write points of time series.',
     description:
@@ -147,7 +147,7 @@ export const seriesRoutes: readonly Route[] = [
     tag,
     method: 'POST',
     path: '/ts/query',
-    runs: fresh,
+    runs: dataRead,
     permission: 'entity:read',
     summary: 'Read points of time series.',
     headers: ['X-Themis-Transaction'],
@@ -162,7 +162,7 @@ export const seriesRoutes: readonly Route[] = [
     tag,
     method: 'POST',
     path: '/ts/aggregate',
-    runs: fresh,
+    runs: dataRead,
     permission: 'entity:read',
     summary: 'Aggregate time series into time buckets.',
     description:

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import {
   beginTransaction,
   commitTransaction,
@@ -7,13 +8,12 @@ import {
 } from '@themisdb/database';
 import { themisError, type TransactionResponse } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
-import { z } from 'zod';
+import { dataRead, dataWrite, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { fresh, leader, type Placement } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
+import { isolation } from '../../routing/schemas.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
-import { isolation } from '../../routing/schemas.ts';
 
 const begin = z
   .strictObject({
@@ -57,7 +57,7 @@ export const transactionRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/transaction/begin',
-    runs: (_, { body }) => (body.read_only === true ? fresh : leader),
+    runs: (_, { body }) => (body.read_only === true ? dataRead : dataWrite),
     summary: 'Open a transaction.',
     description:
       'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits.',

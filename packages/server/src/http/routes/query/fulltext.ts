@@ -1,16 +1,16 @@
+import { z } from 'zod';
 import { fulltextSearchQuery } from '@themisdb/database';
 import type {
   FulltextHitBody,
-  FulltextSearchResponse,
   FulltextSearchRequest,
+  FulltextSearchResponse,
 } from '@themisdb/protocol';
-import { z } from 'zod';
+import { dataRead } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { entity, jsonObject } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
-import { fresh } from '../../routing/placement.ts';
-import { defineRoute, type Route } from '../../routing/route.ts';
 import { queryWarning } from './query.ts';
-import { entity, jsonObject } from '../../routing/schemas.ts';
 
 const searchRequest = z
   .strictObject({
@@ -63,7 +63,7 @@ export const fulltextRoutes: readonly Route[] = [
     tag: 'search',
     method: 'POST',
     path: '/search/fulltext',
-    runs: fresh,
+    runs: dataRead,
     permission: 'query:run',
     summary: 'Full-text search: find the entities that best match a search text.',
     description:

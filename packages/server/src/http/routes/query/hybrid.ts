@@ -1,12 +1,12 @@
-import { hybridSearchQuery } from '@themisdb/database';
-import type { HybridSearchResponse, HybridSearchRequest, VectorHitBody } from '@themisdb/protocol';
 import { z } from 'zod';
+import { hybridSearchQuery } from '@themisdb/database';
+import type { HybridSearchRequest, HybridSearchResponse, VectorHitBody } from '@themisdb/protocol';
+import { dataRead } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { entity, jsonObject } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
-import { fresh } from '../../routing/placement.ts';
-import { defineRoute, type Route } from '../../routing/route.ts';
 import { queryWarning } from './query.ts';
-import { entity, jsonObject } from '../../routing/schemas.ts';
 
 const searchRequest = z
   .strictObject({
@@ -57,7 +57,7 @@ export const hybridRoutes: readonly Route[] = [
     tag: 'search',
     method: 'POST',
     path: '/search/hybrid',
-    runs: fresh,
+    runs: dataRead,
     permission: 'query:run',
     summary: 'Hybrid search: combine full-text and vector search.',
     description:

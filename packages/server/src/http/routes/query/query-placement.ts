@@ -1,7 +1,7 @@
 import { isThemisError, type Awaitable } from '@themisdb/base';
 import type { QueryRequest } from '@themisdb/query';
+import { dataWrite, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { leader, type Placement } from '../../routing/placement.ts';
 
 interface QueryInput {
   readonly body: {
@@ -15,15 +15,15 @@ interface QueryInput {
 /** A query that modifies data runs on the leader, any other on the node that received it. */
 export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awaitable<Placement> {
   const { queries } = ctx.services.database;
-  const fresh: Placement = {
-    type: 'fresh',
+  const read: Placement = {
+    type: 'read',
     consistency: body.consistency ?? body.options?.consistency,
   };
-  const ofText = (): Placement => (queries.modifies(body.query) ? leader : fresh);
+  const ofText = (): Placement => (queries.modifies(body.query) ? dataWrite : read);
   // An invalid query modifies nothing, so any node can report its errors.
   const ofInvalid = (error: unknown): Placement => {
     if (!isThemisError(error)) throw error;
-    return fresh;
+    return read;
   };
   try {
     const reading = queries.preparse({ text: body.query, namespace: ctx.namespace });

@@ -1,19 +1,19 @@
+import { z } from 'zod';
 import { hideLiterals } from '@themisdb/aql';
-import { hasServerKeys } from '@themisdb/storage';
 import { runQuery } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
-import { z } from 'zod';
-import { pageResponse } from './query-response.ts';
+import { hasServerKeys } from '@themisdb/storage';
+import { currentCatalog, here, type Placement } from '../../routing/placement.ts';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { anyJson } from '../../routing/schemas.ts';
+import { jsonType, ndjsonType } from '../../transport/media-type.ts';
+import { empty, json, type HttpResponse } from '../../transport/response.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
 import { pagesOrStream } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
 import { queryErrors, queryRequest, requestOf, type QueryBody } from './query-request.ts';
-import type { RequestContext } from '../../routing/request-context.ts';
-import { fresh, here, type Placement } from '../../routing/placement.ts';
-import { defineRoute, type Route } from '../../routing/route.ts';
-import { empty, json, type HttpResponse } from '../../transport/response.ts';
-import { jsonType, ndjsonType } from '../../transport/media-type.ts';
-import { responseToWrite } from '../../transport/write-response.ts';
-import { anyJson } from '../../routing/schemas.ts';
+import { pageResponse } from './query-response.ts';
 
 export const queryWarning: z.ZodObject = z.object({
   code: z.string(),
@@ -61,7 +61,7 @@ export const queryRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/query/aql/explain',
-    runs: fresh,
+    runs: currentCatalog,
     summary: 'Plan a query without running it.',
     body: { schema: queryRequest },
     responses: { 200: { description: 'The plan, as data and as text.', schema: anyJson } },

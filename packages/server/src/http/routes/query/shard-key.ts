@@ -1,19 +1,19 @@
-import { runQuery } from '@themisdb/database';
 import { z } from 'zod';
+import { runQuery } from '@themisdb/database';
+import { clientMap } from '../../routing/client-map.ts';
+import { consistencyLevels } from '../../routing/consistency.ts';
+import { currentCatalog, here } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { anyJson } from '../../routing/schemas.ts';
+import { json } from '../../transport/response.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
 import { refreshShardMap } from '../admin/topology.ts';
-import { textOrTooLong } from './query-response.ts';
 import { wholeFormat } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
 import { queryErrors, queryOptions, queryParams, queryText, requestOf } from './query-request.ts';
-import { shardOfKey } from './shards.ts';
-import { clientMap } from '../../routing/client-map.ts';
-import { consistencyLevels } from '../../routing/consistency.ts';
-import { fresh, here } from '../../routing/placement.ts';
-import { defineRoute, type Route } from '../../routing/route.ts';
-import { json } from '../../transport/response.ts';
-import { responseToWrite } from '../../transport/write-response.ts';
+import { textOrTooLong } from './query-response.ts';
 import { queryWarning } from './query.ts';
-import { anyJson } from '../../routing/schemas.ts';
+import { shardOfKey } from './shards.ts';
 
 const shardKey = z
   .string()
@@ -94,7 +94,7 @@ export const shardKeyRoutes: readonly Route[] = [
     ...place,
     method: 'GET',
     path: '/v1/shard-for-key',
-    runs: fresh,
+    runs: currentCatalog,
     summary: 'Look up the shard that owns a key.',
     query: z.strictObject({ key: shardKey }),
     responses: {

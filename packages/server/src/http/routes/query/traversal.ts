@@ -1,21 +1,21 @@
+import { z } from 'zod';
 import type { ValueObject } from '@themisdb/base';
 import { shortestPathQuery, traverseQuery } from '@themisdb/database';
 import {
   themisError,
   type GraphPathBody,
   type QueryWarningBody,
-  type ShortestPathResponse,
   type ShortestPathRequest,
-  type TraverseResponse,
+  type ShortestPathResponse,
   type TraverseRequest,
+  type TraverseResponse,
 } from '@themisdb/protocol';
-import { z } from 'zod';
+import { dataRead } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { entity, reference } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
-import { fresh } from '../../routing/placement.ts';
-import { defineRoute, type Route } from '../../routing/route.ts';
 import { queryWarning } from './query.ts';
-import { entity, reference } from '../../routing/schemas.ts';
 
 const place = {
   graph: z.string().optional().meta({ description: 'A named graph.' }),
@@ -74,7 +74,7 @@ const shortestPathResponse = z
   .object({ paths: z.array(z.object({ ...path, weight: z.number() })), warnings })
   .meta({ id: 'ShortestPathResponse' });
 
-const common = { tag: 'graphs', method: 'POST', runs: fresh, permission: 'query:run' } as const;
+const common = { tag: 'graphs', method: 'POST', runs: dataRead, permission: 'query:run' } as const;
 const errors = [...queryErrors, 'ENTITY_NOT_FOUND', 'GRAPH_NOT_FOUND'] as const;
 const limitDefault = 1000;
 

@@ -1,12 +1,12 @@
-import { vectorSearchQuery } from '@themisdb/database';
-import type { VectorHitBody, VectorSearchResponse, VectorSearchRequest } from '@themisdb/protocol';
 import { z } from 'zod';
+import { vectorSearchQuery } from '@themisdb/database';
+import type { VectorHitBody, VectorSearchRequest, VectorSearchResponse } from '@themisdb/protocol';
+import { dataRead } from '../../routing/placement.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { entity, jsonObject } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
-import { fresh } from '../../routing/placement.ts';
-import { defineRoute, type Route } from '../../routing/route.ts';
 import { queryWarning } from './query.ts';
-import { entity, jsonObject } from '../../routing/schemas.ts';
 
 const searchRequest = z
   .strictObject({
@@ -54,7 +54,7 @@ export const vectorRoutes: readonly Route[] = [
     tag: 'search',
     method: 'POST',
     path: '/vector/search',
-    runs: fresh,
+    runs: dataRead,
     permission: 'query:run',
     summary: 'Vector search: find the nearest neighbors of a vector.',
     description:

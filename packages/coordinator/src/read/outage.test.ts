@@ -17,13 +17,13 @@ test('a node whose first read comes while a shard is down serves the other shard
       ),
     );
     const outage = themisError('NO_LEADER', { message: 'shard 2 is down' });
-    const down: Partial<Shard> = { id: 2, outage, openNow: () => Promise.reject(outage) };
-    const shards = new Map([
+    const down: Partial<Shard> = { id: 2, outage, read: () => Promise.reject(outage) };
+    const shards = new Map<number, Shard>([
       [1, participantOf(stores.get(1)!)],
       [2, down as Shard],
     ]);
     const map = equalArcs(2);
-    const other = await Coordinator.open({ env, map, shards, stores });
+    const other = new Coordinator({ env, map, shards, stores });
     const tokenOf = await loadTokenHash();
     for (const id of keys.map((key) => idOf(books, key))) {
       const reading = runTransaction(other, { readOnly: true }, (t) => t.get(books, id));

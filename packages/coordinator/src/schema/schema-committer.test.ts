@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { equalArcs, tokensEnd } from '@themisdb/sharding';
+import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction } from '@themisdb/storage';
-import { allOf, doc, idOf, ShardGroup, type ReplicaTransport } from '@themisdb/storage/testing';
+import { allOf, doc, ShardGroup, type ReplicaTransport } from '@themisdb/storage/testing';
 import { makeSimEnv } from '@themisdb/testing';
-import { Coordinator } from '../coordinator.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { openOverGroups } from '../testing/coordinators.ts';
 
 interface TwoNodes {
   readonly groups: readonly ShardGroup[];
@@ -16,15 +17,9 @@ interface TwoNodes {
 async function withTwoNodes(owners: number, body: (nodes: TwoNodes) => Promise<void>) {
   const env = makeSimEnv(3);
   await env.run(async () => {
-    const groups = [await ShardGroup.open(env, 1, 2), await ShardGroup.open(env, 2, 2)];
+    const groups = await Promise.all([1, 2].map((id) => ShardGroup.open(env, id, 2, owners)));
     const open = (node: number, carry: ReplicaTransport): Promise<Coordinator> =>
-      Coordinator.open({
-        env,
-        map: equalArcs(owners),
-        shards: new Map(groups.map((group) => [group.id, group.reach(carry)])),
-        stores: new Map(groups.map(({ id, replicas }) => [id, replicas[node]!.store])),
-        catchUp: () => env.timers.sleep(10),
-      });
+      openOverGroups(groups, node, ({ name }, run) => carry(name, run));
     const directly: ReplicaTransport = (_, run) => run();
     const first = await open(0, (name, run) => nodes.carry(name, run));
     const nodes: TwoNodes = { groups, stores: [first, await open(1, directly)], carry: directly };
@@ -36,6 +31,7 @@ async function withTwoNodes(owners: number, body: (nodes: TwoNodes) => Promise<v
 test('a deposed leader cannot give away the id of a collection that its successor has made', () =>
   withTwoNodes(2, async (nodes) => {
     const [old, next] = nodes.stores;
+    const books = await old.createCollection('default', { name: 'books' });
     let overtaken: Promise<unknown> | undefined;
     nodes.carry = async (name, run) => {
       if (name !== 'prepare') return run();
@@ -44,11 +40,16 @@ test('a deposed leader cannot give away the id of a collection that its successo
       ));
       return run();
     };
-    await expect(old.createCollection('default', { name: 'late' })).rejects.toMatchObject({
+    await expect(
+      old.createIndex(books, { type: 'persistent', fields: ['late'] }),
+    ).rejects.toMatchObject({
       code: 'NOT_LEADER',
     });
-    await next.refresh();
-    expect(next.catalog().collections('default')).toMatchObject([{ name: 'acknowledged' }]);
+    await next.syncCatalog();
+    expect(next.catalog().collections('default')).toMatchObject([
+      { name: 'acknowledged' },
+      { name: 'books', indexes: [] },
+    ]);
   }));
 
 test.each([0, 1])(
@@ -74,16 +75,17 @@ test.each([0, 1])(
       expect(groups[1]!.replicas[0]!.store.approximateCount(seats)).toBe(1);
       if (leader === 1) await groups[0]!.elect(1);
 
-      await expect(reader.commit()).rejects.toThrow('something it read was changed');
+      await expect(reader.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
       held.rollback();
     }),
 );
 
-test('a node that only reads single entities still learns of a new catalogue', () =>
+test('a node whose catalog lags behind cannot write with an old definition', () =>
   withTwoNodes(2, async ({ stores: [leading, other] }) => {
     const books = await leading.createCollection('default', { name: 'books' });
-    const near = other.near([idOf(books, 'b')])!;
-    await near.refresh();
-    near.begin().rollback();
-    expect(other.catalog().find('default', 'books')).toBeDefined();
+    await other.syncCatalog();
+    const stale = other.begin();
+    await stale.insert(books, doc({ _key: 'b', year: 1 }));
+    await leading.createIndex(books, { type: 'persistent', fields: ['year'] });
+    await expect(stale.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
   }));

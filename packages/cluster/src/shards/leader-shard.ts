@@ -1,0 +1,146 @@
+import { hasCode } from '@themisdb/base';
+import type { ReadOptions } from '@themisdb/replication';
+import type {
+  DecideRequest,
+  Freshness,
+  Outcome,
+  participantOf,
+  ReadRequest,
+  ReadResult,
+  Shard,
+  ShardSnapshot,
+  ShardWriteSet,
+  Timestamp,
+} from '@themisdb/storage';
+import type { Leadership } from '../leadership/leadership.ts';
+import { pinLost } from './remote-state.ts';
+
+type Participant = ReturnType<typeof participantOf>;
+
+/**
+ * This node's replica of a shard, with the leadership checks that the store cannot make alone. A deposed
+ * leader does not know that it was deposed. So every result that is not proven by a committed log entry
+ * is confirmed by ReadIndex, in the term in which it was computed.
+ */
+export class LeaderShard implements Shard {
+  /** The number of point reads and commits served. Snapshots of all shards are not counted. */
+  requests = 0;
+  readonly #participant: Participant;
+  readonly #leadership: Leadership;
+  readonly #options: ReadOptions;
+
+  constructor(participant: Participant, leadership: Leadership, options: ReadOptions) {
+    this.#participant = participant;
+    this.#leadership = leadership;
+    this.#options = options;
+  }
+
+  get id(): number {
+    return this.#participant.id;
+  }
+
+  get isLocal(): boolean {
+    return this.#leadership.isLeading;
+  }
+
+  async read(request: ReadRequest): Promise<ReadResult> {
+    this.requests++;
+    if (request.freshness !== undefined) {
+      await this.#awaitFresh(request.freshness);
+      return await this.#participant.read(request);
+    }
+    const term = await this.#begin();
+    const confirm = (): Promise<void> =>
+      this.#confirm(term).catch((error: unknown) => {
+        throw hasCode(error, 'NOT_LEADER')
+          ? pinLost(`the leader of shard ${this.id} changed`)
+          : error;
+      });
+    return await this.#participant.read(request, confirm);
+  }
+
+  validate(reads: ShardWriteSet): Promise<void> {
+    return this.#confirmed(() => this.#participant.validate(reads));
+  }
+
+  latest(): Promise<Timestamp> {
+    return this.#confirmed(() => this.#participant.latest());
+  }
+
+  outcome(id: string): Promise<Outcome> {
+    return this.#confirmed(() => this.#participant.outcome(id));
+  }
+
+  async open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
+    await this.#begin();
+    return this.#participant.open(readTimestamp, absent);
+  }
+
+  async changed(after: Timestamp): Promise<Timestamp> {
+    await this.#begin();
+    return this.#participant.changed(after);
+  }
+
+  commit(writeSet: ShardWriteSet): Promise<Timestamp> {
+    this.requests++;
+    return this.#participant.commit(writeSet);
+  }
+
+  expect(): Promise<string> {
+    return this.#participant.expect();
+  }
+
+  prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
+    this.requests++;
+    return this.#participant.prepare(id, primaryShard, writeSet);
+  }
+
+  decide(id: string, decision: DecideRequest): Promise<Timestamp> {
+    this.requests++;
+    return this.#participant.decide(id, decision);
+  }
+
+  /** A newer leader may have a write set that this one does not find. */
+  async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
+    const term = await this.#begin();
+    const wasPrepared = await this.#participant.commitPrepared(id, version);
+    if (!wasPrepared) await this.#confirm(term);
+    return wasPrepared;
+  }
+
+  abort(id: string): Promise<void> {
+    return this.#participant.abort(id);
+  }
+
+  forget(ids: readonly string[]): Promise<void> {
+    return this.#participant.forget(ids);
+  }
+
+  /** Any member may serve a read, once it has applied the log far enough. */
+  async #awaitFresh({ maxLagMs, after }: Freshness): Promise<void> {
+    const { replica, isMember } = this.#leadership;
+    if (!isMember) throw this.#leadership.notLeader();
+    if (replica.isAlone) return;
+    // The token may come from another shard, so this one need never reach it.
+    if (maxLagMs === 0 || replica.store.lastCommit < after)
+      return await replica.awaitReadable({ type: 'strong' }, this.#options);
+    if (maxLagMs !== Infinity)
+      await replica.awaitReadable({ type: 'bounded', maxLagMs }, this.#options);
+  }
+
+  async #confirmed<Result>(compute: () => Promise<Result>): Promise<Result> {
+    const term = await this.#begin();
+    const result = await compute();
+    await this.#confirm(term);
+    return result;
+  }
+
+  #begin(): Promise<number> {
+    if (!this.#leadership.isLeading) throw this.#leadership.notLeader();
+    return this.#leadership.begin(this.#options);
+  }
+
+  #confirm(term: number): Promise<void> {
+    return this.#leadership.confirm(term, this.#options);
+  }
+}

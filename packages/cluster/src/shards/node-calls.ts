@@ -1,0 +1,119 @@
+import { utf8Decode, type Timers } from '@themisdb/base';
+import { errorFromBody, themisError, type ErrorBody } from '@themisdb/protocol';
+import type { ShardCalls } from '../nodes/shard-calls.ts';
+import {
+  batchRequest,
+  batchResults,
+  encodeRequest,
+  methods,
+  type ArgumentOf,
+  type Method,
+  type ResultOf,
+} from './shard-rpc.ts';
+import * as c from './codecs.ts';
+
+/** A larger request gets an RPC of its own. */
+const batchedBytesMax: number = 64 * 1024;
+/** The time for which releases of pinned states are collected. */
+const releaseDelayMs = 50;
+
+interface Call {
+  readonly shard: number;
+  readonly body: Uint8Array;
+  readonly deadlineMs: number | undefined;
+  resolve(response: Uint8Array): void;
+  reject(error: unknown): void;
+}
+
+/**
+ * Sends calls to the shards of other nodes. Calls to one node that are made together share one RPC, so a
+ * read of all shards costs one RPC per node and round. The results of a batch return one by one, so a shard
+ * that waits for a lock does not delay the others.
+ */
+export class NodeCalls {
+  /** The number of RPCs sent, except for releases. */
+  rpcCount = 0;
+  readonly #nodes: ShardCalls;
+  readonly #timers: Timers;
+  readonly #queued = new Map<number, Call[]>();
+  readonly #unreleased = new Map<number, number[]>();
+
+  constructor(nodes: ShardCalls, timers: Timers) {
+    this.#nodes = nodes;
+    this.#timers = timers;
+  }
+
+  /** @throws CONNECTION_FAILED, REQUEST_TIMEOUT, or the error of the shard. */
+  async call<Name extends Method>(
+    { node, shard }: { readonly node: number; readonly shard: number },
+    method: Name,
+    argument: ArgumentOf<Name>,
+    deadlineMs?: number,
+  ): Promise<ResultOf<Name>> {
+    const body = encodeRequest(method, argument);
+    const response = await new Promise<Uint8Array>((resolve, reject) =>
+      this.#enqueue(node, { shard, body, deadlineMs, resolve, reject }),
+    );
+    return c.decode(methods[method][1], response);
+  }
+
+  /** Releases a state or a cursor soon. If the message is lost, the other node lets it expire. */
+  release(node: number, id: number): void {
+    const waiting = this.#unreleased.get(node);
+    if (waiting !== undefined) return void waiting.push(id);
+    const ids = [id];
+    this.#unreleased.set(node, ids);
+    this.#timers.after(releaseDelayMs, () => {
+      this.#unreleased.delete(node);
+      this.#nodes.callShard(node, 0, encodeRequest('release', ids)).catch(() => undefined);
+    });
+  }
+
+  #enqueue(node: number, call: Call): void {
+    if (call.body.length > batchedBytesMax) return this.#send(node, [call]);
+    const waiting = this.#queued.get(node);
+    if (waiting !== undefined) return void waiting.push(call);
+    const calls = [call];
+    this.#queued.set(node, calls);
+    void Promise.resolve().then(() => {
+      this.#queued.delete(node);
+      this.#send(node, calls);
+    });
+  }
+
+  #send(node: number, calls: readonly Call[]): void {
+    this.rpcCount++;
+    if (calls.length > 1) return void this.#sendBatch(node, calls);
+    const { shard, body, deadlineMs, resolve, reject } = calls[0]!;
+    const options = deadlineMs === undefined ? {} : { deadlineMs };
+    this.#nodes.callShard(node, shard, body, options).then(resolve, reject);
+  }
+
+  async #sendBatch(node: number, calls: readonly Call[]): Promise<void> {
+    // Rejecting a call that already has its result has no effect.
+    const timers = [
+      ...new Set(calls.map(({ deadlineMs }) => deadlineMs && Math.ceil(deadlineMs / 50) * 50)),
+    ]
+      .filter((ms) => ms !== undefined)
+      .map((ms) =>
+        this.#timers.after(ms, () => {
+          const error = themisError('REQUEST_TIMEOUT', {
+            message: `node ${node} did not respond within ${ms} ms`,
+          });
+          for (const call of calls) if ((call.deadlineMs ?? Infinity) <= ms) call.reject(error);
+        }),
+      );
+    try {
+      for await (const chunk of this.#nodes.streamShard(node, 0, c.encode(batchRequest, calls)))
+        for (const { position, isError, body } of c.decode(batchResults, chunk)) {
+          if (isError)
+            calls[position]!.reject(errorFromBody(JSON.parse(utf8Decode(body)) as ErrorBody));
+          else calls[position]!.resolve(body);
+        }
+    } catch (error) {
+      for (const { reject } of calls) reject(error);
+    } finally {
+      for (const timer of timers) timer.cancel();
+    }
+  }
+}

@@ -1,0 +1,250 @@
+import { ByteWriter, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import { themisError, type Uuid } from '@themisdb/protocol';
+import {
+  decodeOwned,
+  decodeWriteSet,
+  encodeOwned,
+  encodeWriteSet,
+  type DecideRequest,
+  type EdgeList,
+  type EdgeLists,
+  type EdgeRequest,
+  type Freshness,
+  type Outcome,
+  type ReadRequest,
+  type RecordHit,
+  type SchemaVersions,
+  type SearchRequest,
+  type ShardWriteSet,
+  type SnapshotHead,
+  type Timestamp,
+} from '@themisdb/storage';
+import * as c from './codecs.ts';
+
+// The wire format of the calls to a shard. A request is the position of its method in `methods`, followed
+// by the arguments.
+
+/** A state that another node has pinned for this one. */
+export interface StateHandle extends SnapshotHead {
+  readonly state: number;
+}
+
+interface OnState {
+  readonly state: number;
+  readonly schema: SchemaVersions;
+}
+
+/** Some chunks of a result stream. `cursor` fetches the next ones, and is 0 at the end of the stream. */
+export interface Page {
+  readonly cursor: number;
+  readonly chunks: readonly Uint8Array[];
+}
+
+type Values = readonly (Uint8Array | undefined)[];
+type ScanArguments = KvRange & Omit<ScanOptions, 'snapshot'>;
+
+/** The argument and the result of each method. */
+export interface ShardMethods {
+  read: [ReadRequest, { readonly handle: StateHandle; readonly values: Values }];
+  validate: [ShardWriteSet, void];
+  latest: [void, Timestamp];
+  open: [{ readonly readTimestamp: Timestamp; readonly absent: readonly number[] }, StateHandle];
+  changed: [Timestamp, Timestamp];
+  commit: [ShardWriteSet, Timestamp];
+  expect: [void, string];
+  prepare: [
+    { readonly id: string; readonly primaryShard: number; readonly writeSet: ShardWriteSet },
+    Timestamp,
+  ];
+  decide: [{ readonly id: string } & DecideRequest, Timestamp];
+  commitPrepared: [{ readonly id: string; readonly version: Timestamp }, boolean];
+  abort: [string, void];
+  outcome: [string, Outcome];
+  forget: [readonly string[], void];
+  get: [OnState & { readonly keys: readonly Uint8Array[] }, Values];
+  edges: [OnState & { readonly collection: number; readonly request: EdgeRequest }, EdgeLists];
+  confirm: [number, void];
+  scan: [OnState & { readonly range: ScanArguments }, Page];
+  search: [OnState & { readonly index: number; readonly request: SearchRequest }, Page];
+  measure: [OnState & { readonly index: number; readonly query: Value }, Page];
+  run: [OnState & { readonly collection: number; readonly fragment: Value }, Page];
+  next: [number, Page];
+  /** Releases states and cursors. */
+  release: [readonly number[], void];
+}
+
+export type Method = keyof ShardMethods;
+export type ArgumentOf<Name extends Method> = ShardMethods[Name][0];
+export type ResultOf<Name extends Method> = ShardMethods[Name][1];
+
+const owned = c.via(c.bytes, encodeOwned, decodeOwned);
+const writeSet = c.via(c.bytes, encodeWriteSet, decodeWriteSet);
+const values = c.list(c.optional(c.bytes));
+const schema = c.via<SchemaVersions, readonly (readonly number[])[]>(
+  c.list(c.list(c.count)),
+  (versions) => [...versions],
+  (pairs) => new Map(pairs as readonly [number, number][]),
+);
+const onState = { state: c.count, schema };
+const page = c.struct<Page>({ cursor: c.count, chunks: c.list(c.bytes) });
+const handle = c.struct<StateHandle>({
+  state: c.count,
+  index: c.count,
+  timestamp: c.u64,
+  historyStart: c.u64,
+  owned,
+});
+const freshness = c.struct<Freshness>({ maxLagMs: c.float, after: c.u64, prefersLocal: c.flag });
+const scanArguments = c.struct<
+  Pick<ScanArguments, 'gte' | 'lt' | 'reverse' | 'limit' | 'batchEntries'>
+>({
+  gte: c.optional(c.bytes),
+  lt: c.optional(c.bytes),
+  reverse: c.optional(c.flag),
+  limit: c.optional(c.float),
+  batchEntries: c.optional(c.float),
+});
+const ownPart: c.Codec<DecideRequest['own']> = {
+  write(out, own) {
+    c.flag.write(out, typeof own === 'bigint');
+    if (typeof own === 'bigint') c.u64.write(out, own);
+    else writeSet.write(out, own);
+  },
+  read: (from) => (c.flag.read(from) ? c.u64.read(from) : writeSet.read(from)),
+};
+const outcome: c.Codec<Outcome> = {
+  write(out, given) {
+    c.text.write(out, given.type);
+    if (given.type === 'committed') c.u64.write(out, given.version);
+  },
+  read(from) {
+    const type = c.text.read(from) as Outcome['type'];
+    return type === 'committed' ? { type, version: c.u64.read(from) } : { type };
+  },
+};
+const searchRequest = c.via<SearchRequest, Value>(
+  c.value,
+  ({ query, wanted, among, where = [] }) =>
+    objectFrom({ query, wanted: wanted ?? null, among: among ? [...among] : null, where }),
+  (given) => {
+    const { query, wanted, among, where } = given as ValueObject;
+    return {
+      query: query!,
+      where: where as SearchRequest['where'],
+      wanted: (wanted as number | null) ?? undefined,
+      among: among === null ? undefined : new Set(among as readonly Uuid[]),
+    };
+  },
+);
+const edgeRequest = c.struct<EdgeRequest>({
+  end: c.text as c.Codec<EdgeRequest['end']>,
+  vertices: c.value as c.Codec<readonly string[]>,
+});
+const edgeList: c.Codec<EdgeList> = {
+  write(out, edges) {
+    c.value.write(out, edges.targets);
+    edges.targets.forEach((_, i) => out.sized(edges.ownerAt(i)));
+  },
+  read(from) {
+    const targets = c.value.read(from) as string[];
+    const owners = targets.map(() => from.sized());
+    return { targets, ownerAt: (position) => owners[position]! };
+  },
+};
+
+/** Append new methods at the end: the position is the number on the wire. */
+export const methods: {
+  readonly [Name in Method]: readonly [c.Codec<ArgumentOf<Name>>, c.Codec<ResultOf<Name>>];
+} = {
+  read: [
+    c.struct({
+      keys: c.list(c.bytes),
+      ringRanges: owned,
+      schema,
+      freshness: c.optional(freshness),
+      isInteractive: c.optional(c.flag),
+    }),
+    c.struct({ handle, values }),
+  ],
+  validate: [writeSet, c.nothing],
+  latest: [c.nothing, c.u64],
+  open: [c.struct({ readTimestamp: c.u64, absent: c.list(c.count) }), handle],
+  changed: [c.u64, c.u64],
+  commit: [writeSet, c.u64],
+  expect: [c.nothing, c.text],
+  prepare: [c.struct({ id: c.text, primaryShard: c.count, writeSet }), c.u64],
+  decide: [c.struct({ id: c.text, others: c.list(c.count), own: ownPart }), c.u64],
+  commitPrepared: [c.struct({ id: c.text, version: c.u64 }), c.flag],
+  abort: [c.text, c.nothing],
+  outcome: [c.text, outcome],
+  forget: [c.list(c.text), c.nothing],
+  get: [c.struct({ ...onState, keys: c.list(c.bytes) }), values],
+  edges: [
+    c.struct({ ...onState, collection: c.count, request: edgeRequest }),
+    c.list(c.optional(edgeList)),
+  ],
+  confirm: [c.count, c.nothing],
+  scan: [c.struct({ ...onState, range: scanArguments }), page],
+  search: [c.struct({ ...onState, index: c.count, request: searchRequest }), page],
+  measure: [c.struct({ ...onState, index: c.count, query: c.value }), page],
+  run: [c.struct({ ...onState, collection: c.count, fragment: c.value }), page],
+  next: [c.count, page],
+  release: [c.list(c.count), c.nothing],
+};
+
+const methodNames = Object.keys(methods) as Method[];
+
+/** The chunks of the result streams. In `measure`, an empty list means that the shard is still working. */
+export const chunks: {
+  readonly scan: c.Codec<readonly KvEntry[]>;
+  readonly search: c.Codec<readonly RecordHit[]>;
+  readonly measure: c.Codec<readonly number[]>;
+  readonly run: c.Codec<Value>;
+} = {
+  scan: c.list({
+    write(out, { key, value }) {
+      out.sized(key);
+      out.sized(value);
+    },
+    read: (from) => ({ key: from.sized(), value: from.sized() }),
+  }),
+  search: c.list(c.struct<RecordHit>({ key: c.bytes, value: c.bytes, score: c.float })),
+  measure: c.list(c.float),
+  run: c.value,
+};
+
+export function encodeRequest<Name extends Method>(
+  method: Name,
+  argument: ArgumentOf<Name>,
+): Uint8Array {
+  const out = new ByteWriter(256);
+  out.u8(methodNames.indexOf(method));
+  methods[method][0].write(out, argument);
+  return out.subarray();
+}
+
+/** @throws PROTOCOL_ERROR for a method that only a later version knows. */
+export function methodOf(request: Uint8Array): Method {
+  const method = methodNames[request[0] ?? -1];
+  if (method !== undefined) return method;
+  throw themisError('PROTOCOL_ERROR', {
+    message: `another node called shard method ${request[0]}, which this version does not know`,
+  });
+}
+
+/** The calls that share one RPC. */
+export const batchRequest: c.Codec<
+  readonly { readonly shard: number; readonly body: Uint8Array }[]
+> = c.list(c.struct({ shard: c.count, body: c.bytes }));
+
+/** The result of the call at `position` of a batch. After an error, `body` holds its JSON form. */
+export interface BatchResult {
+  readonly position: number;
+  readonly isError: boolean;
+  readonly body: Uint8Array;
+}
+
+export const batchResults: c.Codec<readonly BatchResult[]> = c.list(
+  c.struct({ position: c.count, isError: c.flag, body: c.bytes }),
+);

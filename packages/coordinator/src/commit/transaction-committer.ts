@@ -1,0 +1,81 @@
+import type { Timestamp } from '@themisdb/storage';
+import { virtualShard, type ShardStore, type TransactionState } from '@themisdb/storage/internal';
+import { viewOf, type DistributedView } from '../read/distributed-view.ts';
+import { highest, type SnapshotProvider } from '../read/snapshot-provider.ts';
+import { splitByShard } from './split.ts';
+import type { TwoPhaseCommit } from './two-phase-commit.ts';
+
+export interface TransactionCommitterDeps {
+  /** This node's replica of shard 1. */
+  readonly first: ShardStore;
+  readonly snapshots: Pick<SnapshotProvider, 'map'>;
+  readonly twoPhaseCommit: TwoPhaseCommit;
+}
+
+/** Commits the buffered writes of a transaction by the cheapest protocol that covers its shards. */
+export class TransactionCommitter {
+  readonly #deps: TransactionCommitterDeps;
+  /** The collections whose definition each shard is known to have. A shard never loses one. */
+  readonly #defined = new Map<number, Set<number>>();
+
+  constructor(deps: TransactionCommitterDeps) {
+    this.#deps = deps;
+  }
+
+  /** Returns the version. The errors are those of `TwoPhaseCommit.commit`. */
+  async commit(state: TransactionState): Promise<Timestamp> {
+    const view = viewOf(state.snapshot());
+    view.mustBeIntact();
+    try {
+      return await (this.#isInPlace(view)
+        ? this.#inPlace(view, state)
+        : this.#byShard(view, state));
+    } catch (error) {
+      await view.recover(error);
+      throw error;
+    }
+  }
+
+  /** Whether the transaction's keys already are those of its only shard, and this node leads that shard. */
+  #isInPlace({ fixed, reads }: DistributedView): boolean {
+    const { shards } = (fixed ?? this.#deps.snapshots).map;
+    const isOnFirst = shards.length === 1 && shards[0] === virtualShard;
+    return (
+      isOnFirst && (fixed !== undefined || reads.size === 0) && this.#deps.first.participant.isLocal
+    );
+  }
+
+  #inPlace(view: DistributedView, state: TransactionState): Promise<Timestamp> {
+    const { writeBuffer, reads, guards, counts, idempotencyRecords, points, after } = state;
+    if (writeBuffer.bulk !== undefined) view.use(writeBuffer.bulk.collection.id);
+    else {
+      writeBuffer.records.forEach(({ parts }) => view.use(parts.collection.id));
+      writeBuffer.entries.forEach(({ index }) => view.use(index.collectionId));
+    }
+    const seen = { index: view.since(virtualShard) };
+    const effects = { view: seen, writeBuffer, reads, guards, counts, idempotencyRecords, points };
+    return this.#deps.first.participant.commitInPlace(effects, { schema: view.schema, after });
+  }
+
+  async #byShard(view: DistributedView, state: TransactionState): Promise<Timestamp> {
+    const { first, twoPhaseCommit } = this.#deps;
+    // The timestamp of shard 1 puts the version above the creation of every collection that is used.
+    const after = highest([view.timestamp, state.after, first.lastCommit]);
+    const hasDefinition = (shard: number, id: number): boolean =>
+      this.#defined.get(shard)?.has(id) === true;
+    const writeSets = splitByShard(view, state, after, hasDefinition);
+    if (writeSets.size === 0) {
+      // The transaction removed everything that it had inserted.
+      await view.validate();
+      return view.timestamp;
+    }
+    const version = await twoPhaseCommit.commit(writeSets);
+    for (const [shard, { definitions }] of writeSets) {
+      if (definitions.length === 0) continue;
+      const known = this.#defined.get(shard) ?? new Set<number>();
+      for (const id of view.schema.keys()) known.add(id);
+      this.#defined.set(shard, known);
+    }
+    return version;
+  }
+}

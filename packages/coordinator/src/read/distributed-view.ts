@@ -1,0 +1,542 @@
+import { assert, hasCode, type Env } from '@themisdb/base';
+import type { KvSnapshot } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
+import {
+  emptyWriteSet,
+  formatTimestamp,
+  wholeRing,
+  type Freshness,
+  type ReadRequest,
+  type ReadResult,
+  type Shard,
+  type ShardSnapshot,
+  type Timestamp,
+  type TransactionOptions,
+} from '@themisdb/storage';
+import {
+  coversRanges,
+  hasToken,
+  indexOfEntry,
+  isWholeRing,
+  KeySpace,
+  keyText,
+  metaName,
+  moved,
+  onShard,
+  ownerOf,
+  partsOfRange,
+  ReadSet,
+  ringRangeOf,
+  sinceNothing,
+  space,
+  spaceOf,
+  tokenOfKey,
+  type CatalogView,
+  type KeyRange,
+  type KeyText,
+  type TextRange,
+  type TransactionView,
+} from '@themisdb/storage/internal';
+import { ownersOf, ShardStates } from './shard-states.ts';
+import { highest, type ClusterSnapshot, type SnapshotProvider } from './snapshot-provider.ts';
+
+/** A transaction that reads more keys than this from several shards takes a snapshot. */
+const keysMax = 10_000;
+/** The most values that a writing transaction caches, so that a write does not repeat its read. */
+const cachedValuesMax = 2048;
+/** The most times that one read follows its data to another shard. */
+const reroutesMax = 10;
+
+export interface DistributedViewDeps {
+  readonly env: Pick<Env, 'clock'>;
+  readonly shards: ReadonlyMap<number, Shard>;
+  readonly snapshots: SnapshotProvider;
+  /** Returns this node's newest catalog. */
+  catalog(): CatalogView;
+  syncCatalog(): Promise<void> | undefined;
+  /** Notes a timestamp that a shard has reached. */
+  observe(timestamp: Timestamp): void;
+}
+
+type Values = (Uint8Array | undefined)[];
+
+/** A shard whose state the transaction has pinned, or is pinning. */
+interface JoinedShard {
+  readonly result: Promise<ReadResult>;
+  state: ShardSnapshot | undefined;
+  /** Whether the state is known to have been current, or as fresh as the caller demands. */
+  isConfirmed: boolean;
+}
+
+/**
+ * The data that one transaction sees. It costs only the shards that the transaction touches.
+ *
+ * **Point reads.** The first read of a shard pins that shard's current state, and later reads use the same
+ * state. The view records the keys and ranges that it reads, and tracks T, the highest timestamp of a
+ * pinned state. The states of different shards are pinned at different times, so they must be validated:
+ *
+ * - One shard: its state is a consistent snapshot, and needs only one leadership check (ReadIndex). The
+ *   first read of a read-only transaction includes that check, and a follower may serve it.
+ * - Several shards: after the last read, each leader checks that the read set is unchanged and unlocked,
+ *   promises to commit nothing more at or below T, and confirms its leadership. A commit implies this.
+ *
+ * **Snapshot reads.** A scan of several shards, a read as of an earlier time, `pin()`, and the third attempt
+ * of a read-only transaction take a snapshot at or above T from `SnapshotProvider`. Earlier reads are
+ * validated at its timestamp, and later reads need no validation.
+ *
+ * The shard map and the catalog of this node are hints. Each shard checks that it owns the keys and has the
+ * planned version of each definition. Nothing is persisted: a pin that is lost with its leader is a conflict.
+ *
+ * Invariants:
+ *
+ * 1. No row and no error reaches the client before `validate()` or a commit has succeeded after the last read.
+ * 2. All validated values were current at one instant, between the last read and the first validation, and
+ *    are the state at T.
+ * 3. A read is recorded before it is sent, so a validation covers all reads that began before it.
+ */
+export class DistributedView implements TransactionView, KvSnapshot {
+  readonly index = 0;
+  catalog: CatalogView;
+  /** The version of each definition that the transaction has used. */
+  readonly schema: Map<number, number> = new Map<number, number>();
+  readonly #deps: DistributedViewDeps;
+  readonly #options: TransactionOptions;
+  readonly #joined = new Map<number, JoinedShard>();
+  readonly #reads = new Map<number, ReadSet>();
+  #keyCount = 0;
+  #cache: Map<KeyText, Uint8Array | undefined> | undefined;
+  #timestamp: Timestamp = 0n;
+  #hasUnvalidatedReads = false;
+  /** The states that serve all further reads: a snapshot, or the state of a shard that owns the ring. */
+  #fixed: ShardStates | undefined;
+  #snapshot: ClusterSnapshot | undefined;
+  #upgrading: Promise<ShardStates> | undefined;
+  #isReleased = false;
+  /** The first conflict that a read has met. A caller may have reported it as the error of one item. */
+  #conflict: unknown;
+
+  constructor(deps: DistributedViewDeps, options: TransactionOptions, catalog: CatalogView) {
+    this.#deps = deps;
+    this.#options = options;
+    this.catalog = catalog;
+  }
+
+  /** Reads from `snapshot` from now on, and takes over the caller's hold on it. */
+  adopt(snapshot: ClusterSnapshot): ShardStates {
+    this.#snapshot = snapshot;
+    this.#raise(snapshot.timestamp);
+    return (this.#fixed = new BoundStates(snapshot, (shard, state) => this.#bind(shard, state)));
+  }
+
+  /** Reads from states that the caller keeps pinned and has validated. */
+  borrow(states: ShardStates): void {
+    this.#fixed = states;
+  }
+
+  get timestamp(): Timestamp {
+    return this.#timestamp;
+  }
+
+  /** The states that serve all reads, unless the transaction still pins shards one by one. */
+  get fixed(): ShardStates | undefined {
+    return this.#fixed;
+  }
+
+  /** The recorded reads by shard. Without `fixed` they are complete. */
+  get reads(): ReadonlyMap<number, ReadSet> {
+    return this.#reads;
+  }
+
+  snapshot(): KvSnapshot {
+    return this;
+  }
+
+  /** Returns the log index of the state that was read on a shard. */
+  since(shard: number): number {
+    const state = this.#snapshot?.states.get(shard) ?? this.#joined.get(shard)?.state;
+    return state?.index ?? sinceNothing;
+  }
+
+  /** Returns the shard to which a token is routed. */
+  shardOf(token: bigint): number {
+    if (this.#fixed !== undefined) return this.#fixed.map.shardOf(token);
+    const hinted = this.#deps.snapshots.map.shardOf(token);
+    const pinned = this.#joined.get(hinted)?.state;
+    if (pinned !== undefined && hasToken(pinned.owned, token)) return hinted;
+    for (const [shard, { state }] of this.#joined)
+      if (state !== undefined && hasToken(state.owned, token)) return shard;
+    return hinted;
+  }
+
+  /** Notes that the transaction depends on the definition of a collection. */
+  use(collectionId: number | undefined): void {
+    if (collectionId === undefined || this.schema.has(collectionId)) return;
+    const entry = this.catalog.entry(collectionId);
+    if (entry?.isDropped === false) this.schema.set(collectionId, entry.info.schemaVersion);
+  }
+
+  /** Notes the collection to which a key belongs. */
+  useKey(key: Uint8Array): void {
+    const where = spaceOf(key);
+    if (where === space.index || where === space.placed)
+      this.use(indexOfEntry(this.catalog, key)?.collectionId);
+    else if (where === space.record || where === space.history || where === space.series)
+      this.use(ownerOf(key));
+  }
+
+  /** Reads keys that have a ring token. Returns the values in the same order. */
+  async get(keys: readonly Uint8Array[]): Promise<Values> {
+    for (const key of keys) this.useKey(key);
+    for (let reroutes = 0; ; reroutes++) {
+      try {
+        if (this.#fixed === undefined && this.#needsSnapshot(keys.length)) await this.#upgrade();
+        return await this.#getByShard(keys);
+      } catch (error) {
+        await this.#recoverRead(error, reroutes);
+      }
+    }
+  }
+
+  /**
+   * Returns states that own all of `ringRanges`: that of one shard if possible, or else a snapshot.
+   * @param read The key range that the caller will read on each owner.
+   */
+  async cover(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
+    for (let reroutes = 0; ; reroutes++) {
+      try {
+        const states = this.#fixed ?? (await this.#coverLazily(ringRanges, read));
+        if (read !== undefined && this.#recordsFixedReads)
+          for (const shard of ownersOf(states.map, ringRanges)) this.#recordRange(shard, read);
+        return states;
+      } catch (error) {
+        await this.#recoverRead(error, reroutes);
+      }
+    }
+  }
+
+  pin(ringRanges: readonly TokenRange[] = wholeRing): Promise<void> | undefined {
+    if (this.#fixed !== undefined) return undefined;
+    const isSpread = this.#joined.size > 1;
+    return this.cover(isSpread ? wholeRing : ringRanges).then(() => undefined);
+  }
+
+  validate(): Promise<void> | undefined {
+    if (this.#conflict !== undefined) return Promise.reject(this.#conflict as Error);
+    if (!this.#hasUnvalidatedReads) return undefined;
+    if (this.#snapshot === undefined && this.#joined.size <= 1) {
+      const [sole] = this.#joined.values();
+      if (sole === undefined || (sole.isConfirmed && sole.state !== undefined)) return undefined;
+    }
+    return this.#validate();
+  }
+
+  refreshCatalog(): void {
+    const newest = this.#deps.catalog();
+    if (newest.version === this.catalog.version) return;
+    // A definition that is newer than a pinned state would only conflict there.
+    const isPinned = this.#fixed !== undefined || this.#joined.size > 0;
+    const ids = isPinned ? this.catalog.all().map(({ id }) => id) : [...this.schema.keys()];
+    const versionIn = (catalog: CatalogView, id: number): unknown =>
+      catalog.entry(id)?.info.schemaVersion;
+    if (ids.every((id) => versionIn(newest, id) === versionIn(this.catalog, id)))
+      this.catalog = newest;
+  }
+
+  /** Refreshes the hint that made a shard reject a call, so that the next attempt can succeed. */
+  async recover(error: unknown): Promise<void> {
+    if (hasCode(error, 'WRITE_CONFLICT')) this.#conflict ??= error;
+    const stale = staleHintOf(error);
+    if (stale === 'map') await this.#deps.snapshots.refreshMap();
+    if (stale === 'catalog') await this.#deps.syncCatalog();
+  }
+
+  /** @throws WRITE_CONFLICT if a read has failed with one, so that the transaction must not commit. */
+  mustBeIntact(): void {
+    if (this.#conflict !== undefined) throw this.#conflict;
+  }
+
+  release(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
+    this.#snapshot?.release();
+    for (const { state } of this.#joined.values()) state?.release();
+  }
+
+  get #recordsFixedReads(): boolean {
+    return this.#options.isStrict === true && this.#snapshot !== undefined;
+  }
+
+  #needsSnapshot(moreKeys: number): boolean {
+    const { asOf, readOnly, attempt = 1, isStrict } = this.#options;
+    if (this.#upgrading !== undefined || asOf !== undefined) return true;
+    if (this.#deps.snapshots.map.shards.length === 1) return false;
+    if (readOnly === true && attempt > 2 && isStrict !== true) return true;
+    return this.#joined.size > 1 && this.#keyCount + moreKeys > keysMax;
+  }
+
+  async #recoverRead(error: unknown, reroutes: number): Promise<void> {
+    if (staleHintOf(error) === 'map' && reroutes < reroutesMax && this.#upgrading === undefined)
+      return this.#deps.snapshots.refreshMap();
+    await this.recover(error);
+    throw error;
+  }
+
+  /** The map names a shard whose pinned state does not own the data. Either of the two is out of date. */
+  async #pinIsOutdated(): Promise<Error> {
+    const { snapshots } = this.#deps;
+    const before = snapshots.map;
+    await snapshots.refreshMap();
+    return snapshots.map === before
+      ? themisError('WRITE_CONFLICT', { message: moved().message })
+      : moved();
+  }
+
+  #getByShard(keys: readonly Uint8Array[]): Promise<Values> {
+    if (keys.length === 1) {
+      const shard = this.shardOf(tokenOfKey(keys[0]!)!);
+      return this.#getFrom(shard, [onShard(keys[0]!, shard)], true);
+    }
+    const groups = new Map<number, { keys: Uint8Array[]; positions: number[] }>();
+    keys.forEach((key, position) => {
+      const shard = this.shardOf(tokenOfKey(key)!);
+      let group = groups.get(shard);
+      if (group === undefined) groups.set(shard, (group = { keys: [], positions: [] }));
+      group.keys.push(onShard(key, shard));
+      group.positions.push(position);
+    });
+    const out: Values = keys.map(() => undefined);
+    const reads = [...groups].map(async ([shard, { keys, positions }]) => {
+      const values = await this.#getFrom(shard, keys, groups.size === 1);
+      values.forEach((value, i) => (out[positions[i]!] = value));
+    });
+    return allOrFirstError(reads).then(() => out);
+  }
+
+  async #getFrom(shard: number, keys: readonly Uint8Array[], isAlone: boolean): Promise<Values> {
+    if (this.#fixed !== undefined) {
+      if (this.#recordsFixedReads) this.#recordKeys(shard, keys.map(keyText));
+      return await this.#fixed.at(shard).get(keys);
+    }
+    const texts = keys.map(keyText);
+    const cache = this.#cache;
+    if (cache !== undefined && texts.every((text) => cache.has(text)))
+      return texts.map((text) => cache.get(text));
+    const joined = this.#joined.get(shard);
+    let values: Values;
+    if (joined === undefined) {
+      // A claim only leads to a record, which is likely to be on another shard.
+      const isLast = isAlone && spaceOf(keys[0]!) !== space.placed;
+      this.#recordKeys(shard, texts);
+      ({ values } = await this.#join(shard, { keys, ringRanges: [] }, isLast));
+    } else {
+      const state = joined.state ?? (await joined.result).state;
+      if (this.#upgrading !== undefined) return (await this.#upgrading) && this.#getByShard(keys);
+      if (!keys.every((key) => hasToken(state.owned, tokenOfKey(key)!)))
+        throw await this.#pinIsOutdated();
+      this.#recordKeys(shard, texts);
+      values = await state.get(keys);
+    }
+    if (this.#options.readOnly !== true && this.#keyCount <= cachedValuesMax) {
+      const known = (this.#cache ??= new Map());
+      texts.forEach((text, i) => known.set(text, values[i]));
+    }
+    return values;
+  }
+
+  async #coverLazily(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
+    const owners = ownersOf(this.#deps.snapshots.map, ringRanges);
+    if (owners.length !== 1 || this.#needsSnapshot(0)) return this.#upgrade();
+    const shard = owners[0]!;
+    const joined = this.#joined.get(shard);
+    const { state } = await (joined?.result ?? this.#join(shard, { keys: [], ringRanges }, true));
+    if (this.#fixed !== undefined) return this.#fixed;
+    if (this.#upgrading !== undefined) return this.#upgrading;
+    if (!coversRanges(state.owned, ringRanges)) throw await this.#pinIsOutdated();
+    if (read !== undefined) this.#recordRange(shard, read);
+    return ShardStates.of(shard, state);
+  }
+
+  /** Pins the state of a shard. `isLast`: the transaction is unlikely to need another shard. */
+  #join(
+    shard: number,
+    { keys, ringRanges }: Pick<ReadRequest, 'keys' | 'ringRanges'>,
+    isLast: boolean,
+  ): Promise<ReadResult> {
+    const { shards, snapshots } = this.#deps;
+    const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
+    const freshness = isOnly ? this.#freshness() : undefined;
+    const isInteractive = this.#options.attempt === undefined;
+    const request = { keys, ringRanges, schema: this.schema, freshness, isInteractive };
+    const result = shards
+      .get(shard)!
+      .read(request)
+      .then(
+        ({ state: pinned, values }) => {
+          if (this.#isReleased) pinned.release();
+          const state = (joined.state = pinned.withSchema(this.schema));
+          this.#raise(state.timestamp);
+          const isWhole = isWholeRing(state.owned) && this.#joined.size === 1;
+          if (isWhole && this.#upgrading === undefined) this.#fixed = ShardStates.of(shard, state);
+          return { state, values };
+        },
+        (error: unknown) => {
+          this.#joined.delete(shard);
+          this.#reads.delete(shard);
+
+          throw error;
+        },
+      );
+    const joined: JoinedShard = { result, state: undefined, isConfirmed: freshness !== undefined };
+    this.#joined.set(shard, joined);
+    this.#hasUnvalidatedReads = true;
+    return result;
+  }
+
+  /** A transaction that may write reads without a leadership check, because its commit implies one. */
+  #freshness(): Freshness | undefined {
+    const { readOnly, maxLagMs, after = 0n, attempt = 1 } = this.#options;
+    if (readOnly !== true) return undefined;
+    const prefersLocal = maxLagMs !== undefined && attempt === 1;
+    return { maxLagMs: prefersLocal ? maxLagMs : 0, after, prefersLocal };
+  }
+
+  #upgrade(): Promise<ShardStates> {
+    return (this.#upgrading ??= this.#takeSnapshot());
+  }
+
+  async #takeSnapshot(): Promise<ShardStates> {
+    await this.#pinsSettled();
+    const { asOf = 0n, after = 0n, maxLagMs = 0, attempt = 1, arrivedMs } = this.#options;
+    const isFirstRead = attempt === 1 && this.#joined.size === 0;
+    const sinceMs = isFirstRead && arrivedMs !== undefined ? arrivedMs - maxLagMs : undefined;
+    const atLeast = highest([this.#timestamp, asOf, after]);
+    const snapshot = await this.#deps.snapshots.take({ atLeast, sinceMs });
+    try {
+      await this.#validateAt(snapshot.timestamp);
+      if (this.#isReleased)
+        throw themisError('TRANSACTION_ENDED', { message: 'the transaction has ended' });
+    } catch (error) {
+      snapshot.release();
+      throw error;
+    }
+    this.#hasUnvalidatedReads = false;
+    return this.adopt(snapshot);
+  }
+
+  async #validate(): Promise<void> {
+    await this.#pinsSettled();
+    this.#hasUnvalidatedReads = false;
+    try {
+      if (this.#snapshot !== undefined || this.#joined.size > 1)
+        return await this.#validateAt(this.#timestamp);
+      for (const joined of this.#joined.values()) {
+        if (!joined.isConfirmed) await joined.state!.confirm();
+        joined.isConfirmed = true;
+      }
+    } catch (error) {
+      this.#hasUnvalidatedReads = true;
+      await this.recover(error);
+      throw error;
+    }
+  }
+
+  async #validateAt(timestamp: Timestamp): Promise<void> {
+    const validations = [...this.#reads].map(([shard, reads]) =>
+      this.#deps.shards.get(shard)!.validate({
+        ...emptyWriteSet,
+        since: this.since(shard),
+        reads: listsOf(reads),
+        schema: this.schema,
+        after: timestamp,
+      }),
+    );
+    await allOrFirstError(validations);
+  }
+
+  async #pinsSettled(): Promise<void> {
+    await Promise.allSettled([...this.#joined.values()].map(({ result }) => result));
+  }
+
+  #readsOf(shard: number): ReadSet {
+    this.#hasUnvalidatedReads = true;
+    let reads = this.#reads.get(shard);
+    if (reads === undefined) this.#reads.set(shard, (reads = new ReadSet()));
+    return reads;
+  }
+
+  #recordKeys(shard: number, texts: readonly KeyText[]): void {
+    const reads = this.#readsOf(shard);
+    for (const text of texts) reads.addKey(text);
+    this.#keyCount += texts.length;
+  }
+
+  #recordRange(shard: number, { gte, lt }: KeyRange): void {
+    const reads = this.#readsOf(shard);
+    const ranges =
+      this.#fixed === undefined || ringRangeOf(gte, lt) === undefined
+        ? [{ gte: onShard(gte, shard), lt: onShard(lt, shard) }]
+        : partsOfRange(this.#fixed.map, gte, lt).filter((part) => part.shard === shard);
+    for (const range of ranges) reads.addRange({ gte: keyText(range.gte), lt: keyText(range.lt) });
+    // Index entries are not ordered by token, so any range move on the shard may affect the range.
+    if (spaceOf(gte) === space.index)
+      reads.addKey(keyText(new KeySpace(shard).meta(metaName.ownedRanges)));
+  }
+
+  #bind(shard: number, state: ShardSnapshot): ShardSnapshot {
+    const { asOf } = this.#options;
+    if (asOf === undefined || asOf >= state.historyStart) return state.withSchema(this.schema);
+    const oldest = formatTimestamp(state.historyStart);
+    throw themisError('SNAPSHOT_TOO_OLD', {
+      message: `shard ${shard} keeps history from ${oldest} on, but ${formatTimestamp(asOf)} was requested`,
+      details: { oldest },
+    });
+  }
+
+  #raise(timestamp: Timestamp): void {
+    if (timestamp <= this.#timestamp) return;
+    this.#timestamp = timestamp;
+    this.#deps.observe(timestamp);
+  }
+}
+
+/** The states of a shared snapshot, each adapted to one transaction on first use. */
+class BoundStates extends ShardStates {
+  readonly #bind: (shard: number, state: ShardSnapshot) => ShardSnapshot;
+  readonly #bound = new Map<number, ShardSnapshot>();
+
+  constructor(of: ShardStates, bind: (shard: number, state: ShardSnapshot) => ShardSnapshot) {
+    super(of.map, of.states, of.outages);
+    this.#bind = bind;
+  }
+
+  override at(shard: number): ShardSnapshot {
+    let state = this.#bound.get(shard);
+    if (state === undefined) this.#bound.set(shard, (state = this.#bind(shard, super.at(shard))));
+    return state;
+  }
+}
+
+export function viewOf(snapshot: KvSnapshot | undefined): DistributedView {
+  assert(snapshot instanceof DistributedView, 'the coordinator reads through a distributed view');
+  return snapshot;
+}
+
+export function staleHintOf(error: unknown): unknown {
+  return hasCode(error, 'WRITE_CONFLICT') ? error.details['stale'] : undefined;
+}
+
+export function listsOf(reads: ReadSet): { keys: KeyText[]; ranges: TextRange[] } {
+  const lists = { keys: [] as KeyText[], ranges: [] as TextRange[] };
+  reads.forEach(
+    (key) => lists.keys.push(key),
+    (range) => lists.ranges.push(range),
+  );
+  return lists;
+}
+
+/** Like `Promise.all`, but waits for all calls, so that none is still in flight after an error. */
+export async function allOrFirstError(calls: readonly Promise<unknown>[]): Promise<void> {
+  for (const each of await Promise.allSettled(calls))
+    if (each.status === 'rejected') throw each.reason;
+}

@@ -1,0 +1,52 @@
+import { ShardMap, type TokenRange } from '@themisdb/sharding';
+import { wholeRing, type ShardSnapshot } from '@themisdb/storage';
+import { moved } from '@themisdb/storage/internal';
+
+/** Pinned states of some shards that together can serve a read. */
+export class ShardStates {
+  readonly map: ShardMap;
+  /** The states of the shards that had a leader. */
+  readonly states: ReadonlyMap<number, ShardSnapshot>;
+  /** The NO_LEADER error of each shard that had none. Only reads that need such a shard fail. */
+  readonly outages: ReadonlyMap<number, Error>;
+
+  constructor(
+    map: ShardMap,
+    states: ReadonlyMap<number, ShardSnapshot>,
+    outages: ReadonlyMap<number, Error> = noOutages,
+  ) {
+    this.map = map;
+    this.states = states;
+    this.outages = outages;
+  }
+
+  /** Returns a set of one shard, to which every key is routed. */
+  static of(shard: number, state: ShardSnapshot): ShardStates {
+    let map = soleOwnerMaps.get(shard);
+    if (map === undefined)
+      soleOwnerMaps.set(shard, (map = new ShardMap([{ ...wholeRing[0]!, shard, epoch: 1 }])));
+    return new ShardStates(map, new Map([[shard, state]]));
+  }
+
+  /** @throws NO_LEADER if the shard is unavailable. */
+  at(shard: number): ShardSnapshot {
+    const state = this.states.get(shard);
+    if (state === undefined) throw this.outages.get(shard) ?? moved();
+    return state;
+  }
+}
+
+const noOutages: ReadonlyMap<number, Error> = new Map();
+const soleOwnerMaps = new Map<number, ShardMap>();
+
+/** Returns the shards that own any token of `ringRanges`, in ring order. */
+export function ownersOf(map: ShardMap, ringRanges: readonly TokenRange[]): readonly number[] {
+  const owners = new Set<number>();
+  for (const { start, end } of ringRanges)
+    for (let token = start; token < end;) {
+      const range = map.rangeOf(token);
+      owners.add(range.shard);
+      token = range.end;
+    }
+  return [...owners];
+}

@@ -1,0 +1,78 @@
+import { themisError } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
+import type { CatalogView } from '../catalog/catalog.ts';
+import { idempotencyToken } from '../changes/idempotency-records.ts';
+import type { OwnedRanges } from '../contract/shard.ts';
+import { keyBytes } from '../format/keys.ts';
+import { coversRanges, hasToken, isWholeRing } from '../format/owned-ranges.ts';
+import { ringRangeOf, tokenOfKey } from '../format/ring-keys.ts';
+import type { ParticipantContext } from './context.ts';
+import type { SchemaVersions } from './shard.ts';
+import type { ShardWriteSet } from './write-set.ts';
+
+// The checks that every read and every write set must pass: the shard owns the data, and the caller
+// planned with the current definitions.
+
+/** Returns the ring ranges that the shard owns according to `catalog`. */
+export function ownedIn(
+  { initialRanges }: Pick<ParticipantContext, 'initialRanges'>,
+  catalog: CatalogView,
+): OwnedRanges {
+  return catalog.owned ?? initialRanges;
+}
+
+/** @throws WRITE_CONFLICT unless the shard owns the ring token of `key`, if the key has one. */
+export function mustOwnKey(owned: OwnedRanges, key: Uint8Array): void {
+  const token = tokenOfKey(key);
+  if (token !== undefined && !hasToken(owned, token)) throw moved();
+}
+
+/** @throws WRITE_CONFLICT unless the shard owns all of `ranges`. */
+export function mustOwnRanges(owned: OwnedRanges, ranges: readonly TokenRange[]): void {
+  if (!coversRanges(owned, ranges)) throw moved();
+}
+
+/** @throws WRITE_CONFLICT unless the shard owns everything that the write set reads or writes. */
+export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): void {
+  if (isWholeRing(owned) || writeSet.transfer !== undefined) return;
+  const { records, entries, points, idempotencyRecords, reads, ringRanges } = writeSet;
+  for (const { key } of records) mustOwnKey(owned, key);
+  for (const { key } of entries) mustOwnKey(owned, key);
+  for (const { recordKey } of points) mustOwnKey(owned, recordKey);
+  for (const [key] of idempotencyRecords)
+    if (!hasToken(owned, idempotencyToken(key))) throw moved();
+  for (const text of reads?.keys ?? []) mustOwnKey(owned, keyBytes(text));
+  const read = reads?.ranges.flatMap(
+    ({ gte, lt }) => ringRangeOf(keyBytes(gte), keyBytes(lt)) ?? [],
+  );
+  mustOwnRanges(owned, [...ringRanges, ...(read ?? [])]);
+}
+
+/**
+ * A shard that owns ring tokens has the current definition of a collection or none. With none, the
+ * collection is at version 1 and empty on this shard.
+ *
+ * @throws WRITE_CONFLICT if a definition differs from the version in `schema`.
+ */
+export function mustMatchSchema(catalog: CatalogView, schema: SchemaVersions): void {
+  for (const [id, version] of schema) {
+    const entry = catalog.entry(id);
+    if ((entry?.info.schemaVersion ?? 1) !== version || entry?.isDropped === true)
+      throw schemaChanged(entry?.info.name);
+  }
+}
+
+export function schemaChanged(collection?: string): Error {
+  const which = collection === undefined ? 'a collection' : `collection "${collection}"`;
+  return themisError('WRITE_CONFLICT', {
+    message: `the definition of ${which} was changed during the transaction; run it again`,
+    details: { stale: 'catalog' },
+  });
+}
+
+export function moved(): Error {
+  return themisError('WRITE_CONFLICT', {
+    message: 'data that the transaction uses has moved to another shard; run it again',
+    details: { stale: 'map' },
+  });
+}

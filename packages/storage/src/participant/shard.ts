@@ -1,0 +1,159 @@
+import type { Value } from '@themisdb/base';
+import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import type { TokenRange } from '@themisdb/sharding';
+import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
+import type { CollectionInfo } from '../contract/catalog.ts';
+import type { SearchRequest } from '../contract/in-memory-index.ts';
+import type { OwnedRanges } from '../contract/shard.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+import type { PagedBatch } from '../mvcc/paged-scan.ts';
+import type { ShardWriteSet } from './write-set.ts';
+
+/** The version of each collection's definition that a transaction was planned with, by collection id. */
+export type SchemaVersions = ReadonlyMap<number, number>;
+
+/**
+ * The operations of one shard that a coordinator calls. Unless stated otherwise the leader serves them,
+ * and any other replica rejects with NOT_LEADER. All keys carry the prefix of this shard.
+ *
+ * A WRITE_CONFLICT has `details.stale` if the caller's shard map (`'map'`) or catalog (`'catalog'`) is
+ * out of date. The read protocol is explained in `DistributedView` and the commit protocol in
+ * `TwoPhaseCommit`, both in `@themisdb/coordinator`.
+ */
+export interface Shard {
+  readonly id: number;
+  /** Whether the leader is on this node. */
+  readonly isLocal: boolean;
+  /** The NO_LEADER error of the last call, until a leader is known again. */
+  readonly outage?: Error | undefined;
+
+  /**
+   * Pins the current state and reads the first keys from it, after the prepared transactions that write
+   * them have ended. The caller releases the state.
+   */
+  read(request: ReadRequest): Promise<ReadResult>;
+  /**
+   * Checks that a read set is unchanged and unlocked, promises that no later commit gets a version at or
+   * below `reads.after`, and confirms leadership. Writes no log entry of its own.
+   * @throws WRITE_CONFLICT
+   */
+  validate(reads: ShardWriteSet): Promise<void>;
+  /** The first round of a snapshot: confirms leadership and returns the applied timestamp. */
+  latest(): Promise<Timestamp>;
+  /**
+   * The second round of a snapshot: pins the state at `readTimestamp`.
+   * @param absent The shards that took no part in the first round.
+   * @throws SNAPSHOT_TOO_OLD if that state can no longer be reconstructed.
+   */
+  open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot>;
+  /** Returns the timestamp of the last change, once that is above `after` or after two seconds. */
+  changed(after: Timestamp): Promise<Timestamp>;
+
+  /** Commits a transaction that involves no other shard, in one phase. @throws WRITE_CONFLICT */
+  commit(writeSet: ShardWriteSet): Promise<Timestamp>;
+  /** Registers a transaction for which this shard is the primary, and returns its new id. */
+  expect(): Promise<string>;
+  /** Validates and locks a write set, and returns its prepare timestamp. @throws WRITE_CONFLICT */
+  prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp>;
+  /**
+   * Logs the commit decision and the primary shard's writes in one entry, and returns the version.
+   * @throws WRITE_CONFLICT if the transaction will never commit.
+   * @throws UNKNOWN_OUTCOME if leadership was lost after the entry was proposed.
+   */
+  decide(id: string, decision: DecideRequest): Promise<Timestamp>;
+  /** Applies a prepared write set at `version`. Idempotent; returns whether it was still prepared. */
+  commitPrepared(id: string, version: Timestamp): Promise<boolean>;
+  /** Discards a prepared write set. On the primary shard it also rules out a decision. Idempotent. */
+  abort(id: string): Promise<void>;
+  /** Returns the outcome of a transaction for which this shard is the primary. */
+  outcome(id: string): Promise<Outcome>;
+  /** Deletes the decisions of transactions that all participants have applied. */
+  forget(ids: readonly string[]): Promise<void>;
+}
+
+export interface ReadRequest {
+  readonly keys: readonly Uint8Array[];
+  /** The ring ranges that the caller is about to scan. The shard must own them. */
+  readonly ringRanges: readonly TokenRange[];
+  readonly schema: SchemaVersions;
+  /**
+   * If given, the state is known to be this fresh and needs no later leadership check. Any replica may
+   * then serve the read.
+   */
+  readonly freshness?: Freshness | undefined;
+  /** Whether a conflict would reach the client, which makes a short wait for other commits worthwhile. */
+  readonly isInteractive?: boolean | undefined;
+}
+
+export interface Freshness {
+  /** The state includes all writes acknowledged this long ago: 0 is `strong`, Infinity is `eventual`. */
+  readonly maxLagMs: number;
+  /** The state includes all commits up to this commit token; 0 for none. */
+  readonly after: Timestamp;
+  /** Whether a follower on the caller's node should serve the read, instead of the leader. */
+  readonly prefersLocal: boolean;
+}
+
+export interface ReadResult {
+  readonly state: ShardSnapshot;
+  /** In the order of the requested keys. */
+  readonly values: (Uint8Array | undefined)[];
+}
+
+export interface DecideRequest {
+  /** The other shards that have prepared. */
+  readonly others: readonly number[];
+  /** The primary shard's write set, or the commit timestamp if the primary shard has prepared too. */
+  readonly own: ShardWriteSet | Timestamp;
+}
+
+export type Outcome =
+  | { readonly type: 'committed'; readonly version: Timestamp }
+  | { readonly type: 'aborted' }
+  /** Not decided yet. */
+  | { readonly type: 'open' };
+
+/** Identifies a pinned state of one shard. */
+export interface SnapshotHead {
+  /** The state includes all commands up to this log index. */
+  readonly index: number;
+  /** The timestamp of the command at `index`. */
+  readonly timestamp: Timestamp;
+  /** The earliest timestamp for which the shard keeps history. */
+  readonly historyStart: Timestamp;
+  readonly owned: OwnedRanges;
+}
+
+/**
+ * A pinned state of one shard. A read waits only for the in-doubt transactions that write the data it
+ * touches, and rejects with WRITE_CONFLICT if the state turns out to lack an acknowledged write.
+ */
+export interface ShardSnapshot extends SnapshotHead {
+  /** Returns the same state, whose reads first check these versions. The map may grow later. */
+  withSchema(schema: SchemaVersions): ShardSnapshot;
+  /** Returns the values in the order of `keys`. */
+  get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
+  scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncIterableIterator<KvEntry[]>;
+  /** Scans a whole collection through the page cache. Only states on this node offer it. */
+  scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;
+  /** As `Transaction.search`, for the index with this id. */
+  search(index: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void>;
+  /** As `Transaction.edges`, for the collection with this id. */
+  edges(collection: number, request: EdgeRequest): Promise<EdgeLists>;
+  /** As `Transaction.measure`. */
+  measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void>;
+  /** Runs a query fragment that reads the collection with this id. */
+  run(collection: number, fragment: Value): AsyncGenerator<Value, void>;
+  /**
+   * Confirms that the replica was the leader when it pinned this state (ReadIndex).
+   * @throws WRITE_CONFLICT if it has lost the leadership since.
+   */
+  confirm(): Promise<void>;
+  /** Unpins the state, also for the results of `withSchema`. Idempotent. */
+  release(): void;
+}
+
+/** A record that a search found. */
+export interface RecordHit extends KvEntry {
+  readonly score: number;
+}

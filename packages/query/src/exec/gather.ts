@@ -74,6 +74,16 @@ function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
   });
 }
 
+/** A shard that has never stored an entity of the collection does not run the fragment. */
+const noWork: FragmentSummary = {
+  scannedFull: 0,
+  scannedIndex: 0,
+  filtered: 0,
+  rows: 0,
+  runtimeMs: 0,
+  warnings: [],
+};
+
 function note(
   { shard, summary }: ShardReader,
   {
@@ -83,7 +93,7 @@ function note(
   }: { readonly nodeId: number; readonly warned: Set<string>; readonly run: Run },
 ): void {
   const { counters, context, profiler } = run;
-  const { scannedFull, scannedIndex, filtered, rows, runtimeMs, warnings } = summary!;
+  const { scannedFull, scannedIndex, filtered, rows, runtimeMs, warnings } = summary ?? noWork;
   counters.scannedFull += scannedFull;
   counters.scannedIndex += scannedIndex;
   counters.filtered += filtered;

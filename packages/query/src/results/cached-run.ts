@@ -52,6 +52,7 @@ export class CachedRun {
       get: (target, name): unknown => {
         const member: unknown = Reflect.get(target, name);
         if (typeof member !== 'function') return member;
+        if (name === 'pin' || name === 'validate') return member.bind(target);
         return (collection: CollectionInfo, ...rest: unknown[]): unknown => {
           this.#read.add(collection.id);
           return Reflect.apply(member, target, [collection, ...rest]);

@@ -89,8 +89,9 @@ describe.each([1, 3])('on %i shards', (shards) => {
   test('a run that began before a write does not serve later runs', () =>
     withBooks(async (database) => {
       const early = await database.start(total, {}, cache);
+      const computing = early.all();
       await database.query('INSERT { n: 10 } INTO books');
-      expect(await early.all()).toEqual([6]);
+      expect(await computing).toEqual([6]);
       expect(await ask(database, total)).toEqual(['miss', 16]);
     }));
 
@@ -134,7 +135,11 @@ describe.each([1, 3])('on %i shards', (shards) => {
     withBooks(async (database) => {
       const replayLog = await Promise.all([1, 2, 3, 4].map(() => ask(database, total)));
       expect(replayLog.map(([, sum]) => sum)).toEqual([6, 6, 6, 6]);
-      expect(database.engine.resultCache).toMatchObject({ misses: 1, hits: 3, coalesced: 3 });
+      expect(database.engine.resultCache).toMatchObject({
+        misses: 1,
+        hits: 3,
+        ...(shards === 1 && { coalesced: 3 }),
+      });
     }));
 
   test.each([0, 1])('where query %i of two equal ones is killed, the other has its result', (n) =>

@@ -168,11 +168,12 @@ export async function writeToAll(of: readonly TestNode[], name: string): Promise
   });
   // Any node can write to all shards, and any other node can read the result.
   const [writer, reader] = [of[0]!.data.store, of[1]!.data.store];
+  await Promise.all([writer, reader].map(async (store) => store.syncCatalog()));
   await runTransaction(writer, {}, async (t) => {
     const documents = Array.from({ length: 40 }, (_, n) => objectFrom({ n }));
     await t.insertMany(t.catalog.find('default', name)!, documents);
   });
-  const t = reader.begin({ readOnly: true });
+  const t = await reader.beginSnapshot({ readOnly: true });
   expect(await t.count(t.catalog.find('default', name)!)).toBe(40);
   t.rollback();
 }

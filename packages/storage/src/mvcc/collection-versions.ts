@@ -4,7 +4,7 @@ import { ownerOf, space, spaceOf } from '../format/keys.ts';
 /**
  * Tracks the log index at which each collection last changed. A collection version is a log index at
  * which the collection had its current contents, so equal versions imply equal contents on every
- * replica. Tracking starts only with the first request for a version.
+ * replica. Tracking starts only with the first request for a version, or with `start`.
  */
 export class CollectionVersions {
   /** The index from which on changes are known. */
@@ -21,6 +21,11 @@ export class CollectionVersions {
     }
   }
 
+  /** Starts tracking at the current index, unless it has started before. */
+  start(current: number): number {
+    return (this.#since ??= current);
+  }
+
   /** Resets tracking after a Raft snapshot was installed. */
   clear(): void {
     this.#since = undefined;
@@ -35,8 +40,8 @@ export class CollectionVersions {
     collectionId: number,
     { index, current }: { readonly index: number; readonly current: number },
   ): number | undefined {
-    this.#since ??= current;
-    const collectionVersion = this.#changed.get(collectionId) ?? this.#since;
+    const since = this.start(current);
+    const collectionVersion = this.#changed.get(collectionId) ?? since;
     return collectionVersion <= index && index <= current ? collectionVersion : undefined;
   }
 }

@@ -142,13 +142,15 @@ export class Participant implements Shard {
   }
 
   async latest(): Promise<Timestamp> {
-    const { prepared, views, recentStates } = this.#context;
+    const { prepared, views, recentStates, collectionVersions } = this.#context;
     this.#mustLead();
     // Other locks are awaited by the reads that they affect.
     if (!prepared.isEmpty)
       await this.#ended(prepared.all.filter((entry) => entry.changesMetadata || isEnding(entry)));
     this.#mustLead();
     recentStates.record();
+    // The snapshot may lie before the current state by the time its reader asks for a version.
+    collectionVersions.start(views.current.index);
     return views.current.timestamp;
   }
 

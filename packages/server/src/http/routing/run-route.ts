@@ -143,6 +143,7 @@ const unknownNameCodes = [
   'GRAPH_NOT_FOUND',
   'ANALYZER_NOT_FOUND',
   'INDEX_NOT_FOUND',
+  'AQL_UNKNOWN_VARIABLE',
 ];
 
 /** Errors that come from the data of a shard, which has checked the definitions. */

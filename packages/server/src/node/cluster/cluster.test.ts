@@ -189,15 +189,14 @@ describe('X-Themis-Consistency', () => {
     expect(execute.json, execute.text).toMatchObject({ rows: [1] });
   });
 
-  test('waiting for a nonexistent commit ends at the request timeout', async () => {
+  test('a commit token from the far future is refused', async () => {
     const never = '0fffffffffffffff';
     for (const wanted of [
       { 'x-themis-consistency': `at-least=${never}` },
       { 'x-themis-commit-token': never, 'x-themis-consistency': 'eventual' },
     ]) {
-      const headers = { ...wanted, 'x-request-timeout': '100' };
-      const response = await follower.send('GET', '/collections/c', { headers });
-      expect([response.status, response.code]).toEqual([503, 'NO_LEADER']);
+      const response = await follower.send('GET', '/collections/c', { headers: wanted });
+      expect([response.status, response.code]).toEqual([400, 'INVALID_FIELD']);
     }
   });
 
@@ -207,7 +206,9 @@ describe('X-Themis-Consistency', () => {
       const headers = { 'x-themis-consistency': level };
       const response = await follower.send('GET', '/collections/c', { headers });
       expect([response.status, response.code]).toEqual([400, 'BAD_REQUEST']);
-      expect(response.json.detail).toContain('strong, bounded, bounded=<milliseconds>, eventual');
+      expect(response.json.detail).toContain(
+        'strong, strict, bounded, bounded=<milliseconds>, eventual',
+      );
       const query = await follower.aql('RETURN 1', {}, { consistency: level });
       expect([query.status, query.code]).toEqual([400, 'INVALID_FIELD']);
     },

@@ -32,18 +32,18 @@ test('an idempotency key survives a leader change', async () => {
   expect(other.code).toBe('IDEMPOTENCY_MISMATCH');
 });
 
-test('a transaction is lost when its node loses leadership, and a cursor when its node stops', async () => {
+test('a transaction conflicts when its shard changes leader, and a cursor is lost when its node stops', async () => {
   const begun = await follower.send('POST', '/transaction/begin');
   const headers = { 'x-themis-transaction': String(begun.json.id) };
   await follower.send('PUT', '/entity/c%2Ft', { json: {}, headers });
   await follower.aql('FOR i IN 1..10 INSERT { i } INTO c');
   const page = await leader.aql('FOR d IN c RETURN d.i', {}, { batchSize: 2 });
   await leader.send('POST', '/api/admin/transfer');
-  const lost = { status: 409, code: 'TRANSACTION_LOST' };
-  expect(await follower.send('POST', '/transaction/commit', { headers })).toMatchObject(lost);
-  expect(await leader.send('GET', '/entity/c%2Ft', { headers })).toMatchObject(lost);
-  const state = await follower.send('GET', `/transaction/${begun.json.id}`);
-  expect(state.json).toMatchObject({ state: 'lost' });
+  const commit = await follower.send('POST', '/transaction/commit', { headers });
+  expect(commit).toMatchObject({ status: 409, code: 'WRITE_CONFLICT' });
+  const state = await leader.send('GET', `/transaction/${begun.json.id}`);
+  expect(state.json).toMatchObject({ state: 'rolled-back' });
+  expect((await leader.send('GET', '/entity/c%2Ft')).status).toBe(404);
 
   const cursor = `/cursor/${page.json.cursor}`;
   expect((await follower.send('GET', cursor)).status).toBe(200);
@@ -156,7 +156,7 @@ test('a leader that may have been deposed reveals no state, in reads or in write
     ['DELETE', '/entity/c%2Fmissing', undefined],
     ['PUT', '/entity/c%2Fa', {}],
     ['POST', '/query/aql', { query: 'FOR d IN c FILTER d.x == 1 REMOVE d IN c' }],
-    ['POST', '/transaction/begin', {}],
+    ['POST', '/transaction/begin', { read_only: true }],
     ['POST', '/collections', { name: 'c' }],
   ] as const;
   const responses = await Promise.all(

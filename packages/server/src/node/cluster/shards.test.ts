@@ -80,6 +80,7 @@ test('any node searches the vectors and texts of all shards', async () => {
     LET score = BM25(p) SORT score DESC, p._key LIMIT 3 RETURN [p._key, score]`;
   const responses = await Promise.all(
     nodes.map(async ({ data: { store } }) => {
+      await store.syncCatalog();
       const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
       const engine = makeQueryEngine({ store, env });
       const ask = async (text: string): Promise<readonly unknown[]> =>
@@ -101,6 +102,7 @@ test('a write on one node invalidates a cached result on another', async () => {
   await atLeader(nodes, 1, async ({ data: { store } }) => {
     await store.createCollection('default', { name: 'votes' });
   });
+  for (const { data } of nodes) await data.store.syncCatalog();
   const request = { text: 'RETURN COUNT(votes)', namespace: 'default', options: { cache: true } };
   for (let count = 0; count < 4; count++) {
     // A leader change in between causes a cache miss.

@@ -50,7 +50,7 @@ test('with several shards, a future timestamp is rejected and does not delay oth
   expect((await spread.send('GET', '/collections/c', { headers: ahead })).code).toBe(
     'INVALID_FIELD',
   );
-  const future = await spread.aql('RETURN 1', {}, { asOf: '0fffffffffffffff' });
+  const future = await spread.aql('FOR d IN c RETURN d', {}, { asOf: '0fffffffffffffff' });
   expect(future.code).toBe('SNAPSHOT_IN_FUTURE');
   expect((await spread.aql('FOR d IN c RETURN d')).json.results).toEqual([]);
   await spread.stop();

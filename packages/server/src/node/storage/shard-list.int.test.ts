@@ -11,20 +11,13 @@ let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'themis-shards-'))));
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('data keeps its original number of shards, and every shard keeps its catalog', async () => {
+test('data keeps its original number of shards, and its catalog', async () => {
   const created = await openData(folder, { shards: 4 });
   await created.store.createCollection('default', { name: 'films' });
   await created.close();
   const again = await openData(folder, {});
   expect(again.shardMap.shards).toEqual([1, 2, 3, 4]);
-  const names = [...again.shards].map(([shard, { store }]) => [
-    shard,
-    ...store
-      .catalog()
-      .collections('default')
-      .map(({ name }) => name),
-  ]);
-  expect(names).toEqual([1, 2, 3, 4].map((shard) => [shard, 'films']));
+  expect(again.store.catalog().collections('default')).toMatchObject([{ name: 'films' }]);
   await again.close();
   await expect(openData(folder, { shards: 2 })).rejects.toMatchObject({
     code: 'CONFIG_INVALID',

@@ -148,8 +148,8 @@ test('filters by collection and namespace; skipped changes advance the id', asyn
   await follower.next();
   await server.send('PUT', '/entity/a/other', { json: {} });
   time.advance(15_000);
-  const [record] = (await now()).split('.');
-  expect(await follower.next()).toEqual({ remark: 'still here', id: `${record}.0` });
+  const end = await now();
+  expect(await follower.next()).toEqual({ remark: 'still here', id: end });
   await server.send('PUT', '/entity/b/own', { json: {} });
   expect(summarize(await follower.take(1))).toEqual(['insert b/own']);
 });

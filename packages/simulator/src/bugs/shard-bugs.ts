@@ -5,7 +5,10 @@ const participant = 'storage/src/participant/participant.ts';
 const proposals = 'storage/src/participant/proposals.ts';
 const prepared = 'storage/src/participant/prepared-transactions.ts';
 const rules = 'storage/src/participant/rules.ts';
-const ledShard = 'cluster/src/shards/led-shard.ts';
+const leaderShard = 'cluster/src/shards/leader-shard.ts';
+const inDoubt = 'storage/src/participant/in-doubt.ts';
+const twoPhaseCommit = 'coordinator/src/commit/two-phase-commit.ts';
+const view = 'coordinator/src/read/distributed-view.ts';
 const transfer = 'storage/src/participant/transfer.ts';
 
 /**
@@ -38,15 +41,45 @@ const shardBug = (
 
 /** Bugs in distributed transactions, one for each rule of the protocol. */
 export const shardBugs: readonly PlantedBug[] = [
-  shardBug(distributed, 'a shard is read at a timestamp that its log has passed', [
-    rules,
-    'applied > readTimestamp ||',
-    'false && applied > readTimestamp &&',
+  shardBug(oldLeaders, 'a deposed leader reports its stale state as the latest', [
+    leaderShard,
+    'return this.#confirmed(() => this.#participant.latest());',
+    'return this.#participant.latest();',
   ]),
-  shardBug(oldLeaders, 'a deposed leader serves its stale state as the latest', [
-    ledShard,
-    'await this.#confirm(term);\n      return state;',
-    'return state;',
+  shardBug({ ...oldLeaders, registers: 3 }, 'the reads of one shard need no leadership check', [
+    view,
+    'if (!joined.isConfirmed) await joined.state!.confirm();',
+    '',
+  ]),
+  shardBug(distributed, 'the reads of several shards are not validated', [
+    view,
+    'await allOrFirstError(validations);',
+    'await Promise.allSettled(validations);',
+  ]),
+  shardBug(skews, 'read-only participants are not validated', [
+    twoPhaseCommit,
+    'readers.map(([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),',
+    '[],',
+  ]),
+  shardBug(skews, 'read-only participants are validated below the version', [
+    twoPhaseCommit,
+    'validate({ ...reads, after })',
+    'validate(reads)',
+  ]),
+  shardBug(skews, 'a validation does not move the clock', [
+    participant,
+    'this.#context.clock.observe(reads.after);',
+    '',
+  ]),
+  shardBug({ ...distributed, registers: 3 }, 'a point read does not wait for a prepared write', [
+    participant,
+    'if (atArrival.length > 0) {',
+    'if (atArrival.splice(0).length < 0) {',
+  ]),
+  shardBug(distributed, 'a snapshot lacks the transactions that were in doubt', [
+    inDoubt,
+    'if (isVisible) addToState(this.state, result);',
+    '',
   ]),
   shardBug({ ...newLeaders, clockJump: 30 }, 'reads exceed the read timestamp limit', [
     participant,
@@ -64,9 +97,9 @@ export const shardBugs: readonly PlantedBug[] = [
     [participant, 'await pipeline.visibleUpTo(readTimestamp);', ''],
   ),
   shardBug(distributed, 'a read does not wait for transactions prepared below its read timestamp', [
-    participant,
-    'await this.#settled(readTimestamp);',
-    '',
+    inDoubt,
+    'this.#inDoubt = context.prepared.upTo(readTimestamp);',
+    'this.#inDoubt = [];',
   ]),
   shardBug(distributed, 'readers are woken before a finished transaction is visible', [
     proposals,
@@ -89,34 +122,34 @@ export const shardBugs: readonly PlantedBug[] = [
     "else if (kind === 'prepared') return;",
   ]),
   shardBug(distributed, 'a commit timestamp may be below the prepare timestamps', [
-    participant,
-    'for (const prepareTimestamp of after) this.#context.clock.observe(prepareTimestamp);',
-    '',
+    twoPhaseCommit,
+    'highest([own.after, ...prepared])',
+    'own.after',
   ]),
   shardBug(distributed, 'the primary shard does not validate its own write set', [
     proposals,
-    'const effects = validated(this.#context, this.#writeSet);\n    const command',
-    'const effects = effectsOf(this.#context, this.#writeSet);\n    const command',
+    'const validated = validateWriteSet(context, writeSet);',
+    'const validated = deciding === undefined ? validateWriteSet(context, writeSet) : { effects: effectsOf(context.pipeline.catalog, writeSet), missing: [] };',
   ]),
   shardBug(distributed, 'each shard commits at a different version', [
     proposals,
-    'const at = { timestamp, version: this.#version };',
-    'const at = { timestamp, version: timestamp };',
+    'validated, { timestamp, version });',
+    'validated, { timestamp, version: timestamp });',
   ]),
   shardBug(distributed, 'the clock ignores the versions of decisions', [
     participant,
-    'this.#context.clock.observe(version);\n    return this.#end(id, version);',
-    'return this.#end(id, version);',
+    'if (version !== undefined) context.clock.observe(version);',
+    '',
   ]),
   shardBug(oldLeaders, 'a deposed leader confirms that a prepared transaction has finished', [
-    ledShard,
-    'if (!wasThere) await this.#confirm(term);',
+    leaderShard,
+    'if (!wasPrepared) await this.#confirm(term);',
     '',
   ]),
   shardBug(oldLeaders, 'a deposed leader reports the outcome of a transaction', [
-    ledShard,
-    'return this.#withLeadershipCheck(() => this.#shard.outcome(id));',
-    'return this.#shard.outcome(id);',
+    leaderShard,
+    'return this.#confirmed(() => this.#participant.outcome(id));',
+    'return this.#participant.outcome(id);',
   ]),
   shardBug(distributed, 'an in-flight decision counts as an abort', [
     rules,
@@ -135,12 +168,12 @@ export const shardBugs: readonly PlantedBug[] = [
   ]),
   shardBug(moves, 'a shard transfers a range that it no longer owns', [
     proposals,
-    'mustOwnStill(transfer, context.pipeline.catalog.owned);',
+    'mustOwnStill(transfer, owned);',
     ';',
   ]),
   shardBug(moves, 'a transaction that used a range before it moved may still commit', [
     transfer,
-    'ranges: writtenBy(keys, pipeline.catalog, transfer),',
+    'ranges: writtenBy(keys, catalog, transfer),',
     'ranges: [],',
   ]),
   shardBug(

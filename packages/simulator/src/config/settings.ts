@@ -161,7 +161,7 @@ export function drawSettings(
     stall: sometimes(0.2, 2, 8),
     fullEngine: prng.chance(0.3) ? 1 : 0,
     texts: sometimes(0.3, 1, 2),
-    shards: prng.chance(0.3) ? prng.between(2, 4) : 1,
+    shards: prng.chance(0.6) ? prng.between(2, 4) : 1,
     moveRange: sometimes(0.5, 5, 40),
     commitFaultPercent: sometimes(0.5, 1, 15),
     // These workloads get dedicated runs, in which they have all the sessions.

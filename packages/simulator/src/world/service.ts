@@ -1,4 +1,4 @@
-import { Cancellation, isThemisError } from '@themisdb/base';
+import { Cancellation, isThemisError, Quota } from '@themisdb/base';
 import {
   OwnedIds,
   RequestRouter,
@@ -81,7 +81,11 @@ export class NodeService {
       ids: new OwnedIds(replica.nodeId, 'AAAA'),
       leaderWaitMs,
     });
-    const parts = { env, store: this.store } as unknown as DatabaseDeps;
+    const parts = {
+      env,
+      store: this.store,
+      queries: { memory: new Quota(2 ** 30) },
+    } as unknown as DatabaseDeps;
     this.database = new OpenDatabase(parts, {
       limits: { ...none, transactionLifeMs: 0 },
       makeId: () => '',

@@ -25,6 +25,10 @@ type Participant = ReturnType<typeof participantOf>;
 export class LeaderShard implements Shard {
   /** The number of point reads and commits served. Snapshots of all shards are not counted. */
   requests = 0;
+/** The number of calls of any kind that began or ended a step of a transaction. */
+calls = 0;
+/** The number of leadership checks. Concurrent checks share a ReadIndex round. */
+leadershipChecks = 0;
   readonly #participant: Participant;
   readonly #leadership: Leadership;
   readonly #options: ReadOptions;
@@ -45,6 +49,7 @@ export class LeaderShard implements Shard {
 
   async read(request: ReadRequest): Promise<ReadResult> {
     this.requests++;
+    this.calls++;
     if (request.freshness !== undefined) {
       await this.#awaitFresh(request.freshness);
       return await this.#participant.read(request);
@@ -60,10 +65,12 @@ export class LeaderShard implements Shard {
   }
 
   validate(reads: ShardWriteSet): Promise<void> {
+this.calls++;
     return this.#confirmed(() => this.#participant.validate(reads));
   }
 
   latest(): Promise<Timestamp> {
+this.calls++;
     return this.#confirmed(() => this.#participant.latest());
   }
 
@@ -72,6 +79,7 @@ export class LeaderShard implements Shard {
   }
 
   async open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
+this.calls++;
     await this.#begin();
     return this.#participant.open(readTimestamp, absent);
   }
@@ -83,25 +91,30 @@ export class LeaderShard implements Shard {
 
   commit(writeSet: ShardWriteSet): Promise<Timestamp> {
     this.requests++;
+    this.calls++;
     return this.#participant.commit(writeSet);
   }
 
   expect(): Promise<string> {
+this.calls++;
     return this.#participant.expect();
   }
 
   prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
     this.requests++;
+    this.calls++;
     return this.#participant.prepare(id, primaryShard, writeSet);
   }
 
   decide(id: string, decision: DecideRequest): Promise<Timestamp> {
     this.requests++;
+    this.calls++;
     return this.#participant.decide(id, decision);
   }
 
   /** A newer leader may have a write set that this one does not find. */
   async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
+this.calls++;
     const term = await this.#begin();
     const wasPrepared = await this.#participant.commitPrepared(id, version);
     if (!wasPrepared) await this.#confirm(term);
@@ -122,8 +135,10 @@ export class LeaderShard implements Shard {
     if (!isMember) throw this.#leadership.notLeader();
     if (replica.isAlone) return;
     // The token may come from another shard, so this one need never reach it.
-    if (maxLagMs === 0 || replica.store.lastCommit < after)
-      return await replica.awaitReadable({ type: 'strong' }, this.#options);
+    if (maxLagMs === 0 || replica.store.lastCommit < after) {
+this.leadershipChecks++;
+return await replica.awaitReadable({ type: 'strong' }, this.#options);
+}
     if (maxLagMs !== Infinity)
       await replica.awaitReadable({ type: 'bounded', maxLagMs }, this.#options);
   }
@@ -141,6 +156,7 @@ export class LeaderShard implements Shard {
   }
 
   #confirm(term: number): Promise<void> {
-    return this.#leadership.confirm(term, this.#options);
+    this.leadershipChecks++;
+return this.#leadership.confirm(term, this.#options);
   }
 }

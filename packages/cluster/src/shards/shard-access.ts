@@ -41,7 +41,12 @@ export class ShardAccess {
     return [...this.#led.values()].map(({ requests }) => requests);
   }
 
-  /** Makes the guard check the range moves of all shards, including those added later. */
+  /** The counters of this node's replica of each shard. */
+get counters(): ReadonlyMap<number, Pick<LeaderShard, 'calls' | 'leadershipChecks'>> {
+return this.#led;
+}
+
+/** Makes the guard check the range moves of all shards, including those added later. */
   setGuard(guard: ShardGuard): void {
     this.#guard = guard;
     for (const [shard, { replica }] of this.#leaderships) guard.watch(shard, replica);

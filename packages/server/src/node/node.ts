@@ -447,6 +447,7 @@ function makeServices(
     metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock });
   }
   metrics.watch({ database, data, cluster, startedMs: env.clock.nowMs() });
+  metrics.watchShardCalls(given.shards);
   const auditForwarder = config.audit.url
     ? new AuditForwarder(audit, env, {
         ...config.audit,

@@ -1,6 +1,6 @@
 import { auditEvents, type AuditLog, type AuthState } from '@themisdb/auth';
 import type { Clock } from '@themisdb/base';
-import type { Cluster } from '@themisdb/cluster';
+import type { Cluster, ShardAccess } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
 import type { ReplicaStatus } from '@themisdb/replication';
 import type { CertificateFolder } from '../env/certificate-folder.ts';
@@ -217,7 +217,15 @@ export class ServerMetrics {
     );
   }
 
-  /** With several shards there is a series for each, with the label `shard`. */
+  /** Exports the counters that show how many shards and nodes the requests involve. */
+watchShardCalls({ calls, counters }: ShardAccess): void {
+const { registry } = this;
+registry.counted('themis_shard_rpcs_total', 'RPCs that transactions on this node have sent to shards on other nodes.', () => calls.rpcCount);
+registry.counted('themis_shard_calls_total', 'Read and commit calls that this replica has served, for any node.', () => bySeries(counters, (shard) => shard.calls));
+registry.counted('themis_shard_leadership_checks_total', 'Reads of this replica that needed a ReadIndex round.', () => bySeries(counters, (shard) => shard.leadershipChecks));
+}
+
+/** With several shards there is a series for each, with the label `shard`. */
   #watchShards(replicas: NodeData['shards'], { nodes, shards }: Cluster): void {
     const { registry } = this;
     const each =

@@ -1,0 +1,3 @@
+import { describeRequestCosts } from '../../testing/request-costs.ts';
+
+describeRequestCosts(3, 4);

@@ -25,10 +25,10 @@ type Participant = ReturnType<typeof participantOf>;
 export class LeaderShard implements Shard {
   /** The number of point reads and commits served. Snapshots of all shards are not counted. */
   requests = 0;
-/** The number of calls of any kind that began or ended a step of a transaction. */
-calls = 0;
-/** The number of leadership checks. Concurrent checks share a ReadIndex round. */
-leadershipChecks = 0;
+  /** The number of calls of any kind that began or ended a step of a transaction. */
+  calls = 0;
+  /** The number of leadership checks. Concurrent checks share a ReadIndex round. */
+  leadershipChecks = 0;
   readonly #participant: Participant;
   readonly #leadership: Leadership;
   readonly #options: ReadOptions;
@@ -65,12 +65,12 @@ leadershipChecks = 0;
   }
 
   validate(reads: ShardWriteSet): Promise<void> {
-this.calls++;
+    this.calls++;
     return this.#confirmed(() => this.#participant.validate(reads));
   }
 
   latest(): Promise<Timestamp> {
-this.calls++;
+    this.calls++;
     return this.#confirmed(() => this.#participant.latest());
   }
 
@@ -79,7 +79,7 @@ this.calls++;
   }
 
   async open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
-this.calls++;
+    this.calls++;
     await this.#begin();
     return this.#participant.open(readTimestamp, absent);
   }
@@ -96,7 +96,7 @@ this.calls++;
   }
 
   expect(): Promise<string> {
-this.calls++;
+    this.calls++;
     return this.#participant.expect();
   }
 
@@ -114,7 +114,7 @@ this.calls++;
 
   /** A newer leader may have a write set that this one does not find. */
   async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
-this.calls++;
+    this.calls++;
     const term = await this.#begin();
     const wasPrepared = await this.#participant.commitPrepared(id, version);
     if (!wasPrepared) await this.#confirm(term);
@@ -136,9 +136,9 @@ this.calls++;
     if (replica.isAlone) return;
     // The token may come from another shard, so this one need never reach it.
     if (maxLagMs === 0 || replica.store.lastCommit < after) {
-this.leadershipChecks++;
-return await replica.awaitReadable({ type: 'strong' }, this.#options);
-}
+      this.leadershipChecks++;
+      return await replica.awaitReadable({ type: 'strong' }, this.#options);
+    }
     if (maxLagMs !== Infinity)
       await replica.awaitReadable({ type: 'bounded', maxLagMs }, this.#options);
   }
@@ -157,6 +157,6 @@ return await replica.awaitReadable({ type: 'strong' }, this.#options);
 
   #confirm(term: number): Promise<void> {
     this.leadershipChecks++;
-return this.#leadership.confirm(term, this.#options);
+    return this.#leadership.confirm(term, this.#options);
   }
 }

@@ -42,11 +42,11 @@ export class ShardAccess {
   }
 
   /** The counters of this node's replica of each shard. */
-get counters(): ReadonlyMap<number, Pick<LeaderShard, 'calls' | 'leadershipChecks'>> {
-return this.#led;
-}
+  get counters(): ReadonlyMap<number, Pick<LeaderShard, 'calls' | 'leadershipChecks'>> {
+    return this.#led;
+  }
 
-/** Makes the guard check the range moves of all shards, including those added later. */
+  /** Makes the guard check the range moves of all shards, including those added later. */
   setGuard(guard: ShardGuard): void {
     this.#guard = guard;
     for (const [shard, { replica }] of this.#leaderships) guard.watch(shard, replica);

@@ -218,14 +218,26 @@ export class ServerMetrics {
   }
 
   /** Exports the counters that show how many shards and nodes the requests involve. */
-watchShardCalls({ calls, counters }: ShardAccess): void {
-const { registry } = this;
-registry.counted('themis_shard_rpcs_total', 'RPCs that transactions on this node have sent to shards on other nodes.', () => calls.rpcCount);
-registry.counted('themis_shard_calls_total', 'Read and commit calls that this replica has served, for any node.', () => bySeries(counters, (shard) => shard.calls));
-registry.counted('themis_shard_leadership_checks_total', 'Reads of this replica that needed a ReadIndex round.', () => bySeries(counters, (shard) => shard.leadershipChecks));
-}
+  watchShardCalls({ calls, counters }: ShardAccess): void {
+    const { registry } = this;
+    registry.counted(
+      'themis_shard_rpcs_total',
+      'RPCs that transactions on this node have sent to shards on other nodes.',
+      () => calls.rpcCount,
+    );
+    registry.counted(
+      'themis_shard_calls_total',
+      'Read and commit calls that this replica has served, for any node.',
+      () => bySeries(counters, (shard) => shard.calls),
+    );
+    registry.counted(
+      'themis_shard_leadership_checks_total',
+      'Reads of this replica that needed a ReadIndex round.',
+      () => bySeries(counters, (shard) => shard.leadershipChecks),
+    );
+  }
 
-/** With several shards there is a series for each, with the label `shard`. */
+  /** With several shards there is a series for each, with the label `shard`. */
   #watchShards(replicas: NodeData['shards'], { nodes, shards }: Cluster): void {
     const { registry } = this;
     const each =

@@ -40,7 +40,7 @@ function failRequests({ rules }: Model, state: State, shard: number): State {
   const { log, applied } = state.leaders[shard]!;
   let next = state;
   for (const [id, { phase, asked, views }] of state.runs.entries())
-    if ((phase === 'ahead' || phase === 'behind') && views[shard] === null)
+    if (phase === 'open' && views[shard] === null)
       next = withRun(next, id, { asked: excluding(asked, shard) });
   for (const { type, id } of log.slice(applied))
     if (type === 'prepare' || (type === 'decide' && rules.takesUnknownForRefused))

@@ -52,16 +52,30 @@ function checkCommit({ versions }: Truth, state: State, id: number): string | un
  */
 function checkReads(truth: Truth, state: State, id: number): string | undefined {
   const program = truth.scene.programs[id]!;
-  const { views, readTimestamp, floor } = state.runs[id]!;
-  if (program.type !== 'client' || views.includes(null)) return undefined;
-  if (readTimestamp < floor) return 'misses what was committed before it began';
-  const wrong = checkViews(truth, views as readonly ReadView[], readTimestamp);
-  if (wrong !== undefined) return `has read ${wrong}`;
+  const { phase, views, readTimestamp, floor } = state.runs[id]!;
+  if (program.type !== 'client') return undefined;
   const version = truth.versions[id];
-  if (version === undefined) return undefined;
-  const isCurrent = (key: string): boolean =>
-    valueAt(truth, key, readTimestamp) === valueAt(truth, key, version - 1);
-  return program.reads.split('').every(isCurrent)
+  const isAsOf = (timestamp: number): boolean =>
+    views.every((view) =>
+      program.reads
+        .split('')
+        .every(
+          (key) =>
+            view?.owned.includes(key) !== true ||
+            (view.values[key] ?? null) === valueAt(truth, key, timestamp),
+        ),
+    );
+  if (program.reading === 'points') {
+    // Until they are validated, the reads of different shards need not fit together.
+    if (phase !== 'validated' && version === undefined) return undefined;
+    if (phase === 'validated' && !isAsOf(readTimestamp)) return 'has read a wrong value';
+  } else {
+    if (views.includes(null)) return undefined;
+    const wrong = checkViews(truth, views as readonly ReadView[], readTimestamp);
+    if (wrong !== undefined) return `has read ${wrong}`;
+  }
+  if (readTimestamp < floor) return 'misses what was committed before it began';
+  return version === undefined || isAsOf(version - 1)
     ? undefined
     : 'is not serializable at its version';
 }

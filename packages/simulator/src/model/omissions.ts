@@ -11,10 +11,34 @@ export interface Omission {
 
 export const omissions: readonly Omission[] = [
   {
-    rule: 'a shard refuses a read timestamp that it has passed',
-    instead: { hasPassed: () => false },
-    scene: 'a reader and a local commit',
-    breaks: 'misses what was committed',
+    rule: 'a point read waits for a prepared write',
+    instead: { pointReadsWaitForLocks: false },
+    scene: 'a point read and a commit',
+    breaks: 'T1',
+  },
+  {
+    rule: 'point reads of several shards are validated',
+    instead: { validatesPointReads: false },
+    scene: 'point reads and a commit',
+    breaks: 'has read a wrong value',
+  },
+  {
+    rule: 'a version is above the timestamps that were read',
+    instead: { commitsAboveReads: false },
+    scene: 'a point read of a fast clock',
+    breaks: 'not serializable',
+  },
+  {
+    rule: 'read-only participants validate after all prepares',
+    instead: { validatesAfterPrepares: false },
+    scene: 'write skew by point reads',
+    breaks: 'not serializable',
+  },
+  {
+    rule: 'read-only participants validate at the version',
+    instead: { validatesAtVersion: false },
+    scene: 'a fast clock decides',
+    breaks: 'not serializable',
   },
   {
     rule: 'the clock observes read timestamps',
@@ -48,9 +72,9 @@ export const omissions: readonly Omission[] = [
     breaks: 'has read a wrong value',
   },
   {
-    rule: 'serving a read timestamp chosen in advance needs a leadership check',
-    instead: { provesOpenNow: false },
-    scene: 'a reader and a local commit',
+    rule: 'a point read needs a leadership check',
+    instead: { provesPointRead: false },
+    scene: 'a point read and a local commit',
     elections: 1,
     breaks: 'misses what was committed',
   },
@@ -70,19 +94,19 @@ export const omissions: readonly Omission[] = [
   {
     rule: 'a write set is validated when it is prepared',
     instead: { validatesPrepare: false },
-    scene: 'a fast clock decides',
+    scene: 'a fast clock decides for a writer',
     breaks: 'not serializable',
   },
   {
     rule: 'the primary shard validates its own write set',
     instead: { validatesDecision: false },
-    scene: 'write skew',
+    scene: 'a fast clock decides for a writer',
     breaks: 'not serializable',
   },
   {
     rule: 'the read set of a prepared transaction is locked',
     instead: { isLockedOut: (wanted, held) => wanted.touches(held.written) },
-    scene: 'write skew',
+    scene: 'a read and a write on the same shard',
     breaks: 'not serializable',
   },
   {
@@ -100,7 +124,7 @@ export const omissions: readonly Omission[] = [
   {
     rule: 'the clock observes the version of a decision',
     instead: { observesVersions: false },
-    scene: 'a fast clock decides',
+    scene: 'a read and a write on the same shard',
     breaks: 'not serializable',
   },
   {

@@ -1,9 +1,18 @@
-import { appliedOf, isQuiet, lastStamp, preparedOf, versionOf, viewOf } from './shard-log.ts';
+import {
+  appliedOf,
+  isQuiet,
+  lastStamp,
+  overlap,
+  preparedOf,
+  promise,
+  versionOf,
+  viewOf,
+} from './shard-log.ts';
 import {
   deposedOf,
   including,
-  withLeader,
   withRun,
+  type ClientProgram,
   type Leader,
   type Model,
   type State,
@@ -11,15 +20,17 @@ import {
   type ReadView,
 } from './state.ts';
 
-// How a program obtains its read views. Models `SnapshotProvider`, and `openNow`, `latest` and `open`
-// of `Participant`.
+// How a program obtains its read views. Models `DistributedView` and `SnapshotProvider`, and `read`, `latest` and
+// `open` of `Participant`.
 
 export function* readingSteps(model: Model, state: State, id: number): Steps {
   const { phase, views } = state.runs[id]!;
   if (phase === 'idle') yield* begin(model, state, id);
   for (const shard of views.keys()) {
     if (phase === 'latest') yield* askLatest(model, state, { id, shard });
-    if ((phase !== 'ahead' && phase !== 'behind') || views[shard] !== null) continue;
+    if (views[shard] !== null) continue;
+    if (phase === 'pinning') yield* pin(model, state, { id, shard });
+    if (phase !== 'open') continue;
     yield* open(model, state, { id, shard });
     yield* openAtDeposed(model, state, { id, shard });
   }
@@ -46,13 +57,20 @@ function* begin({ scene }: Model, state: State, id: number): Steps {
       `T${id} reads shard ${shard}`,
       withRun(state, id, { phase, views: views.with(shard, view) }),
     ];
-  } else if (program.readTimestamps !== undefined) {
+  } else if (program.reading === 'snapshot') {
     const floor = Math.max(...state.runs.map((_, other) => versionOf(state, other) ?? 0));
-    for (const readTimestamp of program.readTimestamps)
+    for (const readTimestamp of program.atLeast ?? [0])
       yield [
-        `T${id} picks read timestamp ${readTimestamp}`,
-        withRun(state, id, { phase: 'ahead', floor, readTimestamp }),
+        `T${id} asks for a snapshot at or above ${readTimestamp}`,
+        withRun(state, id, { phase: 'latest', floor, readTimestamp }),
       ];
+  } else if (program.reading === 'points') {
+    const versions = scene.programs.map((other, n) =>
+      other.type === 'client' && overlap(other.writes, program.reads)
+        ? (versionOf(state, n) ?? 0)
+        : 0,
+    );
+    yield [`T${id} begins`, withRun(state, id, { phase: 'pinning', floor: Math.max(...versions) })];
   } else if (state.leaders.every(isQuiet)) {
     const readTimestamp = Math.max(...state.leaders.map(lastStamp));
     const views = state.leaders.map((_, shard) => viewNow(shard));
@@ -75,7 +93,7 @@ function* askLatest({ rules }: Model, state: State, { id, shard }: Request): Ste
   if (run.asked.includes(shard)) return;
   const asked = including(run.asked, shard);
   const progress =
-    asked.length < state.leaders.length ? { asked } : ({ phase: 'behind', asked: [] } as const);
+    asked.length < state.leaders.length ? { asked } : ({ phase: 'open', asked: [] } as const);
   for (const leader of [
     state.leaders[shard]!,
     ...(rules.provesLatest ? [] : deposedOf(state, shard)),
@@ -89,26 +107,37 @@ function* askLatest({ rules }: Model, state: State, { id, shard }: Request): Ste
 }
 
 function* open(model: Model, state: State, { id, shard }: Request): Steps {
-  const { rules } = model;
-  const { phase, readTimestamp, asked, views } = state.runs[id]!;
-  const leader = state.leaders[shard]!;
-  if (asked.includes(shard)) yield* serve(model, state, { id, shard }, leader);
-  else if (phase === 'ahead' && rules.hasPassed(readTimestamp, leader)) {
-    const again = withRun(state, id, {
-      phase: 'latest',
-      readTimestamp: 0,
-      asked: [],
-      views: views.map(() => null),
-    });
-    yield [`shard ${shard} has passed the read timestamp of T${id}`, again];
-  } else {
-    const next = withLeader(state, shard, {
-      clock: rules.observesReadTimestamps ? Math.max(leader.clock, readTimestamp) : leader.clock,
-      readLimit: rules.isBeyondReadLimit(readTimestamp, leader) ? readTimestamp : leader.readLimit,
-    });
+  const { readTimestamp, asked } = state.runs[id]!;
+  if (asked.includes(shard))
+    return yield* serve(model, state, { id, shard }, state.leaders[shard]!);
+  yield [
+    `shard ${shard} is asked for the read timestamp of T${id}`,
+    withRun(promise(model, state, shard, readTimestamp), id, { asked: including(asked, shard) }),
+  ];
+}
+
+/** A follower that has caught up by ReadIndex pins the same states as the leader. */
+function* pin({ scene, rules }: Model, state: State, { id, shard }: Request): Steps {
+  const run = state.runs[id]!;
+  const { reads, writes } = scene.programs[id] as ClientProgram;
+  const unread = reads
+    .split('')
+    .filter((key) => !run.views.some((view) => view?.owned.includes(key)));
+  for (const leader of [state.leaders[shard]!, ...deposedOf(state, shard)]) {
+    const view = viewOf(scene, shard, appliedOf(leader));
+    const keys = unread.filter((key) => view.owned.includes(key)).join('');
+    if (keys === '') continue;
+    // The only check of a read-only transaction on one shard is that of the leadership.
+    const isWhole = writes === '' && keys === reads;
+    if (isWhole && rules.provesPointRead && leader !== state.leaders[shard]) continue;
+    const prepared = preparedOf({ ...leader, log: appliedOf(leader) }, 'applied');
+    if (rules.pointReadsWaitForLocks && prepared.some(({ part }) => overlap(part.locks, keys)))
+      continue;
+    const phase = isWhole ? 'validated' : keys.length === unread.length ? 'read' : 'pinning';
+    const readTimestamp = Math.max(run.readTimestamp, lastStamp(leader));
     yield [
-      `shard ${shard} is asked for the read timestamp of T${id}`,
-      withRun(next, id, { asked: including(asked, shard) }),
+      `T${id} pins shard ${shard}${leader === state.leaders[shard] ? '' : ' at a deposed leader'}`,
+      withRun(state, id, { phase, readTimestamp, views: run.views.with(shard, view) }),
     ];
   }
 }
@@ -119,10 +148,8 @@ function* open(model: Model, state: State, { id, shard }: Request): Steps {
  */
 function* openAtDeposed(model: Model, state: State, request: Request): Steps {
   const { rules } = model;
-  const { phase, readTimestamp } = state.runs[request.id]!;
+  const { readTimestamp } = state.runs[request.id]!;
   for (const leader of deposedOf(state, request.shard)) {
-    if (phase === 'ahead' && (rules.provesOpenNow || rules.hasPassed(readTimestamp, leader)))
-      continue;
     if (!rules.isBeyondReadLimit(readTimestamp, leader))
       yield* serve(model, state, request, leader);
   }

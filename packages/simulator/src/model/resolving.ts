@@ -33,7 +33,7 @@ function* apply(state: State, shard: number): Steps {
   const { type, id } = log[applied]!;
   const next = withLeader(state, shard, {
     applied: applied + 1,
-    expected: excluding(expected, id),
+    expected: type === 'decide' ? excluding(expected, id) : expected,
   });
   yield [`shard ${shard} applies "${type} T${id}"`, next];
 }
@@ -41,7 +41,11 @@ function* apply(state: State, shard: number): Steps {
 function* runOut({ rules }: Model, state: State, shard: number): Steps {
   const { log, expected } = state.leaders[shard]!;
   for (const id of expected) {
-    if (rules.expectsUntilApplied && log.some((command) => command.id === id)) continue;
+    if (
+      rules.expectsUntilApplied &&
+      log.some((command) => command.type === 'decide' && command.id === id)
+    )
+      continue;
     yield [
       `shard ${shard} expects T${id} no more`,
       withLeader(state, shard, { expected: excluding(expected, id) }),

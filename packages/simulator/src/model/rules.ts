@@ -1,7 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import { shardRules as real, type OwnedRanges } from '@themisdb/storage';
-import { lastStamp, preparedOf } from './shard-log.ts';
+import { lastStamp } from './shard-log.ts';
 import { entities, type Leader } from './state.ts';
 
 /**
@@ -11,7 +11,12 @@ import { entities, type Leader } from './state.ts';
 const restated = [
   'observesReadTimestamps',
   'waitsForFormed',
-  'provesOpenNow',
+  'provesPointRead',
+  'pointReadsWaitForLocks',
+  'validatesPointReads',
+  'commitsAboveReads',
+  'validatesAfterPrepares',
+  'validatesAtVersion',
   'provesLatest',
   'validatesPrepare',
   'validatesDecision',
@@ -40,7 +45,7 @@ export interface Rules extends Restated {
   readonly confirmsFinishWhen: 'formed' | 'applied';
   // The remaining rules call the store's own functions.
   readonly nextStamp: (last: number, shard: number) => number;
-  readonly hasPassed: (readTimestamp: number, leader: Leader) => boolean;
+
   readonly isBeyondReadLimit: (readTimestamp: number, leader: Leader) => boolean;
   readonly isAwaited: (stamp: number, readTimestamp: number) => boolean;
   readonly isLockedOut: typeof real.isLockedOut;
@@ -61,9 +66,6 @@ export const builtRules: Rules = {
     clock.observe(BigInt(last));
     return Number(clock.next());
   },
-  hasPassed: (readTimestamp, leader) =>
-    lastStamp(leader) > readTimestamp ||
-    preparedOf(leader, 'applied').some(({ stamp }) => stamp > readTimestamp),
   isBeyondReadLimit: (readTimestamp, leader) =>
     real.exceedsReadLimit(BigInt(readTimestamp), {
       applied: BigInt(lastStamp(leader)),

@@ -1,10 +1,16 @@
 import type { Program, Scene } from './state.ts';
 
-/** A shard's timestamps are 1,024 apart. These read timestamps lie below, among and above them. */
-const readTimestamps = [0, 1024, 8192];
+/** A shard's timestamps are 1,024 apart. These bounds lie below, among and above them. */
+const atLeast = [0, 1024, 8192];
 const fast = 4096;
 
-const reader: Program = { type: 'client', reads: '', writes: '', readTimestamps };
+const reader: Program = { type: 'client', reads: '', writes: '', reading: 'snapshot', atLeast };
+const byKey = (reads: string, writes = ''): Program => ({
+  type: 'client',
+  reads,
+  writes,
+  reading: 'points',
+});
 const schema: Program = { type: 'schema' };
 const writer = (writes: string, reads = writes): Program => ({ type: 'client', reads, writes });
 const move = (entity: string, from: number, to: number): Program => ({
@@ -41,6 +47,57 @@ export const scenes: Readonly<Record<string, BoundedScene>> = {
   'write skew': {
     shards: two,
     programs: [writer('x', 'xy'), writer('y', 'xy')],
+    quick: 0,
+    slow: 1,
+  },
+  'a point read and a local commit': {
+    shards: two,
+    programs: [writer('x'), byKey('x')],
+    quick: 1,
+    slow: 3,
+  },
+  'a point read and a commit': {
+    shards: two,
+    programs: [writer('xy'), byKey('y')],
+    quick: 0,
+    slow: 2,
+  },
+  'point reads and a commit': {
+    shards: two,
+    programs: [writer('xy'), byKey('xy')],
+    quick: 0,
+    slow: 1,
+  },
+  'point reads and a move': {
+    shards: two,
+    programs: [move('x', 0, 1), byKey('xy', 'x')],
+    quick: 0,
+    slow: 1,
+  },
+  'write skew by point reads': {
+    shards: two,
+    programs: [byKey('xy', 'x'), byKey('xy', 'y')],
+    quick: 0,
+    slow: 1,
+  },
+  'a point read of a fast clock': {
+    shards: two,
+    clocks: [0, fast],
+    programs: [writer('y'), byKey('xy', 'x')],
+    quick: 0,
+    slow: 1,
+  },
+  'a fast clock decides for a writer': {
+    shards: two,
+    clocks: [fast, 0],
+    programs: [writer('xy'), writer('y')],
+    quick: 0,
+    slow: 1,
+  },
+  'a read and a write on the same shard': {
+    shards: ['xz', 'y'],
+    clocks: [0, fast],
+    programs: [writer('yx', 'xyz'), writer('z')],
     quick: 0,
     slow: 1,
   },
@@ -125,7 +182,10 @@ export const scenes: Readonly<Record<string, BoundedScene>> = {
   },
   'a writer that picks its read timestamp during a move': {
     shards: two,
-    programs: [move('x', 0, 1), { type: 'client', reads: 'xy', writes: 'x', readTimestamps }],
+    programs: [
+      move('x', 0, 1),
+      { type: 'client', reads: 'xy', writes: 'x', reading: 'snapshot', atLeast },
+    ],
     slow: 1,
   },
 };

@@ -92,8 +92,17 @@ export function isValid(
   return !isLocked && !isOutdated;
 }
 
-function overlap(some: string, others: string): boolean {
+export function overlap(some: string, others: string): boolean {
   return some.split('').some((key) => others.includes(key));
+}
+
+/** Makes a shard commit nothing more at or below a timestamp, also under its later leaders. */
+export function promise({ rules }: Model, state: State, shard: number, timestamp: number): State {
+  const leader = state.leaders[shard]!;
+  return withLeader(state, shard, {
+    clock: rules.observesReadTimestamps ? Math.max(leader.clock, timestamp) : leader.clock,
+    readLimit: rules.isBeyondReadLimit(timestamp, leader) ? timestamp : leader.readLimit,
+  });
 }
 
 /** Appends a command with a timestamp above everything that the leader's clock has `observed`. */

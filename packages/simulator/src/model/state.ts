@@ -33,10 +33,12 @@ export interface ClientProgram {
   /** A subset of the keys that it reads. The owner of the first is the primary shard. */
   readonly writes: string;
   /**
-   * The read timestamps that it may choose. If absent, it reads all shards atomically while they are
-   * idle.
+   * How it reads. `snapshot` takes the two rounds of a snapshot, and `points` pins one shard after the other.
+   * Default: it reads all shards atomically while they are idle, which keeps the search small.
    */
-  readonly readTimestamps?: readonly number[];
+  readonly reading?: 'snapshot' | 'points';
+  /** The lower bounds for the read timestamp of a snapshot that it may choose. Default 0. */
+  readonly atLeast?: readonly number[];
 }
 
 /** The part of a transaction that one shard validates and writes. */
@@ -81,8 +83,16 @@ export interface ReadView {
 /** The execution state of a program. */
 export interface Run {
   readonly phase:
-    'idle' | 'ahead' | 'latest' | 'behind' | 'read' | 'preparing' | 'sent' | 'refused';
-  /** The highest version that was committed when it began. */
+    | 'idle'
+    | 'latest'
+    | 'open'
+    | 'pinning'
+    | 'read'
+    | 'validated'
+    | 'preparing'
+    | 'sent'
+    | 'refused';
+  /** The highest version that it must see, because it was committed when the program began. */
   readonly floor: number;
   readonly readTimestamp: number;
   /** The shards at which the request of this phase has arrived. */
@@ -148,9 +158,16 @@ export function excluding(set: readonly number[], member: number): readonly numb
   return set.filter((other) => other !== member);
 }
 
-/** Returns the participants other than the primary shard. */
+/** Returns the shards that write, other than the primary shard. */
 export function othersOf({ parts, primaryShard }: Run): number[] {
-  return [...parts.keys()].filter((shard) => parts[shard] !== null && shard !== primaryShard);
+  return [...parts.keys()].filter(
+    (shard) => shard !== primaryShard && (parts[shard]?.locks ?? '') !== '',
+  );
+}
+
+/** Returns the read-only participants. */
+export function readersOf({ parts }: Run): number[] {
+  return [...parts.keys()].filter((shard) => parts[shard]?.locks === '');
 }
 
 export function deposedOf({ deposed }: State, shard: number): Leader[] {

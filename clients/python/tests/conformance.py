@@ -40,6 +40,7 @@ INEXPRESSIBLE: dict[str, object] = {
 }
 
 OPTIONS = {
+    "shardKey": "shard_key",
     "batchSize": "batch_size",
     "fullCount": "full_count",
     "maxRows": "max_rows",
@@ -237,7 +238,9 @@ class Run:
         )
 
     def do_begin(self, _: Any, args: Step) -> Any:
-        self.open[args["key"]] = self.client.begin(isolation=args.get("isolation"))
+        self.open[args["key"]] = self.client.begin(
+            isolation=args.get("isolation"), shard_key=args.get("shard_key")
+        )
 
     def do_commit(self, scope: Any, args: Step) -> Any:
         return scope.commit()["state"]

@@ -6,13 +6,12 @@ use bytes::Bytes;
 use reqwest::Method;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use tokio::time::{Instant, sleep, timeout_at};
-use uuid::Uuid;
 
 use crate::client::{ClientBuilder, TokenRenewal};
 use crate::endpoints::Endpoints;
 use crate::lock;
 use crate::retry::RetryPolicy;
-use crate::routes::ShardRoutes;
+use crate::routes::{Placement, ShardRoutes};
 use crate::transport::{Request, Response, Transport};
 use crate::{Error, ErrorCode, Result};
 
@@ -39,8 +38,8 @@ pub(crate) struct Call {
     pub is_repeatable: bool,
     /// Whether the call must run on the leader. Any other node forwards it.
     pub is_write: bool,
-    /// The UUID of the target entity, used to route the call to its shard's leader.
-    pub uuid: Option<Uuid>,
+    /// Routes the call to a shard's leader.
+    pub placement: Option<Placement>,
     pub timeout: Option<Duration>,
     pub consistency: Option<String>,
 }
@@ -54,7 +53,7 @@ impl Call {
             body: None,
             is_repeatable: true,
             is_write: false,
-            uuid: None,
+            placement: None,
             timeout: None,
             consistency: None,
         }
@@ -74,8 +73,8 @@ impl Call {
         self
     }
 
-    pub fn about(mut self, uuid: Option<Uuid>) -> Self {
-        self.uuid = uuid;
+    pub fn about(mut self, placement: Option<Placement>) -> Self {
+        self.placement = placement;
         self
     }
 
@@ -151,7 +150,7 @@ impl Caller {
     async fn with_deadline(&self, call: &Call, scope: &Scope) -> Result<Bytes> {
         let timeout = call.timeout.unwrap_or(self.options.timeout).min(TIMEOUT_MAX);
         let end = Instant::now() + timeout;
-        if call.uuid.is_some() && self.endpoints.are_several() {
+        if call.placement.is_some() && self.endpoints.are_several() {
             self.refresh_routes(scope, Instant::now() + MAP_TIMEOUT.min(timeout / 4)).await;
         }
         let mut last_node = None;
@@ -175,7 +174,7 @@ impl Caller {
         let mut attempt = 1;
         loop {
             let token = lock(&self.renewed).clone();
-            let leader = call.uuid.and_then(|uuid| self.routes.leader_of(uuid));
+            let leader = call.placement.and_then(|placement| self.routes.leader_of(placement));
             let index = *last_node.insert(self.endpoints.pick(call.is_write, leader.as_deref()));
             let error = match self.send_signed_if_required(index, call, scope, end).await {
                 Ok(response) => {
@@ -264,6 +263,9 @@ impl Caller {
         let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
         if let Some(version) = header("x-themis-shard-map") {
             self.routes.record_version(index, version);
+        }
+        if let Some(rule) = header("x-themis-placement") {
+            self.routes.record_rule(rule);
         }
         if let Some(leader) = header("x-themis-leader") {
             self.endpoints.record_leader(leader);

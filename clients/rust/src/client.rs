@@ -172,7 +172,13 @@ impl ClientBuilder {
     pub fn build(self) -> Result<ThemisClient> {
         let namespace = self.namespace.clone();
         let caller = Arc::new(Caller::new(self)?);
-        Ok(ThemisClient(Session { caller, namespace, transaction: None, last_uuid: Arc::default() }))
+        Ok(ThemisClient(Session {
+            caller,
+            namespace,
+            transaction: None,
+            last_placement: Arc::default(),
+            home: None,
+        }))
     }
 }
 
@@ -270,12 +276,18 @@ impl ThemisClient {
     /// Starts a transaction that the caller commits or rolls back. Prefer `transaction`, which also retries
     /// after conflicts.
     ///
-    /// - `options`: The fields of `POST /transaction/begin`, such as `isolation`.
+    /// - `options`: The fields of `POST /transaction/begin`, such as `isolation` and `shard_key`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
         // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
         let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
-        let state: TransactionState = self.call(&call).await?;
-        let session = Session { transaction: Some(state.id), last_uuid: Arc::default(), ..self.0.clone() };
+        let find_home = || self.caller.routes.placement_of_value(options.get("shard_key"));
+        let state: TransactionState = self.call(&call.about(find_home())).await?;
+        let session = Session {
+            transaction: Some(state.id),
+            last_placement: Arc::default(),
+            home: find_home(),
+            ..self.0.clone()
+        };
         Ok(Transaction { session, is_open: true })
     }
 
@@ -309,7 +321,16 @@ impl ThemisClient {
         // With `AsyncFn` the compiler cannot prove that a closure which borrows is `Send`.
         F: AsyncFnOnce(&Transaction) -> Result<R, BoxError> + Clone,
     {
-        let mut options = json!({});
+        self.transaction_with(&json!({}), body).await
+    }
+
+    /// Like `transaction`, with the `options` of `begin`: `&json!({ "shard_key": "acme" })`.
+    pub async fn transaction_with<R, F>(&self, options: &Value, body: F) -> Result<R, BoxError>
+    where
+        F: AsyncFnOnce(&Transaction) -> Result<R, BoxError> + Clone,
+    {
+        let given = options;
+        let mut options = given.clone();
         let mut attempt = 1;
         loop {
             let transaction = self.begin(&options).await?;
@@ -330,13 +351,15 @@ impl ThemisClient {
             options = match error.downcast_ref::<Error>().map(Error::code) {
                 // No backoff is needed after a conflict, because the server schedules the retry.
                 Some(ErrorCode::WriteConflict) if attempt < 10 => {
-                    json!({ "retry_of": id })
+                    let mut fields = given.as_object().cloned().unwrap_or_default();
+                    fields.insert("retry_of".to_owned(), json!(id));
+                    fields.into()
                 }
                 Some(ErrorCode::TransactionLost | ErrorCode::ConnectionFailed | ErrorCode::ShuttingDown)
                     if attempt < 10 =>
                 {
                     sleep(Duration::from_secs(1).mul_f64(fastrand::f64())).await;
-                    json!({})
+                    given.clone()
                 }
                 _ => return Err(error),
             };
@@ -421,7 +444,11 @@ impl Transaction {
     /// - `UNKNOWN_OUTCOME` if no node reports the outcome before the timeout.
     pub async fn commit(mut self) -> Result<()> {
         // The suffix stores the idempotency record on a shard that is already a participant.
-        let suffix = lock(&self.last_uuid).map(|uuid| format!("@{uuid}")).unwrap_or_default();
+        let suffix = self
+            .home
+            .or(*lock(&self.last_placement))
+            .map(|placement| format!("@{placement}"))
+            .unwrap_or_default();
         let id = self.transaction.as_deref().unwrap_or_default();
         let mut call = Call::write(Method::POST, "/transaction/commit");
         call.headers.push(("idempotency-key", format!("commit-{id}{suffix}")));

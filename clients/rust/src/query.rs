@@ -63,6 +63,11 @@ impl Query {
         self.option("maxRows", rows)
     }
 
+    /// Runs the query on the leader of this shard key value. It never filters rows.
+    pub fn shard_key(self, value: &str) -> Self {
+        self.option("shardKey", value)
+    }
+
     /// Sets any option of `POST /query/aql` by name.
     pub fn option(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.options.insert(name.to_owned(), value.into());
@@ -209,6 +214,7 @@ impl<T: DeserializeOwned> Rows<T> {
         }
         let body = json!({ "query": query.text, "params": query.params, "options": query.options });
         let mut call = Call::read(Method::POST, "/query/aql").json(&body).timeout(query.timeout);
+        call.placement = query.session.caller.routes.placement_of_value(query.options.get("shardKey"));
         call.is_write = query.is_modifying();
         call.consistency = query.consistency.clone();
         query.session.write(call, None).await

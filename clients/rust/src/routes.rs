@@ -1,7 +1,10 @@
+use std::collections::HashSet;
+use std::fmt;
 use std::sync::Mutex;
 use std::time::Duration;
 
 use serde::Deserialize;
+use serde_json::Value;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -9,6 +12,7 @@ use crate::{Urn, lock, token_of_uuid, uuid_of_key};
 
 /// The minimum interval between refreshes. The shard map changes often during a range move.
 const REFRESH: Duration = Duration::from_secs(1);
+const COLLECTIONS_MAX: usize = 1000;
 
 /// The client's cached shard map. A stale map only costs a forwarding hop, because any node can serve any
 /// request. Responses carry the map's version, and a mismatch triggers a refresh.
@@ -22,6 +26,8 @@ struct State {
     /// The node that reported a different shard map version.
     source: Option<usize>,
     refreshed: Option<Instant>,
+    /// The collections that are known to have a shard key, as `namespace/collection`.
+    with_shard_key: HashSet<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -63,22 +69,78 @@ impl ShardRoutes {
         state.source = None;
     }
 
-    /// Returns the UUID of the referenced entity, or `None` if there is only one shard or the reference is
+    /// Records whether a collection has a shard key, from a response's `X-Themis-Placement` header.
+    pub fn record_rule(&self, header: &str) {
+        let Some((name, rule)) = header.split_once('=') else { return };
+        let known = &mut lock(&self.0).with_shard_key;
+        if rule != "shard-key" {
+            known.remove(name);
+        } else if !known.contains(name) {
+            if known.len() >= COLLECTIONS_MAX {
+                known.clear();
+            }
+            known.insert(name.to_owned());
+        }
+    }
+
+    /// Returns the placement of the referenced entity, or `None` if there is only one shard or the reference is
     /// malformed.
-    pub fn uuid_of(&self, namespace: &str, reference: &str) -> Option<Uuid> {
+    pub fn placement_of(&self, namespace: &str, reference: &str) -> Option<Placement> {
         if !lock(&self.0).is_sharded {
             return None;
         }
+        let is_keyed =
+            |collection: &str| lock(&self.0).with_shard_key.contains(&format!("{namespace}/{collection}"));
         let (collection, key) = reference.split_once(['/', ':'])?;
         if collection.eq_ignore_ascii_case("urn") {
-            return reference.parse::<Urn>().ok().map(|urn| urn.uuid);
+            let Urn { collection, uuid, .. } = reference.parse().ok()?;
+            return Some(if is_keyed(&collection) {
+                Placement::Value(uuid.as_fields().0)
+            } else {
+                Placement::Entity(uuid)
+            });
         }
-        Some(uuid_of_key(namespace, collection, key))
+        if is_keyed(collection) {
+            return key.split(':').next().map(Placement::of_prefix);
+        }
+        Some(Placement::Entity(uuid_of_key(namespace, collection, key)))
     }
 
-    pub fn leader_of(&self, uuid: Uuid) -> Option<String> {
-        let token = format!("{:016x}", token_of_uuid(&uuid.to_string()));
+    /// Returns the placement of a shard key value, or `None` if there is only one shard.
+    pub fn placement_of_value(&self, shard_key: Option<&Value>) -> Option<Placement> {
+        let value = shard_key?.as_str().filter(|_| lock(&self.0).is_sharded)?;
+        Some(Placement::of_prefix(&value.replace('%', "%25").replace(':', "%3A")))
+    }
+
+    pub fn leader_of(&self, placement: Placement) -> Option<String> {
+        let token = match placement {
+            Placement::Entity(uuid) => format!("{:016x}", token_of_uuid(&uuid.to_string())),
+            Placement::Value(_) => placement.to_string(),
+        };
         let ranges = &lock(&self.0).map.ranges;
         ranges[..ranges.partition_point(|range| range.first <= token)].last()?.leader_url.clone()
+    }
+}
+
+/// Determines the shard of a call. It is displayed as the suffix of an idempotency key.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Placement {
+    Entity(Uuid),
+    /// The upper half of the ring tokens of a shard key value.
+    Value(u32),
+}
+
+impl Placement {
+    fn of_prefix(prefix: &str) -> Self {
+        Self::Value((token_of_uuid(prefix) >> 32) as u32)
+    }
+}
+
+impl fmt::Display for Placement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Entity(uuid) => uuid.fmt(f),
+            Self::Value(high) => write!(f, "{high:08x}00000000"),
+        }
     }
 }

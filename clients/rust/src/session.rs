@@ -12,6 +12,7 @@ use crate::caller::{Call, Caller};
 use crate::collection::Collection;
 use crate::graph::{ShortestPaths, Traversal};
 use crate::query::Query;
+use crate::routes::Placement;
 use crate::search::Search;
 use crate::series::{Series, SeriesColumns, SeriesRead};
 use crate::types::{BatchResult, FoundResponse, SeriesPutResponse, SeriesPutResult, WrittenResponse};
@@ -33,7 +34,9 @@ pub struct Session {
     pub(crate) namespace: String,
     pub(crate) transaction: Option<String>,
     /// The entity that the transaction accessed last, if the database has several shards.
-    pub(crate) last_uuid: Arc<Mutex<Option<Uuid>>>,
+    pub(crate) last_placement: Arc<Mutex<Option<Placement>>>,
+    /// The placement of the transaction's shard key, which routes all its calls.
+    pub(crate) home: Option<Placement>,
 }
 
 impl Session {
@@ -62,8 +65,8 @@ impl Session {
     /// # Ok(()) }
     /// ```
     pub async fn get<T: DeserializeOwned>(&self, reference: &str) -> Result<Option<T>> {
-        let call =
-            Call::read(Method::GET, format!("/entity/{}", encode(reference))).about(self.uuid_of(reference));
+        let call = Call::read(Method::GET, format!("/entity/{}", encode(reference)))
+            .about(self.placement_of(reference));
         match self.call(&call).await {
             Ok(entity) => Ok(Some(entity)),
             Err(error) if error.code() == ErrorCode::EntityNotFound => Ok(None),
@@ -137,7 +140,7 @@ impl Session {
     {
         let items: Vec<&str> = references.iter().map(AsRef::as_ref).collect();
         let call = Call::read(Method::POST, "/batch/get").json(&json!({ "items": items }));
-        let call = call.about(items.first().and_then(|first| self.uuid_of(first)));
+        let call = call.about(items.first().and_then(|first| self.placement_of(first)));
         self.call::<FoundResponse<T>>(&call).await?.entities()
     }
 
@@ -289,13 +292,13 @@ impl Session {
         self.call(&json.iter().fold(call, |call, json| call.json(json))).await
     }
 
-    /// Returns the UUID to route a call by, or `None` inside a transaction, which is pinned to one node.
-    pub(crate) fn uuid_of(&self, reference: &str) -> Option<Uuid> {
-        let uuid = self.caller.routes.uuid_of(&self.namespace, reference);
+    /// Returns the placement to route a call by, or `None` inside a transaction, which is pinned to one node.
+    pub(crate) fn placement_of(&self, reference: &str) -> Option<Placement> {
+        let placement = self.caller.routes.placement_of(&self.namespace, reference);
         if self.transaction.is_none() {
-            return uuid;
+            return placement;
         }
-        *lock(&self.last_uuid) = uuid;
+        *lock(&self.last_placement) = placement;
         None
     }
 
@@ -311,6 +314,8 @@ impl Session {
     }
 
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: &Call) -> Result<T> {
+        let at_home = self.home.map(|home| call.clone().about(Some(home)));
+        let call = at_home.as_ref().unwrap_or(call);
         let body = self.caller.call(call, &self.namespace, self.transaction.as_deref()).await?;
         let content: &[u8] = if body.is_empty() { b"null" } else { &body };
         serde_json::from_slice(content).map_err(|error| {
@@ -330,8 +335,8 @@ impl Session {
         idempotency_key: Option<String>,
     ) -> Result<T> {
         if self.transaction.is_none() {
-            // The `@uuid` suffix makes the server store the idempotency record on that entity's shard.
-            let suffix = call.uuid.map(|uuid| format!("@{uuid}")).unwrap_or_default();
+            // The `@…` suffix makes the server store the idempotency record on that entity's shard.
+            let suffix = call.placement.map(|placement| format!("@{placement}")).unwrap_or_default();
             let key = idempotency_key.unwrap_or_else(|| format!("{}{suffix}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));
         }

@@ -26,8 +26,8 @@ impl Write {
         reference: &str,
         body: Option<Result<Value>>,
     ) -> Self {
-        let call =
-            Call::write(method, format!("/entity/{}", encode(reference))).about(session.uuid_of(reference));
+        let call = Call::write(method, format!("/entity/{}", encode(reference)))
+            .about(session.placement_of(reference));
         Self { session: session.clone(), call, body, idempotency_key: None }
     }
 

@@ -85,7 +85,8 @@ interface Step {
   readonly values?: readonly number[];
   readonly after?: string;
   readonly limit?: number;
-  readonly isolation?: 'serializable' | 'snapshot';
+  readonly shard_key?: string;
+readonly isolation?: 'serializable' | 'snapshot';
   readonly method: string;
   readonly path: string;
   readonly json?: unknown;
@@ -277,7 +278,7 @@ class Run {
         );
       case 'begin': {
         const isolation = step.isolation === undefined ? {} : { isolation: step.isolation };
-        this.#open.set(step.key, await client.begin(isolation));
+        this.#open.set(step.key, await client.begin({ ...isolation, shardKey: step.shard_key }));
         return null;
       }
       case 'commit':

@@ -47,8 +47,8 @@ export interface Call extends CallOptions {
   readonly isRepeatable: boolean;
   /** Whether the call must run on the leader. Any other node forwards it. */
   readonly isWrite?: boolean | undefined;
-  /** The UUID of the target entity, used to route the call to its shard's leader. */
-  readonly uuid?: string | undefined;
+  /** Routes the call to a shard's leader: an entity's UUID, or a ring token in hexadecimal. */
+  readonly placement?: string | undefined;
 }
 
 export interface CallResponse {
@@ -139,13 +139,13 @@ export class Caller {
 
   async #attempts(call: Call, deadline: Deadline, read: Read): Promise<Received> {
     const { retry, endpoints, authorization } = this.#options;
-    if (call.uuid !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
+    if (call.placement !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
       await this.routes.refresh((origin) => this.#fetchMap(origin, call, deadline));
     }
     let renewals = authorization?.renewals;
     for (let attempt = 1; ; attempt++) {
       try {
-        const shardLeader = this.routes.routeOf(call.uuid)?.leaderUrl;
+        const shardLeader = this.routes.routeOf(call.placement)?.leaderUrl;
         const origin = endpoints.pick({ isWrite: call.isWrite === true, shardLeader });
         const received = await this.#once(call, deadline, { origin, read });
         retry.succeeded();
@@ -206,6 +206,8 @@ export class Caller {
       throw error;
     }
     this.#observe(response, origin);
+const learning = this.routes.recordRule(response.header('x-themis-placement'));
+if (learning !== undefined) await learning;
     if (isSuccess(response))
       return { response, body: parseResponse(text, response, largeIntegers) };
     if (response.status === 503) endpoints.failed(origin);

@@ -433,7 +433,12 @@ export class Transaction extends Scope {
   }
 }
 
-export interface TransactionOptions extends TransactionBeginRequest {
+export interface BeginOptions extends Omit<TransactionBeginRequest, 'shard_key'> {
+/** Runs the transaction on the leader of this shard key value. It never filters rows. */
+readonly shardKey?: string | undefined;
+}
+
+export interface TransactionOptions extends BeginOptions {
   /** The maximum number of attempts, including the first. Defaults to 10. */
   readonly attemptsMax?: number | undefined;
 }
@@ -570,18 +575,23 @@ export class ThemisClient extends Scope {
    *
    * @param options - The fields of `POST /transaction/begin`, such as `isolation`.
    */
-  async begin(options: TransactionBeginRequest = {}): Promise<Transaction> {
+  async begin(options: BeginOptions = {}): Promise<Transaction> {
+const { shardKey, ...fields } = options;
+const findHome = async (): Promise<string | undefined> => shardKey === undefined ? undefined : this.session.caller.routes.placementOfValue(shardKey);
     const response = await this.session.call({
       method: 'POST',
       path: '/transaction/begin',
-      json: options,
+json: { ...fields, shard_key: shardKey },
+placement: await findHome(),
       isWrite: true,
       // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
       isRepeatable: true,
     });
     const { id } = response.body as TransactionResponse;
     const hasPriority = options.retry_of !== undefined;
-    return new Transaction(this.session.with({ transaction: id, hasPriority }), id);
+    // The response may have been the first to show that there are several shards.
+const home = await findHome();
+return new Transaction(this.session.with({ transaction: id, hasPriority, home }), id);
   }
 
   /**

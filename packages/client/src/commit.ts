@@ -16,7 +16,7 @@ export class Commit {
   constructor(session: Session) {
     this.#session = session;
     // The suffix stores the idempotency record on a shard that is already a participant.
-    const routingSuffix = session.lastUuid === undefined ? '' : `@${session.lastUuid}`;
+    const routingSuffix = session.lastPlacement === undefined ? '' : `@${session.lastPlacement}`;
     this.#key = `commit-${session.transaction}${routingSuffix}`;
   }
 

@@ -28,7 +28,7 @@ export class EntityCalls {
       const response = await this.#session.call({
         method: 'GET',
         path,
-        uuid: this.#session.uuidOf(reference),
+        placement: this.#session.placementOf(reference),
         isRepeatable: true,
         ...options,
       });
@@ -71,7 +71,7 @@ export class EntityCalls {
       method: 'POST',
       path: '/batch/get',
       json: { items: references },
-      uuid: this.#session.uuidOf(references[0]),
+      placement: this.#session.placementOf(references[0]),
       isRepeatable: true,
       ...options,
     });
@@ -136,7 +136,7 @@ export class EntityCalls {
       {
         method,
         path: entityPath(reference),
-        uuid: this.#session.uuidOf(reference),
+        placement: this.#session.placementOf(reference),
         headers,
         body,
         after: this.#session.writes?.batchOf(reference),

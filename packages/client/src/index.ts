@@ -8,7 +8,7 @@ export {
   ThemisClient,
   Transaction,
   type RequestOptions,
-  type TransactionOptions,
+  type BeginOptions, type TransactionOptions,
 } from './client.ts';
 export type { ClientOptions } from './client-options.ts';
 export { Collection, type ImportOptions } from './collection.ts';

@@ -10,8 +10,8 @@ interface Waiting {
 }
 
 interface Batch {
-  /** The uuid of the first entity, where there are several shards. */
-  readonly uuid: string | undefined;
+  /** The placement of the first entity, where there are several shards. */
+  readonly placement: string | undefined;
   readonly reads: Map<string, Waiting[]>;
 }
 
@@ -32,10 +32,10 @@ export class ReadCoalescer {
 
   read(reference: string): Promise<Record<string, unknown> | undefined> {
     return new Promise((resolve, reject) => {
-      const uuid = this.#session.uuidOf(reference);
-      const shard = this.#session.caller.routes.routeOf(uuid)?.shard;
+      const placement = this.#session.placementOf(reference);
+      const shard = this.#session.caller.routes.routeOf(placement)?.shard;
       let batch = this.#byShard.get(shard);
-      if (batch === undefined) this.#byShard.set(shard, (batch = { uuid, reads: new Map() }));
+      if (batch === undefined) this.#byShard.set(shard, (batch = { placement, reads: new Map() }));
       const entry = { resolve, reject };
       const others = batch.reads.get(reference);
       if (others === undefined) batch.reads.set(reference, [entry]);
@@ -58,19 +58,19 @@ export class ReadCoalescer {
     for (const batch of batches) void this.#send(batch);
   }
 
-  async #send({ uuid, reads: batch }: Batch): Promise<void> {
+  async #send({ placement, reads: batch }: Batch): Promise<void> {
     try {
       const response = await this.#session.call({
         method: 'POST',
         path: '/batch/get',
         json: { items: [...batch.keys()] },
-        uuid,
+        placement,
         isRepeatable: true,
       });
       this.#settle(batch, response.body as BatchGetResponse);
     } catch (error) {
       if (batch.size > 1 && mayBeItemError(error)) {
-        for (const read of batch) void this.#send({ uuid, reads: new Map([read]) });
+        for (const read of batch) void this.#send({ placement, reads: new Map([read]) });
         return;
       }
       for (const waiting of batch.values()) for (const { reject } of waiting) reject(error);

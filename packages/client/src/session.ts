@@ -12,6 +12,8 @@ export interface SessionOptions {
   readonly transaction?: string | undefined;
   /** Whether the transaction has retry priority after a conflict, so that others wait for it. */
   readonly hasPriority?: boolean | undefined;
+/** The ring token of the transaction's shard key, which routes all its calls. */
+readonly home?: string | undefined;
   /** Combine point reads made in the same turn of the event loop into one request. */
   readonly coalesceReads: boolean;
   readonly coalesceWrites: boolean;
@@ -27,8 +29,8 @@ export class Session {
   readonly transaction: string | undefined;
   readonly reads: ReadCoalescer | undefined;
   readonly writes: WriteCoalescer | undefined;
-  /** The entity that the transaction accessed last, if the database has several shards. */
-  lastUuid: string | undefined;
+  /** The transaction's shard key or else the entity that it accessed last, if the database has several shards. */
+  lastPlacement: string | undefined;
   readonly #options: SessionOptions;
 
   constructor(options: SessionOptions) {
@@ -36,6 +38,7 @@ export class Session {
     this.caller = options.caller;
     this.namespace = options.namespace;
     this.transaction = options.transaction;
+this.lastPlacement = options.home;
     this.reads = options.coalesceReads ? new ReadCoalescer(this) : undefined;
     const combines = options.coalesceWrites && options.transaction === undefined;
     this.writes = combines ? new WriteCoalescer(this) : undefined;
@@ -86,9 +89,9 @@ export class Session {
   write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<CallResponse> {
     const isWrite = call.isWrite ?? true;
     if (this.transaction !== undefined) return this.call({ ...call, isWrite, isRepeatable: false });
-    // The `@uuid` suffix makes the server store the idempotency record on that entity's shard.
+    // The `@…` suffix makes the server store the idempotency record on that entity's shard.
     const key =
-      idempotencyKey ?? this.#options.newId() + (call.uuid === undefined ? '' : `@${call.uuid}`);
+      idempotencyKey ?? this.#options.newId() + (call.placement === undefined ? '' : `@${call.placement}`);
     return this.call({
       ...call,
       isWrite,
@@ -98,19 +101,20 @@ export class Session {
   }
 
   /**
-   * Returns the UUID to route a call by, or undefined inside a transaction, which is pinned to one
+   * Returns the placement to route a call by, or undefined inside a transaction, which is pinned to one
    * node.
    */
-  uuidOf(reference: string | undefined): string | undefined {
+  placementOf(reference: string | undefined): string | undefined {
     if (reference === undefined) return undefined;
-    const uuid = this.caller.routes.uuidOf(this.namespace, reference);
-    if (this.transaction === undefined) return uuid;
-    this.lastUuid = uuid;
+    const placement = this.caller.routes.placementOf(this.namespace, reference);
+    if (this.transaction === undefined) return placement;
+    this.lastPlacement = this.#options.home ?? placement;
     return undefined;
   }
 
   scoped(call: Omit<Call, 'namespace' | 'transaction'>): Call {
-    const { hasPriority } = this.#options;
-    return { ...call, namespace: this.namespace, transaction: this.transaction, hasPriority };
+    const { namespace, transaction, hasPriority, home } = this.#options;
+const scoped = { ...call, namespace, transaction, hasPriority };
+return home === undefined ? scoped : { ...scoped, placement: home };
   }
 }

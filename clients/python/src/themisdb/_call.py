@@ -27,8 +27,8 @@ class Call:
     #: The timeout in seconds, including retries.
     timeout: float | None = None
     consistency: str | None = None
-    #: The UUID of the target entity, used to route the call to its shard's leader.
-    uuid: str | None = None
+    #: Routes the call to a shard's leader: an entity's UUID, or a ring token in hexadecimal.
+    placement: str | None = None
     #: The cluster to sign the request for. Set after the server demands an operator's
     #: signature.
     sign_for: str | None = None

@@ -177,6 +177,8 @@ class QueryOptions:
     consistency: str | None = None
     #: Overrides the client's timeout for each request of this query, in seconds.
     timeout: float | None = None
+    #: Runs the query on the leader of this shard key value. It never filters rows.
+    shard_key: str | None = None
 
     def body(self) -> Mapping[str, object]:
         fields = {
@@ -190,5 +192,6 @@ class QueryOptions:
             "cache": self.cache,
             "asOf": self.as_of,
             "isolation": self.isolation,
+            "shardKey": self.shard_key,
         }
         return {name: value for name, value in fields.items() if value is not None}

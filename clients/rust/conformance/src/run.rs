@@ -90,10 +90,12 @@ impl Run {
     }
 
     async fn begin(&mut self, step: &Step) -> Result<Value> {
-        let options = match step.given("isolation") {
-            Some(isolation) => json!({ "isolation": isolation }),
-            None => json!({}),
-        };
+        let mut options = json!({});
+        for name in ["isolation", "shard_key"] {
+            if let Some(value) = step.given(name) {
+                options[name] = json!(value);
+            }
+        }
         let transaction = self.client.begin(&options).await?;
         self.sessions.insert(step.text("key").to_owned(), Session::clone(&transaction));
         self.open.insert(step.text("key").to_owned(), transaction);

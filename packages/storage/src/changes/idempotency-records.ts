@@ -1,4 +1,4 @@
-import { assert, objectFrom, pooledBytes, utf8Encode, type ValueObject } from '@themisdb/base';
+import { assert, objectFrom, pooledBytes, utf8Encode, type ValueObject, latin1Decode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { tokenOfBytes } from '@themisdb/sharding';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
@@ -42,21 +42,25 @@ export function idempotencySuffix(key: string): Uint8Array {
 }
 
 /**
- * A key that ends in `@` and an entity's uuid gets the ring token of that entity. The write and its
- * idempotency record are then on the same shard, which avoids two-phase commit.
+ * A key that ends in `@` and either a uuid or a ring token is stored with that entity, or at that token. The
+ * write and its idempotency record are then on the same shard, which avoids two-phase commit.
  */
-function hashedPart(name: Uint8Array): Uint8Array {
-  return name.length > uuidLength && name[name.length - uuidLength - 1] === atSign
-    ? name.subarray(-uuidLength)
-    : name;
+function tokenOfName(name: Uint8Array): bigint {
+  if (name[name.length - uuidLength - 1] === atSign) return tokenOfBytes(name.subarray(-uuidLength));
+  if (name[name.length - tokenLength - 1] === atSign) {
+    const digits = latin1Decode(name.subarray(-tokenLength));
+    if (/^[0-9a-f]+$/.test(digits)) return BigInt(`0x${digits}`);
+  }
+  return tokenOfBytes(name);
 }
 
 const uuidLength = 36;
+const tokenLength = 16;
 const atSign = 0x40;
 
 export function suffixOfName(name: Uint8Array): Uint8Array {
   const suffix = pooledBytes(8 + name.length);
-  setU64(suffix, 0, tokenOfBytes(hashedPart(name)));
+  setU64(suffix, 0, tokenOfName(name));
   suffix.set(name, 8);
   return suffix;
 }

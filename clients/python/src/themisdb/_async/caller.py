@@ -74,13 +74,13 @@ class AsyncCaller:
     async def _attempts(self, call: Call) -> Any:
         deadline = Deadline(self.timeout if call.timeout is None else call.timeout)
         content = encode(call.json) if call.json is not None else call.content
-        if call.uuid is not None and len(self._endpoints.origins) > 1:
+        if call.placement is not None and len(self._endpoints.origins) > 1:
             await self._refresh_routes(call, deadline)
         renew = self._renew_token
         attempt = signatures = 1
         while True:
             token = self._token
-            leader = self.routes.leader_of(call.uuid)
+            leader = self.routes.leader_of(call.placement)
             origin = self._endpoints.pick(write=call.write, shard_leader=leader)
             try:
                 response = await self._once(origin, call, content, deadline)
@@ -154,6 +154,7 @@ class AsyncCaller:
         self._endpoints.succeeded(origin)
         self._endpoints.record_leader(headers.get("x-themis-leader"))
         self.routes.record_version(origin, headers.get("x-themis-shard-map"))
+        self.routes.record_rule(headers.get("x-themis-placement"))
         self._seen = max(self._seen, headers.get("x-themis-commit-token", ""))
         if 200 <= status < 300:
             return decode_response(status, body)

@@ -74,7 +74,8 @@ class AsyncTransaction(AsyncScope):
         """
         self._is_open = False
         # The suffix stores the idempotency record on a shard that is already a participant.
-        suffix = f"@{self._session.last_uuid}" if self._session.last_uuid else ""
+        placement = self._session.home or self._session.last_placement
+        suffix = f"@{placement}" if placement else ""
         self._commit_key = self._commit_key or f"commit-{self.id}{suffix}"
         deadline = Deadline(self._session.caller.timeout)
         while True:
@@ -234,6 +235,7 @@ class AsyncThemisClient(AsyncScope):
         *,
         model: str | None = None,
         type: Literal["document", "edge"] | None = None,
+        shard_key: str | None = None,
         if_not_exists: bool = False,
         **more: object,
     ) -> AsyncCollection:
@@ -243,6 +245,7 @@ class AsyncThemisClient(AsyncScope):
             name: The collection name.
             model: The data model, such as `vector` or `timeseries`.
             type: `edge` for a collection of graph edges.
+            shard_key: The attribute whose value places an entity on a shard.
             if_not_exists: Leaves an existing collection unchanged instead of failing.
             **more: Other fields of the collection definition, such as `schema`.
 
@@ -253,6 +256,7 @@ class AsyncThemisClient(AsyncScope):
         spec = {"name": name, **more}
         spec |= {} if model is None else {"model": model}
         spec |= {} if type is None else {"type": type}
+        spec |= {} if shard_key is None else {"shardKey": shard_key}
         call = Call(
             method="POST",
             path="/collections" + ("?if_not_exists=true" if if_not_exists else ""),
@@ -273,6 +277,7 @@ class AsyncThemisClient(AsyncScope):
         isolation: Literal["serializable", "snapshot"] | None = None,
         read_only: bool = False,
         retry_of: str | None = None,
+        shard_key: str | None = None,
     ) -> AsyncTransaction:
         """Starts a transaction that the caller commits or rolls back.
 
@@ -283,19 +288,29 @@ class AsyncThemisClient(AsyncScope):
             read_only: Starts a read-only transaction.
             retry_of: The ID of an attempt that failed with `WriteConflict`. The retry gets
                 priority.
+            shard_key: Runs the transaction on the leader of this shard key value. It never
+                filters rows.
         """
         body: dict[str, object] = {"read_only": read_only}
         body |= {} if isolation is None else {"isolation": isolation}
         body |= {} if retry_of is None else {"retry_of": retry_of}
+        body |= {} if shard_key is None else {"shard_key": shard_key}
+        routes = self._session.caller.routes
         # Safe to retry: if the response is lost, the orphaned transaction is empty and
         # expires.
         call = Call(
-            method="POST", path="/transaction/begin", json=body, repeatable=True, write=True
+            method="POST",
+            path="/transaction/begin",
+            json=body,
+            repeatable=True,
+            write=True,
+            placement=routes.placement_of_value(shard_key),
         )
         id = cast("dict[str, Any]", await self._session.call(call))["id"]
         has_priority = retry_of is not None
+        home = routes.placement_of_value(shard_key)
         return AsyncTransaction(
-            replace(self._session, transaction=id, has_priority=has_priority), id
+            replace(self._session, transaction=id, has_priority=has_priority, home=home), id
         )
 
     async def transaction(
@@ -304,6 +319,7 @@ class AsyncThemisClient(AsyncScope):
         *,
         isolation: Literal["serializable", "snapshot"] | None = None,
         attempts_max: int = 10,
+        shard_key: str | None = None,
     ) -> R:
         """Runs a function in a transaction and commits it.
 
@@ -316,6 +332,8 @@ class AsyncThemisClient(AsyncScope):
                 outside the database.
             isolation: The isolation level. Defaults to `serializable`.
             attempts_max: The maximum number of attempts.
+            shard_key: Runs the transaction on the leader of this shard key value. It never
+                filters rows.
 
         Returns:
             The result of `body`.
@@ -330,7 +348,9 @@ class AsyncThemisClient(AsyncScope):
         conflicted: str | None = None
         attempt = 1
         while True:
-            transaction = await self.begin(isolation=isolation, retry_of=conflicted)
+            transaction = await self.begin(
+                isolation=isolation, retry_of=conflicted, shard_key=shard_key
+            )
             try:
                 async with transaction:
                     return _finished(await body(transaction))

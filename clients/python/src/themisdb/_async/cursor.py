@@ -157,6 +157,7 @@ class AsyncCursor(Startable):
             json={"query": self._query, "params": self._params, "options": options.body()},
             repeatable=True,
             write=self._writes,
+            placement=self._session.caller.routes.placement_of_value(options.shard_key),
             consistency=options.consistency,
             timeout=options.timeout,
         )

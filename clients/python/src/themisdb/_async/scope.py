@@ -65,10 +65,10 @@ class AsyncScope:
             ada = await client.get("users/ada")
         """
         path = _path(reference)
-        uuid = self._session.uuid_of(reference)
+        placement = self._session.placement_of(reference)
         try:
             return await self._session.read(
-                "GET", path, uuid=uuid, consistency=consistency, timeout=timeout
+                "GET", path, placement=placement, consistency=consistency, timeout=timeout
             )
         except EntityNotFound:
             return None
@@ -177,9 +177,9 @@ class AsyncScope:
             CollectionNotFound: If a collection does not exist.
         """
         items = list(references)
-        uuid = self._session.uuid_of(items[0]) if items else None
+        placement = self._session.placement_of(items[0]) if items else None
         response = await self._session.read(
-            "POST", "/batch/get", {"items": items}, uuid=uuid, consistency=consistency
+            "POST", "/batch/get", {"items": items}, placement=placement, consistency=consistency
         )
         return [
             result["entity"] if "entity" in result else _absent(result["error"])
@@ -560,7 +560,7 @@ class AsyncScope:
         call = Call(
             method=method,
             path=_path(reference),
-            uuid=self._session.uuid_of(reference),
+            placement=self._session.placement_of(reference),
             json=body,
             headers=headers,
             repeatable=True,

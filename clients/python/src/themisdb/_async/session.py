@@ -17,7 +17,9 @@ class AsyncSession:
     transaction: str | None = None
     has_priority: bool = False
     #: The entity that the transaction accessed last, if the database has several shards.
-    last_uuid: str | None = None
+    last_placement: str | None = None
+    #: The ring token of the transaction's shard key, which routes all its calls.
+    home: str | None = None
 
     async def call(self, call: Call) -> Any:
         return await self.caller.call(
@@ -26,17 +28,18 @@ class AsyncSession:
                 namespace=self.namespace,
                 transaction=self.transaction,
                 has_priority=self.has_priority,
+                placement=self.home or call.placement,
             )
         )
 
-    def uuid_of(self, reference: str) -> str | None:
-        """Returns the UUID to route a call by, or None inside a transaction, which is pinned
+    def placement_of(self, reference: str) -> str | None:
+        """Returns the placement to route a call by, or None inside a transaction, which is pinned
         to one node.
         """
-        found = self.caller.routes.uuid_of(self.namespace, reference)
+        found = self.caller.routes.placement_of(self.namespace, reference)
         if self.transaction is None:
             return found
-        self.last_uuid = found
+        self.last_placement = found
         return None
 
     async def read(self, method: str, path: str, json: object = None, **more: Any) -> Any:
@@ -51,8 +54,10 @@ class AsyncSession:
         """
         if self.transaction is not None:
             return await self.call(replace(call, repeatable=False))
-        # The `@uuid` suffix makes the server store the idempotency record on that entity's
+        # The `@…` suffix makes the server store the idempotency record on that entity's
         # shard.
-        key = idempotency_key or str(uuid.uuid4()) + (f"@{call.uuid}" if call.uuid else "")
+        key = idempotency_key or str(uuid.uuid4()) + (
+            f"@{call.placement}" if call.placement else ""
+        )
         headers = {**call.headers, "idempotency-key": key}
         return await self.call(replace(call, headers=headers, repeatable=True))

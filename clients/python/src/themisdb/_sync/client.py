@@ -75,7 +75,8 @@ class Transaction(Scope):
         """
         self._is_open = False
         # The suffix stores the idempotency record on a shard that is already a participant.
-        suffix = f"@{self._session.last_uuid}" if self._session.last_uuid else ""
+        placement = self._session.home or self._session.last_placement
+        suffix = f"@{placement}" if placement else ""
         self._commit_key = self._commit_key or f"commit-{self.id}{suffix}"
         deadline = Deadline(self._session.caller.timeout)
         while True:
@@ -235,6 +236,7 @@ class ThemisClient(Scope):
         *,
         model: str | None = None,
         type: Literal["document", "edge"] | None = None,
+        shard_key: str | None = None,
         if_not_exists: bool = False,
         **more: object,
     ) -> Collection:
@@ -244,6 +246,7 @@ class ThemisClient(Scope):
             name: The collection name.
             model: The data model, such as `vector` or `timeseries`.
             type: `edge` for a collection of graph edges.
+            shard_key: The attribute whose value places an entity on a shard.
             if_not_exists: Leaves an existing collection unchanged instead of failing.
             **more: Other fields of the collection definition, such as `schema`.
 
@@ -254,6 +257,7 @@ class ThemisClient(Scope):
         spec = {"name": name, **more}
         spec |= {} if model is None else {"model": model}
         spec |= {} if type is None else {"type": type}
+        spec |= {} if shard_key is None else {"shardKey": shard_key}
         call = Call(
             method="POST",
             path="/collections" + ("?if_not_exists=true" if if_not_exists else ""),
@@ -274,6 +278,7 @@ class ThemisClient(Scope):
         isolation: Literal["serializable", "snapshot"] | None = None,
         read_only: bool = False,
         retry_of: str | None = None,
+        shard_key: str | None = None,
     ) -> Transaction:
         """Starts a transaction that the caller commits or rolls back.
 
@@ -284,18 +289,30 @@ class ThemisClient(Scope):
             read_only: Starts a read-only transaction.
             retry_of: The ID of an attempt that failed with `WriteConflict`. The retry gets
                 priority.
+            shard_key: Runs the transaction on the leader of this shard key value. It never
+                filters rows.
         """
         body: dict[str, object] = {"read_only": read_only}
         body |= {} if isolation is None else {"isolation": isolation}
         body |= {} if retry_of is None else {"retry_of": retry_of}
+        body |= {} if shard_key is None else {"shard_key": shard_key}
+        routes = self._session.caller.routes
         # Safe to retry: if the response is lost, the orphaned transaction is empty and
         # expires.
         call = Call(
-            method="POST", path="/transaction/begin", json=body, repeatable=True, write=True
+            method="POST",
+            path="/transaction/begin",
+            json=body,
+            repeatable=True,
+            write=True,
+            placement=routes.placement_of_value(shard_key),
         )
         id = cast("dict[str, Any]", self._session.call(call))["id"]
         has_priority = retry_of is not None
-        return Transaction(replace(self._session, transaction=id, has_priority=has_priority), id)
+        home = routes.placement_of_value(shard_key)
+        return Transaction(
+            replace(self._session, transaction=id, has_priority=has_priority, home=home), id
+        )
 
     def transaction(
         self,
@@ -303,6 +320,7 @@ class ThemisClient(Scope):
         *,
         isolation: Literal["serializable", "snapshot"] | None = None,
         attempts_max: int = 10,
+        shard_key: str | None = None,
     ) -> R:
         """Runs a function in a transaction and commits it.
 
@@ -315,6 +333,8 @@ class ThemisClient(Scope):
                 outside the database.
             isolation: The isolation level. Defaults to `serializable`.
             attempts_max: The maximum number of attempts.
+            shard_key: Runs the transaction on the leader of this shard key value. It never
+                filters rows.
 
         Returns:
             The result of `body`.
@@ -329,7 +349,7 @@ class ThemisClient(Scope):
         conflicted: str | None = None
         attempt = 1
         while True:
-            transaction = self.begin(isolation=isolation, retry_of=conflicted)
+            transaction = self.begin(isolation=isolation, retry_of=conflicted, shard_key=shard_key)
             try:
                 with transaction:
                     return _finished(body(transaction))

@@ -66,10 +66,10 @@ class Scope:
             ada = client.get("users/ada")
         """
         path = _path(reference)
-        uuid = self._session.uuid_of(reference)
+        placement = self._session.placement_of(reference)
         try:
             return self._session.read(
-                "GET", path, uuid=uuid, consistency=consistency, timeout=timeout
+                "GET", path, placement=placement, consistency=consistency, timeout=timeout
             )
         except EntityNotFound:
             return None
@@ -178,9 +178,9 @@ class Scope:
             CollectionNotFound: If a collection does not exist.
         """
         items = list(references)
-        uuid = self._session.uuid_of(items[0]) if items else None
+        placement = self._session.placement_of(items[0]) if items else None
         response = self._session.read(
-            "POST", "/batch/get", {"items": items}, uuid=uuid, consistency=consistency
+            "POST", "/batch/get", {"items": items}, placement=placement, consistency=consistency
         )
         return [
             result["entity"] if "entity" in result else _absent(result["error"])
@@ -561,7 +561,7 @@ class Scope:
         call = Call(
             method=method,
             path=_path(reference),
-            uuid=self._session.uuid_of(reference),
+            placement=self._session.placement_of(reference),
             json=body,
             headers=headers,
             repeatable=True,

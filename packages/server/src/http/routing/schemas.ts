@@ -250,3 +250,7 @@ export const collectionResponse: z.ZodObject = z
     schemaVersion: z.int(),
   })
   .meta({ id: 'Collection' });
+
+export const shardKeyValue: z.ZodString = z.string().min(1).max(2000).meta({
+description: 'The value of a shard key. The request runs on the leader of its shard, and its idempotency record is stored there. It never filters rows.',
+});

@@ -11,7 +11,7 @@ import { formatTimestamp } from '@themisdb/storage';
 import { dataRead, dataWrite, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { isolation } from '../../routing/schemas.ts';
+import { isolation, shardKeyValue } from '../../routing/schemas.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 
@@ -23,7 +23,8 @@ const begin = z
       description:
         'Idle time after which the transaction is rolled back; at most the server setting.',
     }),
-    retry_of: z.string().optional().meta({
+    shard_key: shardKeyValue.optional(),
+retry_of: z.string().optional().meta({
       description:
         'Id of a transaction that failed with WRITE_CONFLICT. The retry queues for retry priority. While it has priority and is used at least once per second, conflicting commits of other transactions wait.',
     }),

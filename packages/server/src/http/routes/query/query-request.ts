@@ -5,7 +5,7 @@ import type { QueryOptions } from '@themisdb/query';
 import { timestampOfMs, tryTimestamp, type Timestamp } from '@themisdb/storage';
 import { z } from 'zod';
 import { consistencyLevels } from '../../routing/consistency.ts';
-import { isolation, jsonObject } from '../../routing/schemas.ts';
+import { isolation, jsonObject, shardKeyValue } from '../../routing/schemas.ts';
 
 export const queryOptions: z.ZodObject = z
   .strictObject({
@@ -34,7 +34,8 @@ export const queryOptions: z.ZodObject = z
       .meta({
         description: `How fresh the data read must be, in place of the header X-Themis-Consistency: ${consistencyLevels}. Default \`strong\`.`,
       }),
-    optimizer: z.strictObject({ rules: z.array(z.string()).optional() }).optional(),
+    shardKey: shardKeyValue.optional(),
+optimizer: z.strictObject({ rules: z.array(z.string()).optional() }).optional(),
   })
   .meta({ id: 'QueryOptions' });
 
@@ -75,7 +76,7 @@ export interface QueryBody {
 /** Converts a validated body into a request for the query engine. */
 export function requestOf(body: QueryBody): SessionQuery {
   if (body.options === undefined) return { text: body.query, params: body.params, options: {} };
-  const { asOf, consistency: _, ...rest } = body.options as QueryOptionsBody;
+  const { asOf, consistency: _, shardKey: _shardKey, ...rest } = body.options as QueryOptionsBody;
   const options: QueryOptions = asOf === undefined ? rest : { ...rest, asOf: momentOf(asOf) };
   return { text: body.query, params: body.params, options };
 }

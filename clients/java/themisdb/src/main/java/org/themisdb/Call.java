@@ -18,8 +18,8 @@ final class Call {
   /** Whether the call must run on the leader. Any other node forwards it. */
   boolean isWrite;
 
-  /** The UUID of the target entity, used to route the call to its shard's leader. */
-  String uuid;
+  /** Routes the call to a shard's leader: an entity's UUID, or a ring token in hexadecimal. */
+  String placement;
 
   /** The cluster to sign the request for. Set after the server demands an operator's signature. */
   String signFor;
@@ -72,7 +72,7 @@ final class Call {
   }
 
   Call about(String value) {
-    uuid = value;
+    placement = value;
     return this;
   }
 

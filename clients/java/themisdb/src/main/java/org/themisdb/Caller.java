@@ -60,14 +60,15 @@ final class Caller {
 
   private JsonNode attempts(Call call, Session session) {
     Deadline deadline = Deadline.after(call.timeout == null ? options.timeout : call.timeout);
-    if (call.uuid != null && endpoints.areSeveral()) refreshRoutes(session, deadline);
+    String placement = session.home() == null ? call.placement : session.home();
+    if (placement != null && endpoints.areSeveral()) refreshRoutes(session, deadline);
     boolean mayRenew = options.renewToken != null;
     int signatures = 1;
     int attempt = 1;
     while (true) {
       Supplier<String> used = token;
       try {
-        String origin = endpoints.pick(call.isWrite, routes.leaderOf(call.uuid));
+        String origin = endpoints.pick(call.isWrite, routes.leaderOf(placement));
         JsonNode response = once(origin, call, session, deadline);
         retry.succeeded();
         return response;
@@ -137,6 +138,7 @@ final class Caller {
     endpoints.succeeded(origin);
     endpoints.recordLeader(response.headers().getOrDefault("x-themis-leader", ""));
     routes.recordVersion(origin, response.headers().get("x-themis-shard-map"));
+    routes.recordRule(response.headers().get("x-themis-placement"));
     saw(response.headers().getOrDefault("x-themis-commit-token", ""));
     JsonNode body = parse(response);
     if (response.status() < 300) return body;

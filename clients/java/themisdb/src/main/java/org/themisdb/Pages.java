@@ -94,6 +94,7 @@ final class Pages {
     body.set("options", options.body());
     Call call =
         isWrite ? Call.write("POST", "/query/aql") : Call.read("POST", "/query/aql");
+    call.about(session.caller().routes.placementOfValue(options.body().path("shardKey")));
     return session.write(
         call.json(body).consistency(options.consistency).timeout(options.timeout), null);
   }

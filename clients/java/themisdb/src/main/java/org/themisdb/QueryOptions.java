@@ -64,6 +64,11 @@ public final class QueryOptions {
     return with("asOf", pointInTime);
   }
 
+  /** Runs the query on the leader of this shard key value. It never filters rows. */
+  public QueryOptions shardKey(String value) {
+    return with("shardKey", value);
+  }
+
   /** Sets any option of {@code POST /query/aql} by name. */
   public QueryOptions with(String name, Object value) {
     ObjectNode more = body.deepCopy();

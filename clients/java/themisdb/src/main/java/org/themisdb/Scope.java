@@ -68,7 +68,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    */
   public <T> Optional<T> get(String reference, Class<T> type) {
     try {
-      Call call = Call.read("GET", Paths.entity(reference)).about(session.uuidOf(reference));
+      Call call = Call.read("GET", Paths.entity(reference)).about(session.placementOf(reference));
       return Optional.of(Json.read(session.call(call), type));
     } catch (ThemisException error) {
       if (error.is(ErrorCode.ENTITY_NOT_FOUND)) return Optional.empty();
@@ -169,7 +169,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     JsonNode body = Json.object().set("items", Json.tree(references));
     List<Optional<T>> found = new ArrayList<>();
     Call call = Call.read("POST", "/batch/get").json(body);
-    if (!references.isEmpty()) call.about(session.uuidOf(references.get(0)));
+    if (!references.isEmpty()) call.about(session.placementOf(references.get(0)));
     for (JsonNode each : session.call(call).path("results")) {
       JsonNode error = each.path("error");
       if (error.isMissingNode()) found.add(Optional.of(Json.read(each.path("entity"), type)));
@@ -488,7 +488,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
 
   private WriteResult write(
       String method, String reference, Object document, WriteOptions options) {
-    Call call = Call.write(method, Paths.entity(reference)).about(session.uuidOf(reference));
+    Call call = Call.write(method, Paths.entity(reference)).about(session.placementOf(reference));
     if (document != null) call.json(Json.tree(document));
     return WriteResult.of(session.write(options.apply(call), options.idempotencyKey()));
   }

@@ -5,14 +5,23 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The namespace and optional transaction of a call. {@code lastUuid} is the entity that the
- * transaction accessed last, if the database has several shards.
+ * The namespace and optional transaction of a call. {@code lastPlacement} is the entity that the
+ * transaction accessed last, if the database has several shards. {@code home} is the ring token of
+ * the transaction's shard key, which routes all its calls.
  */
 record Session(
-    Caller caller, String namespace, String transaction, AtomicReference<String> lastUuid) {
+    Caller caller,
+    String namespace,
+    String transaction,
+    String home,
+    AtomicReference<String> lastPlacement) {
 
   Session(Caller caller, String namespace, String transaction) {
-    this(caller, namespace, transaction, new AtomicReference<>());
+    this(caller, namespace, transaction, null, new AtomicReference<>());
+  }
+
+  Session inTransaction(String id, String home) {
+    return new Session(caller, namespace, id, home, new AtomicReference<>());
   }
 
   JsonNode call(Call call) {
@@ -20,13 +29,13 @@ record Session(
   }
 
   /**
-   * Returns the UUID to route a call by, or null inside a transaction, which is pinned to one
+   * Returns the placement to route a call by, or null inside a transaction, which is pinned to one
    * node.
    */
-  String uuidOf(String reference) {
-    String uuid = caller.routes.uuidOf(namespace, reference);
-    if (transaction == null) return uuid;
-    lastUuid.set(uuid);
+  String placementOf(String reference) {
+    String placement = caller.routes.placementOf(namespace, reference);
+    if (transaction == null) return placement;
+    lastPlacement.set(placement);
     return null;
   }
 
@@ -35,9 +44,9 @@ record Session(
    */
   JsonNode write(Call call, String idempotencyKey) {
     if (transaction != null) return call(call);
-    // The {@code @uuid} suffix makes the server store the idempotency record on that entity's
+    // The {@code @...} suffix makes the server store the idempotency record on that entity's
     // shard.
-    String suffix = call.uuid == null ? "" : "@" + call.uuid;
+    String suffix = call.placement == null ? "" : "@" + call.placement;
     String key = idempotencyKey == null ? UUID.randomUUID() + suffix : idempotencyKey;
     return call(call.header("idempotency-key", key).repeatable());
   }

@@ -5,7 +5,9 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -17,11 +19,17 @@ final class ShardRoutes {
   /** The minimum interval between refreshes. The shard map changes often during a range move. */
   private static final Duration REFRESH = Duration.ofSeconds(1);
 
-  private static final Pattern urn = Pattern.compile("(?i)urn:themis:.*:([0-9a-f-]{36})");
+  private static final int COLLECTIONS_MAX = 1000;
+
+  private static final Pattern urn =
+      Pattern.compile("(?i)urn:themis:.*:(.*):([0-9a-f]{8}-[0-9a-f-]{27})");
   private static final Pattern id = Pattern.compile("(?s)([^/:]+)[/:](.+)");
 
   /** Leader URLs, keyed by the first ring token of each range. */
   private volatile NavigableMap<Long, String> leaders = new TreeMap<>();
+
+  /** The collections that are known to have a shard key, as {@code namespace/collection}. */
+  private final Set<String> withShardKey = ConcurrentHashMap.newKeySet();
 
   private volatile boolean isSharded;
   private String version;
@@ -55,22 +63,55 @@ final class ShardRoutes {
     source = null;
   }
 
+  /** Records whether a collection has a shard key, from {@code X-Themis-Placement}. */
+  void recordRule(String header) {
+    if (header == null) return;
+    String[] parts = header.split("=", 2);
+    if (!header.endsWith("=shard-key")) {
+      withShardKey.remove(parts[0]);
+      return;
+    }
+    if (withShardKey.size() >= COLLECTIONS_MAX) withShardKey.clear();
+    withShardKey.add(parts[0]);
+  }
+
   /**
-   * Returns the UUID of the referenced entity, or null if there is only one shard or the reference
-   * is malformed.
+   * Returns the UUID of the referenced entity, or the ring token of its shard key value. Null if
+   * there is only one shard or the reference is malformed.
    */
-  String uuidOf(String namespace, String reference) {
+  String placementOf(String namespace, String reference) {
     if (!isSharded) return null;
     Matcher parts = urn.matcher(reference);
-    if (parts.matches()) return parts.group(1).toLowerCase(Locale.ROOT);
-    parts = id.matcher(reference);
+    boolean isUrn = parts.matches();
+    if (!isUrn) parts = id.matcher(reference);
     if (!parts.matches()) return null;
+    boolean isKeyed = withShardKey.contains(namespace + "/" + parts.group(1));
+    if (isUrn) {
+      String uuid = parts.group(2).toLowerCase(Locale.ROOT);
+      return isKeyed ? uuid.substring(0, 8) + "00000000" : uuid;
+    }
+    if (isKeyed) return tokenOfPrefix(parts.group(2).split(":", 2)[0]);
     return Urn.uuidOfKey(namespace, parts.group(1), parts.group(2)).toString();
   }
 
-  /** Returns the URL of the leader of the entity's shard, or null if it is unknown. */
-  String leaderOf(String uuid) {
-    Map.Entry<Long, String> range = uuid == null ? null : leaders.floorEntry(RingToken.ofUuid(uuid));
+  /** Returns the ring token of a shard key value, or null if there is only one shard. */
+  String placementOfValue(JsonNode shardKey) {
+    if (!isSharded || !shardKey.isTextual()) return null;
+    return tokenOfPrefix(shardKey.asText().replace("%", "%25").replace(":", "%3A"));
+  }
+
+  /** Returns the URL of the leader of the placement's shard, or null if it is unknown. */
+  String leaderOf(String placement) {
+    if (placement == null) return null;
+    long token =
+        placement.length() == 16
+            ? Long.parseUnsignedLong(placement, 16)
+            : RingToken.ofUuid(placement);
+    Map.Entry<Long, String> range = leaders.floorEntry(token);
     return range == null ? null : range.getValue();
+  }
+
+  private static String tokenOfPrefix(String prefix) {
+    return "%08x00000000".formatted(RingToken.ofUuid(prefix) >>> 32);
   }
 }

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -267,9 +268,12 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    */
   public Transaction begin(Map<String, ?> options) {
     // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
-    Call call = Call.write("POST", "/transaction/begin").json(Json.tree(options)).repeatable();
-    String id = session.call(call).path("id").asText();
-    return new Transaction(new Session(session.caller(), session.namespace(), id));
+    JsonNode body = Json.tree(options);
+    Call call = Call.write("POST", "/transaction/begin").json(body).repeatable();
+    ShardRoutes routes = session.caller().routes;
+    JsonNode shardKey = body.path("shard_key");
+    String id = session.call(call.about(routes.placementOfValue(shardKey))).path("id").asText();
+    return new Transaction(session.inTransaction(id, routes.placementOfValue(shardKey)));
   }
 
   /**
@@ -292,9 +296,17 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    *   succeeded.
    */
   public <R> R transaction(Function<Transaction, R> body) {
-    Map<String, String> options = Map.of();
+    return transaction(Map.of(), body);
+  }
+
+  /**
+   * Like {@link #transaction(Function)}, with the options of {@link #begin(Map)}, such as {@code
+   * Map.of("shard_key", "acme")}.
+   */
+  public <R> R transaction(Map<String, ?> options, Function<Transaction, R> body) {
+    Map<String, Object> fields = new HashMap<>(options);
     for (int attempt = 1; ; attempt++) {
-      try (Transaction transaction = begin(options)) {
+      try (Transaction transaction = begin(fields)) {
         try {
           R result = body.apply(transaction);
           transaction.commit();
@@ -306,7 +318,8 @@ public final class ThemisClient extends Scope implements AutoCloseable {
                   ErrorCode.TRANSACTION_LOST, ErrorCode.CONNECTION_FAILED, ErrorCode.SHUTTING_DOWN);
           if (!(isConflict || isLost) || attempt >= 10) throw error;
           // No backoff is needed after a conflict, because the server schedules the retry.
-          options = isConflict ? Map.of("retry_of", transaction.id()) : Map.of();
+          if (isConflict) fields.put("retry_of", transaction.id());
+          else fields.remove("retry_of");
           if (isLost) Caller.pause(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1, 1000)));
         }
       }

@@ -36,8 +36,9 @@ public final class Transaction extends Scope implements AutoCloseable {
    */
   public String commit() {
     // The suffix stores the idempotency record on a shard that is already a participant.
-    String uuid = session.lastUuid().get();
-    if (commitKey == null) commitKey = "commit-" + id() + (uuid == null ? "" : "@" + uuid);
+    String placement = session.home() == null ? session.lastPlacement().get() : session.home();
+    String suffix = placement == null ? "" : "@" + placement;
+    if (commitKey == null) commitKey = "commit-" + id() + suffix;
     Deadline deadline = Deadline.after(session.caller().timeout());
     while (true) {
       Call call = Call.write("POST", "/transaction/commit").header("idempotency-key", commitKey);

@@ -200,9 +200,10 @@ final class Run implements AutoCloseable {
               step.texts("functions"),
               options(step, "fill"));
       case "begin" -> {
-        String isolation = step.text("isolation");
-        Map<String, String> options =
-            isolation == null ? Map.of() : Map.of("isolation", isolation);
+        Map<String, String> options = new java.util.HashMap<>();
+        for (String name : new String[] {"isolation", "shard_key"}) {
+          if (step.text(name) != null) options.put(name, step.text(name));
+        }
         open.put(step.text("key"), client.begin(options));
         yield null;
       }

@@ -455,13 +455,13 @@ export class Coordinator implements Store {
 
   #makeContext(committer: TransactionCommitter): TransactionContext {
     const home = this.#first.context;
-    const { env, keys, limits, clock, tokenOf, retryPriority, keyMaker, arena, indexKinds } = home;
+    const { env, keys, limits, clock, retryPriority, keyMaker, arena, indexKinds } = home;
     return {
       env,
       keys,
       limits,
       clock,
-      tokenOf,
+      
       retryPriority,
       keyMaker,
       arena,

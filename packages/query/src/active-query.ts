@@ -36,6 +36,7 @@ import { explanationValue } from './optimizer/explain.ts';
 import type { Prepared } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
+import { readsOneValue } from './plan/strategy.ts';
 
 /** A request's options, validated and capped by the engine's limits. */
 export interface QuerySettings {
@@ -383,7 +384,8 @@ export class ActiveQuery implements QueryRun {
 
   /** Rows that have left cannot be taken back, so the reads that follow them must not conflict. */
   async #stabilize(transaction: Transaction): Promise<void> {
-    const pinning = this.#rows === 0 ? transaction.pin() : undefined;
+    const ringRanges = this.#rows === 0 && readsOneValue(this.#prepared.plan.root) ? this.#execution!.ringRanges : undefined;
+const pinning = this.#rows === 0 ? transaction.pin(ringRanges) : undefined;
     if (pinning !== undefined) await pinning;
     const validating = transaction.validate();
     if (validating !== undefined) await validating;

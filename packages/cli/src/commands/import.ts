@@ -25,6 +25,7 @@ interface ImportFlags extends ConnectionFlags {
   readonly onDuplicate: ImportChoices['onDuplicate'];
   readonly create: boolean;
   readonly key?: string;
+readonly shardKey?: string;
   readonly delimiter?: string;
   readonly encoding?: string;
   readonly null: readonly string[];
@@ -48,7 +49,8 @@ export const setupImport: Setup = (command, terminal, fail) => {
         'input format; json is an array or a sequence of objects (default: from the file extension)',
       ).choices(['jsonl', 'json', 'csv']),
     )
-    .option('--key <name>', 'column or attribute that becomes the _key')
+    .option('--shard-key <name>', 'with --create: column or attribute whose value places a record on a shard')
+.option('--key <name>', 'column or attribute that becomes the _key')
     .addOption(
       new Option('--on-duplicate <action>', 'what to do if the _key already exists')
         .choices(['error', 'ignore', 'replace', 'update'])
@@ -84,13 +86,14 @@ export const setupImport: Setup = (command, terminal, fail) => {
     .option('--json', 'print the result as JSON', false)
     .addHelpText('after', helpText)
     .action(async (file: string, flags: ImportFlags) => {
-      mustBeFile(file);
-      const before = stateOf(file, flags);
+      if (flags.shardKey !== undefined && !flags.create) command.error('error: a shard key is set when its collection is created; add --create');
+mustBeFile(file);
+const before = stateOf(file, flags);
       const choices = before?.choices ?? choicesOf(file, flags, terminal);
       const { url, namespace } = choices;
       const client = connect({ ...flags, url: flags.url ?? url, namespace }, terminal);
       try {
-        if (flags.create) await createIfAbsent(client, choices.collection);
+        if (flags.create) await createIfAbsent(client, choices.collection, flags);
         const result = await runImport(client, file, { choices, before }, terminal);
         fail(report(result, flags, terminal));
       } finally {
@@ -218,12 +221,8 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): Import
   };
 }
 
-async function createIfAbsent(client: ThemisClient, name: string): Promise<void> {
-  try {
-    await client.createCollection({ name });
-  } catch (error) {
-    if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
-  }
+async function createIfAbsent(client: ThemisClient, name: string, { shardKey }: ImportFlags): Promise<void> {
+await client.createCollection({ name, ...(shardKey !== undefined && { shardKey }) }, { ifNotExists: true });
 }
 
 function noCollection(name: string, cause: unknown): Error {

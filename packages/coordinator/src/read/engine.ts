@@ -88,10 +88,10 @@ export async function* recovering<Item>(
   }
 }
 
-/** Returns the states for a read of a whole collection. */
-export function coverCollection(view: DistributedView, id: number): Promise<ShardStates> {
+/** Returns the states for a read of all entities of a collection in `ringRanges`. */
+export function coverCollection(view: DistributedView, id: number, ringRanges: readonly TokenRange[] = wholeRing): Promise<ShardStates> {
   view.use(id);
-  return view.cover(wholeRing, rangeOf(virtualKeys.owned(space.record, id)));
+  return view.cover(ringRanges, rangeOf(virtualKeys.owned(space.record, id)));
 }
 
 const virtualKeys = new KeySpace(virtualShard);

@@ -1,17 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import {
-  mergeSorted,
-  type CollectionInfo,
-  type EdgeLists,
-  type EdgeRequest,
-  type IndexInfo,
-  type InMemoryIndex,
-  type SearchHit,
-  type SearchRequest,
-  type ShardSnapshot,
-  type SlotSet,
-} from '@themisdb/storage';
+import { mergeSorted, type CollectionInfo, type EdgeLists, type EdgeRequest, type IndexInfo, type InMemoryIndex, type SearchHit, type SearchRequest, type ShardSnapshot, type SlotSet, determinesPrefix, wholeRing } from '@themisdb/storage';
 import {
   CommittedRecord,
   hitOrder,
@@ -24,11 +13,11 @@ import {
   type KeySpace,
   type TransactionView,
 } from '@themisdb/storage/internal';
-import { tokenOf } from '@themisdb/sharding';
+import { tokenOf, prefixOfId, ringRangesOfPrefixes, type TokenRange } from '@themisdb/sharding';
 
 import { viewOf } from './distributed-view.ts';
 import { coverCollection, recovering } from './engine.ts';
-import type { ShardStates } from './shard-states.ts';
+import { type ShardStates, ownersOf } from './shard-states.ts';
 
 export interface DistributedReaderDeps {
   readonly indexKinds: IndexKinds;
@@ -51,10 +40,10 @@ export class DistributedReader implements IndexReader {
   async *search(
     view: TransactionView,
     index: IndexInfo,
-    request: SearchRequest,
-    changes: readonly EntityChange[],
-  ): AsyncGenerator<readonly SearchHit[], void> {
-    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId);
+    { ringRanges = wholeRing, ...request }: SearchRequest,
+changes: readonly EntityChange[],
+): AsyncGenerator<readonly SearchHit[], void> {
+const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId, ringRanges);
     const collection = view.catalog.byId(index.collectionId)!;
     const { among } = request;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
@@ -63,7 +52,7 @@ export class DistributedReader implements IndexReader {
     const bestFirst = (a: RankedHit, b: RankedHit): number => order(a, b);
     const own = this.#scored(index, request, changed).sort(bestFirst);
     const wanted = request.wanted && request.wanted + changed.length;
-    const found = this.#requests(snapshot, collection, { ...request, wanted }).map(
+    const found = this.#requests(snapshot, collection, ringRanges, { ...request, wanted }).map(
       ([state, part]) => hitsOf(state.search(index.id, part), collection, isChanged),
     );
     yield* recovering(viewOf(view.snapshot()), mergeSorted([asOneList(own), ...found], bestFirst));
@@ -103,9 +92,10 @@ export class DistributedReader implements IndexReader {
     collectionId: number,
     request: EdgeRequest,
   ): Promise<EdgeLists> {
-    const snapshot = await coverCollection(viewOf(view.snapshot()), collectionId);
-    const responses = await Promise.all(
-      snapshot.map.shards.map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
+    const ringRanges = determinesPrefix(view.catalog.byId(collectionId)!, request.end) ? ringRangesOfPrefixes(request.vertices.map(prefixOfId)) : wholeRing;
+const snapshot = await coverCollection(viewOf(view.snapshot()), collectionId, ringRanges);
+const responses = await Promise.all(
+ownersOf(snapshot.map, ringRanges).map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
     );
     return request.vertices.map((_, i) => {
       const parts = responses.map((lists) => lists[i]);
@@ -116,11 +106,9 @@ export class DistributedReader implements IndexReader {
   /** Returns the request for each shard that can have hits. */
   #requests(
     snapshot: ShardStates,
-    collection: CollectionInfo,
-    request: SearchRequest,
-  ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
+    collection: CollectionInfo, ringRanges: readonly TokenRange[], request: SearchRequest, ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
     if (request.among === undefined)
-      return snapshot.map.shards.map((shard) => [snapshot.at(shard), request]);
+      return ownersOf(snapshot.map, ringRanges).map((shard) => [snapshot.at(shard), request]);
     const byShard = new Map<number, Set<Uuid>>();
     for (const uuid of request.among) {
       const shard = snapshot.map.shardOf(tokenOf(collection, uuid));

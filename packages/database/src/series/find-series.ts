@@ -1,6 +1,7 @@
 import { equalValues, type Value, type ValueObject } from '@themisdb/base';
 import type { SeriesPlaceBody, TagValue, Uuid } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
+import { prefixOfValue, ringRangesOfPrefixes } from '@themisdb/sharding';
 import type { SeriesReader } from './series-reader.ts';
 
 export type Tags = Readonly<Record<string, TagValue>>;
@@ -20,7 +21,9 @@ export async function findSeries(
     values: (Array.isArray(value) ? value : [value]) as readonly Value[],
   }));
   const found: (FoundSeries & { readonly key: string })[] = [];
-  for await (const records of transaction.scan(collection)) {
+  const routed = tests.find(({ path }) => path.steps[0] === collection.shardKey);
+const ringRanges = routed && ringRangesOfPrefixes(routed.values.flatMap((value) => prefixOfValue(value) ?? []));
+for await (const records of transaction.scan(collection, { ringRanges })) {
     for (const record of records) {
       const isWanted = tests.every(({ path, values }) => {
         const tag = record.read(path);

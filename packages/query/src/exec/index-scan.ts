@@ -1,13 +1,6 @@
 import { compareValues, equalValues, isArray, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type {
-  CollectionInfo,
-  IndexBound,
-  IndexEntry,
-  IndexInfo,
-  IndexRange,
-  StoredRecord,
-} from '@themisdb/storage';
+import { type CollectionInfo, type IndexBound, type IndexEntry, type IndexInfo, type IndexRange, type StoredRecord, type ScanRequest } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import { sortInSteps } from '../runtime/merge-sort.ts';
 import type { Row, Run } from './operator.ts';
@@ -36,11 +29,11 @@ export interface IndexScanDeps {
 /** The entries of the ranges, one range after the other, each in index order. */
 export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
   return {
-    async *open(outer, run, limit) {
+    async *open(outer, run, limit, ringRanges) {
       const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
       for (const code of deps.ranges) {
         for await (const range of rangesOf(code, outer, run, deps.reverse)) {
-          yield* scanRange(deps, code.index, range, run, seen, limit);
+          yield* scanRange(deps, code.index, range, run, seen, { limit, ringRanges });
           // An empty range emits no batch, so no other checkpoint would run.
           if (run.checkpoint()) await run.pause();
         }
@@ -55,9 +48,10 @@ async function* scanRange(
   range: IndexRange,
   run: Run,
   seen: Set<Uuid> | undefined,
-  limit: number | undefined,
+  { limit, ringRanges }: ScanRequest,
 ): AsyncGenerator<readonly IndexEntry[], void> {
-  const request = {
+const request = {
+ringRanges,
     reverse: deps.reverse,
     ...(limit === undefined || seen !== undefined ? {} : { limit }),
   };
@@ -76,8 +70,8 @@ async function* scanRange(
 export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
   const entries = entryScan(deps);
   return {
-    async *open(outer, run, limit) {
-      for await (const batch of entries.open(outer, run, limit)) {
+    async *open(outer, run, limit, ringRanges) {
+      for await (const batch of entries.open(outer, run, limit, ringRanges)) {
         const uuids = batch.map((entry) => entry.uuid);
         const records =
           uuids.length === 1

@@ -1,5 +1,5 @@
 import type { IndexPlanner, IndexSource } from '@themisdb/models';
-import type { CollectionInfo, IndexInfo, StoredRecord } from '@themisdb/storage';
+import { type CollectionInfo, type IndexInfo, type StoredRecord, type ScanRequest } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Row, Run } from './operator.ts';
 import { fullScan, type Source } from './scan.ts';
@@ -15,11 +15,11 @@ export interface KindScanDeps {
 /** Scans an index whose kind supplies its own access method (see `IndexPlanner`). */
 export function kindScan(deps: KindScanDeps): Source<StoredRecord> {
   return {
-    async *open(outer, run, limit) {
+    async *open(outer, run, limit, ringRanges) {
       const inputs = await run.evaluate((context) =>
         deps.inputs.map(([name, value]) => [name, value(outer, context)] as const),
       );
-      yield* deps.planner.read(Object.fromEntries(inputs), sourceOf(deps, outer, run, limit));
+      yield* deps.planner.read(Object.fromEntries(inputs), sourceOf(deps, outer, run, { limit, ringRanges }));
     },
   };
 }
@@ -28,7 +28,7 @@ function sourceOf(
   deps: KindScanDeps,
   outer: Row,
   run: Run,
-  limit: number | undefined,
+  { limit, ringRanges }: ScanRequest,
 ): IndexSource {
   const { collection, index } = deps;
   const { transaction, counters } = run;
@@ -36,7 +36,7 @@ function sourceOf(
     index,
     limit,
     async *entries(range, request) {
-      for await (const entries of transaction.scanIndex(collection, index, range, request)) {
+      for await (const entries of transaction.scanIndex(collection, index, range, { ...request, ringRanges })) {
         counters.scannedIndex += entries.length;
         yield entries;
         if (run.checkpoint()) await run.pause();
@@ -50,9 +50,9 @@ function sourceOf(
       return records.filter((record) => record !== undefined);
     },
     async *search(request) {
-      for await (const hits of searchHits(deps, request, run))
+      for await (const hits of searchHits(deps, { ...request, ringRanges }, run))
         yield hits.map(({ record }) => record);
     },
-    all: () => fullScan(collection).open(outer, run, undefined),
+    all: () => fullScan(collection).open(outer, run, undefined, ringRanges),
   };
 }

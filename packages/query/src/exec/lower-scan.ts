@@ -14,6 +14,8 @@ import { makePrimaryScan } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
 import { hitReader, matchCount, searchScan, type SearchScanDeps } from './search-scan.ts';
 import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
+import { routeOf } from '../plan/route.ts';
+import { routedSource } from './routed-source.ts';
 
 /** The services shared while lowering plan nodes to operators. */
 export interface LoweringTools {
@@ -44,17 +46,27 @@ export function lowerScan(node: ScanNode, lowering: LoweringTools): Operator {
     const test = lowering.test(node.filters);
     return makePrimaryScan(node.id, { collection, attribute, value, many, reader, test });
   }
-  const open = sourceOf(node, access, lowering);
-  const reading = open(declareFields(node, lowering));
+  const open = routedSourceOf(node, access, lowering);
+const reading = open(declareFields(node, lowering));
   const test = lowering.test(node.filters);
   const limit = lowering.maybe(node.limit);
-  return makeScan(node.id, { ...(reading as AnyReading), test, limit });
+  return makeScan(node.id, { ...reading, test, limit });
 }
 
 // The source and reader of a Reading have the same item type, which the union cannot express.
 interface AnyReading {
   readonly source: Source<unknown>;
   readonly reader: Reader<unknown>;
+}
+
+function routedSourceOf(node: ScanNode, access: Exclude<Access, { type: 'hash' | 'primary' }>, lowering: LoweringTools): (fields: readonly Field[]) => AnyReading {
+const route = routeOf(node);
+const code = route && { ...route, value: lowering.compile(route.value) };
+const open = sourceOf(node, access, lowering);
+return (fields) => {
+const { source, reader } = open(fields) as AnyReading;
+return { source: code === undefined ? source : routedSource(source, code), reader };
+};
 }
 
 /** Compiles the access path, and then declares the variable and pairs the source with a reader. */
@@ -148,9 +160,9 @@ function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools
 function lowerHashJoin(node: ScanNode, lowering: LoweringTools): Operator {
   const access = node.access as Extract<Access, { type: 'hash' }>;
   const outerKeys = access.keys.map((key) => lowering.compile(key.outer));
-  const open = sourceOf(node, access.build, lowering);
+  const open = routedSourceOf(node, access.build, lowering);
   const fields = declareFields(node, lowering);
-  const reading = open(fields) as AnyReading;
+  const reading = open(fields);
   return makeHashJoin({
     nodeId: node.id,
     ...reading,

@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
+import { type TokenRange } from '@themisdb/sharding';
 import type { EvaluationContext, Row } from '../runtime/contract.ts';
 import type { Fragment } from './fragment.ts';
 import type { Steps } from '../runtime/steps.ts';
@@ -51,7 +52,9 @@ export interface Run {
   readonly pausable: EvaluationContext & { readonly mustPause: boolean };
   readonly memory: MemoryMeter;
   readonly counters: Counters;
-  /** Rows per batch between operators. */
+  /** The ring ranges of the last routed scan. */
+ringRanges: readonly TokenRange[] | undefined;
+/** Rows per batch between operators. */
   readonly batchRows: number;
   /** Set when the query is profiled. */
   readonly profiler:

@@ -36,7 +36,7 @@ export interface TimeBoundCode {
 /** FOR over a collection of time series: its points as records, one series after the other. */
 export function pointsScan(deps: PointsScanDeps): Source<StoredRecord> {
   return {
-    async *open(outer, run, limit) {
+    async *open(outer, run, limit, ringRanges) {
       mustBeNow(deps.collection, run);
       const range = await rangeOf(deps.times, outer, run);
       if (range.from! > range.to!) return;
@@ -46,7 +46,7 @@ export function pointsScan(deps: PointsScanDeps): Source<StoredRecord> {
       const wanted = Math.min(limit ?? Infinity, most ?? Infinity);
       const reverse = ends?.latest === true;
       let left = limit ?? Infinity;
-      for await (const records of deps.series.open(outer, run, undefined)) {
+      for await (const records of deps.series.open(outer, run, undefined, ringRanges)) {
         for (const record of records) {
           const series = seriesOf(record);
           if (!(await passes(series, deps, outer, run))) continue;

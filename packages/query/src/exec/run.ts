@@ -1,6 +1,7 @@
 import type { Env, Value, Holder, Quota } from '@themisdb/base';
 import { isErrorCode, errorSpec, themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
+import { type TokenRange } from '@themisdb/sharding';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import type { KeyTable } from '../runtime/key-table.ts';
 import { QueryLocalCache } from '../runtime/query-local-cache.ts';
@@ -44,6 +45,7 @@ const sleepMsMax = 50;
 
 /** One attempt at running a query. */
 export class Execution implements Run {
+ringRanges: readonly TokenRange[] | undefined;
   readonly transaction: Transaction;
   readonly memory: Meter;
   readonly profiler: Profiler | undefined;

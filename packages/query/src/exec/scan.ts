@@ -1,4 +1,5 @@
 import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
+import { type TokenRange } from '@themisdb/sharding';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Test } from './filter.ts';
 import { limitValue } from './limit.ts';
@@ -6,8 +7,11 @@ import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
 
 /** Produces the items of a scan (records or index entries) for one outer row. */
 export interface Source<Item> {
-  /** `limit` is the number of items that the caller needs, or `undefined` if it may need all. */
-  open(outer: Row, run: Run, limit: number | undefined): AsyncIterable<readonly Item[]>;
+  /**
+ * `limit` is the number of items that the caller needs, or `undefined` if it may need all. The caller needs no
+ * item outside of `ringRanges`, but may get some.
+ */
+open(outer: Row, run: Run, limit: number | undefined, ringRanges?: readonly TokenRange[]): AsyncIterable<readonly Item[]>;
   /** Emits rows without waiting for a full batch, because later items are expensive and probably not needed. */
   readonly isEager?: boolean;
 }
@@ -82,9 +86,9 @@ async function* scanRows<Item>(
 
 export function fullScan(collection: CollectionInfo): Source<StoredRecord> {
   return {
-    async *open(_outer, run, limit) {
+    async *open(_outer, run, limit, ringRanges) {
       const request = limit === undefined ? {} : { limit, batchRows: Math.min(limit, 1000) };
-      for await (const records of run.transaction.scan(collection, request)) {
+      for await (const records of run.transaction.scan(collection, { ...request, ringRanges })) {
         run.counters.scannedFull += records.length;
         yield records;
       }

@@ -9,7 +9,7 @@ import type {
   StoredRecord,
 } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
-import type { Row, Run } from './operator.ts';
+import type { Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
 
 export interface SearchScanDeps {
@@ -33,9 +33,10 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
   const { collection, query, wanted, where, rest, within } = deps;
   return {
     isEager: true,
-    async *open(outer, run) {
+async *open(outer, run, _limit, ringRanges) {
       const count = await run.evaluate((context) => wanted?.(outer, context));
       const request: SearchRequest = {
+ringRanges,
         query: await run.evaluate((context) => query(outer, context)),
         wanted: typeof count === 'number' ? count : undefined,
         where: (await run.evaluate((context) => where?.(outer, context))) as SearchRequest['where'],
@@ -53,11 +54,11 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
         }
       }
       if (within !== undefined && isNarrow) {
-        const among = await entitiesOf(within.entries, seen, outer, run);
+        const among = await entitiesOf(within.entries.open(outer, run, undefined, ringRanges), seen, run);
         yield* searchHits(deps, { ...request, among }, run);
       }
       if (!rest) return;
-      for await (const records of run.transaction.scan(collection)) {
+      for await (const records of run.transaction.scan(collection, { ringRanges })) {
         run.counters.scannedFull += records.length;
         yield records.filter(({ uuid }) => !seen.has(uuid)).map((record) => ({ record, score: 0 }));
       }
@@ -119,13 +120,11 @@ export async function* searchHits(
 
 /** The entities that the index entries refer to, excluding those already returned. */
 async function entitiesOf(
-  entries: Source<IndexEntry>,
-  given: ReadonlySet<Uuid>,
-  outer: Row,
+  entries: AsyncIterable<readonly IndexEntry[]>, given: ReadonlySet<Uuid>,
   run: Run,
 ): Promise<ReadonlySet<Uuid>> {
   const found = new Set<Uuid>();
-  for await (const batch of entries.open(outer, run, undefined)) {
+  for await (const batch of entries) {
     for (const { uuid } of batch) if (!given.has(uuid)) found.add(uuid);
     if (run.checkpoint()) await run.pause();
   }

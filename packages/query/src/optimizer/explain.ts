@@ -5,21 +5,13 @@ import type { ExplainedNode, Explanation, QueryWarning } from '../contract/query
 import { estimateNode } from './cost.ts';
 import type { Estimate } from './cost-factors.ts';
 import { graphDetails, pathSearchText, traversalText } from './graph/explain.ts';
-import type {
-  Access,
-  IndexRangePlan,
-  Pipeline,
-  Plan,
-  PlanNode,
-  PointsAccess,
-  ScanNode,
-  SearchAccess,
-} from '../plan/node.ts';
+import { type Access, type IndexRangePlan, type Pipeline, type Plan, type PlanNode, type PointsAccess, type ScanNode, type SearchAccess, type Route } from '../plan/node.ts';
 import type { Statistics } from './rule.ts';
 import { show } from '../plan/show.ts';
 import { strategyOf } from '../plan/strategy.ts';
 import { type Strategy } from '../contract/query-engine.ts';
 import { nestedOf } from '../plan/variables.ts';
+import { routeOf } from '../plan/route.ts';
 
 /** Builds the EXPLAIN output, as text and as structured data. */
 export function explainPlan(
@@ -204,7 +196,9 @@ function aggregatesText(aggregates: Extract<PlanNode, { type: 'collect' }>['aggr
 
 function scanText(node: ScanNode): string {
   const parts = [`FOR ${node.variable} IN ${node.collection.name} ${accessText(node.access)}`];
-  if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' && ')}`);
+  const route = routeOf(node);
+if (route !== undefined) parts.push(`routed by ${routeText(route)}`);
+if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' && ')}`);
   if (node.limit !== undefined) parts.push(`limit ${show(node.limit)}`);
   const { document, projections } = node.output;
   if (document === 'none' || document === 'record') {
@@ -213,6 +207,10 @@ function scanText(node: ScanNode): string {
     parts.push(names.length === 0 ? 'reading nothing' : `reading ${names.join(', ')}`);
   }
   return parts.join(', ');
+}
+
+function routeText({ attribute, many, value }: Route): string {
+return `${attribute} ${many ? 'IN' : '=='} ${show(value)}`;
 }
 
 function accessText(access: Access): string {
@@ -302,7 +300,9 @@ function scanDetails(node: ScanNode): ValueObject {
     details['reverse'] = used.reverse;
   }
   if (used.type === 'kind' || used.type === 'search') details['indexes'] = [used.index.name];
-  details['filters'] = node.filters.map(show);
+  const route = routeOf(node);
+if (route !== undefined) details['routedBy'] = routeText(route);
+details['filters'] = node.filters.map(show);
   details['document'] = output.document !== 'none';
   details['projections'] = output.projections.map(({ steps }) => [...steps]);
   return objectFrom(details);

@@ -18,7 +18,7 @@ export class TestDatabase {
   readonly store: Store;
   readonly engine: QueryEngine;
 
-  private constructor(env: SimEnv, store: Store, engine: QueryEngine) {
+  constructor(env: SimEnv, store: Store, engine: QueryEngine) {
     this.env = env;
     this.store = store;
     this.engine = engine;

@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import { type TokenRange } from '@themisdb/sharding';
 import type { StoredRecord } from './transaction.ts';
 
 /**
@@ -78,7 +79,9 @@ export interface SearchRequest {
   readonly wanted?: number | undefined;
   /** Restricts the search to these entities. */
   readonly among?: ReadonlySet<Uuid> | undefined;
-  /** Filters that the index may apply. The caller must still apply them to the hits. */
+  /** See `ScanRequest.ringRanges`. */
+readonly ringRanges?: readonly TokenRange[] | undefined;
+/** Filters that the index may apply. The caller must still apply them to the hits. */
   readonly where?: readonly Comparison[] | undefined;
 }
 

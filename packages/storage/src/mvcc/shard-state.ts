@@ -1,6 +1,5 @@
 import type { Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
-import type { TokenHash } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { Command } from '../format/command.ts';
@@ -68,7 +67,7 @@ export interface ShardState {
   readonly engine: KvEngine;
   readonly keys: KeySpace;
   readonly clock: HybridClock;
-  readonly tokenOf: TokenHash;
+  
   readonly views: ReadViews;
   readonly recent: RecentWrites;
   readonly pages: PageCache;

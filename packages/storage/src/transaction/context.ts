@@ -1,6 +1,5 @@
 import type { Env, Value } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } from '@themisdb/kv';
-import type { TokenHash } from '@themisdb/sharding';
 import type { IndexKinds } from '../catalog/index-kinds.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { CollectionRules } from '../contract/store.ts';
@@ -41,7 +40,7 @@ export interface TransactionContext {
   readonly keys: KeySpace;
   readonly limits: StoreLimits;
   readonly clock: HybridClock;
-  readonly tokenOf: TokenHash;
+  
   readonly retryPriority: RetryPriority;
   readonly views: {
     hold(options: TransactionOptions): TransactionView;

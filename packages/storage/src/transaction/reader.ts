@@ -176,8 +176,10 @@ export async function* scanEntries(
     if (entry !== undefined && (request.limit ?? 1) > 0) yield [entry];
     return;
   }
-  const own = state.writeBuffer.entries.slice(keyText(range.gte), keyText(range.lt));
-  yield* trackedScan(state, range, request, {
+  const ringRanges = ringRangesOfEntries(index, indexRange.equal) ?? request.ringRanges;
+if (ringRanges?.length === 0) return;
+const own = state.writeBuffer.entries.slice(keyText(range.gte), keyText(range.lt));
+yield* trackedScan(state, range, { ...request, ringRanges }, {
     own,
     rowsAtOnce: scanBatchEntries,
     fromEngine: ({ key, value }: KvEntry): IndexEntry => new StoredEntry(index, key, value),

@@ -27,7 +27,7 @@ export function CollectionView({
   const setTab = (next: typeof tab): void => go(pathTo(parts, { tab: next }), { replace: true });
   /** An unsaved validation rule inferred from the sampled fields. */
   const [proposal, setProposal] = useState<object>();
-  const { name, model, type, count, indexes, schema } = collection;
+  const { name, model, type, count, indexes, schema, shardKey } = collection;
   const holds = type === 'edge' ? text.edges : model === 'relational' ? text.rows : text.documents;
   return (
     <>
@@ -39,7 +39,8 @@ export function CollectionView({
           <span className="tag">
             <Icon name={collectionIcon(collection)} />
             {holds}
-          </span>
+</span>
+{shardKey !== undefined && (<span className="tag">{text.shardKey}: <bdi>{shardKey}</bdi></span>)}
         </div>
         <div>
           <h3>{holds}</h3>

@@ -1,7 +1,7 @@
 import type { CollectionSpecBody, ColumnBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { FormDialog } from '../../components/form-dialog.tsx';
-import { TextInput } from '../../components/inputs.tsx';
+import { TextInput, Checkbox } from '../../components/inputs.tsx';
 import { Segments } from '../../components/segments.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { clientOf } from '../../server/client.ts';
@@ -19,6 +19,8 @@ interface CollectionForm {
   readonly columns: readonly ColumnBody[];
   readonly vector: VectorShape;
   readonly retentionDays: string;
+readonly shardKey: string;
+readonly disjoint: boolean;
   readonly encrypted: readonly EncryptedField[];
 }
 
@@ -28,6 +30,8 @@ const blank: CollectionForm = {
   columns: [blankColumn],
   vector: blankVector,
   retentionDays: '',
+shardKey: '',
+disjoint: false,
   encrypted: [],
 };
 
@@ -41,7 +45,7 @@ export function CreateCollection({ namespace, onClose }: CreateCollectionProps):
   const [form, setForm] = useState(blank);
   const set = (part: Partial<CollectionForm>): void => setForm({ ...form, ...part });
   const create = async (): Promise<void> => {
-    await clientOf(namespace).createCollection(specOf(form));
+    await clientOf(namespace).createCollection({ ...specOf(form), ...shardKeyOf(form) });
     await collectionsChanged(namespace);
     onClose();
     showToast(text.created(form.name));
@@ -80,7 +84,9 @@ export function CreateCollection({ namespace, onClose }: CreateCollectionProps):
       {form.kind === 'vectors' && (
         <VectorInputs value={form.vector} onChange={(vector) => set({ vector })} />
       )}
-      {form.kind === 'points' ? (
+      <TextInput label={text.shardKeyInput} value={form.shardKey} onChange={(shardKey) => set({ shardKey: shardKey.trim() })} />
+{form.kind === 'edges' && form.shardKey !== '' && (<Checkbox label={text.disjoint} value={form.disjoint} onChange={(disjoint) => set({ disjoint })} />)}
+{form.kind === 'points' ? (
         <TextInput
           label={text.retention}
           type="number"
@@ -93,6 +99,10 @@ export function CreateCollection({ namespace, onClose }: CreateCollectionProps):
       )}
     </FormDialog>
   );
+}
+
+function shardKeyOf({ kind, shardKey, disjoint }: CollectionForm): Partial<CollectionSpecBody> {
+return shardKey === '' ? {} : { shardKey, ...(kind === 'edges' && { disjoint }) };
 }
 
 function specOf({

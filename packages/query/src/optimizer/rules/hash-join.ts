@@ -7,6 +7,7 @@ import { isMovable } from '../../expression/movable.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { variablesOf } from '../../plan/variables.ts';
 import { betterThanFull, filtersAfter } from './use-indexes.ts';
+import { isFixed } from '../../plan/route.ts';
 
 /**
  * Turns a nested-loop equijoin into a hash join, if building the table is cheaper than an index lookup per outer row.
@@ -23,13 +24,17 @@ export const hashJoin: Rule = {
       const joined = joinOf(node, filters, context);
       if (joined === undefined) continue;
       const outerRows = rowsBefore(out, i, context) * context.repeats;
-      if (outerRows < 2 || !isWorthIt(node, joined, outerRows, context)) continue;
+      // A table of all tenants would cost every shard, while a few outer rows cost only their own.
+if (node.routes?.some(isFixed) === false && outerRows < routedRowsMax) continue;
+if (outerRows < 2 || !isWorthIt(node, joined, outerRows, context)) continue;
       const kept = filtersAfter(out, i).filter((f) => joined.rest.includes(f.condition));
       out = [...out.slice(0, i), joined.scan, ...kept, ...out.slice(i + 1 + filters.length)];
     }
     return out;
   },
 };
+
+const routedRowsMax = 1000;
 
 interface Joined {
   readonly scan: ScanNode;

@@ -29,6 +29,7 @@ import { useTextIndex } from './use-text-index.ts';
 import { useTextIndexForSort } from './use-text-index-for-sort.ts';
 import { useVectorIndex } from './use-vector-index.ts';
 import { usePointEnds, useTimeSeries } from './use-time-series.ts';
+import { routeByShardKey } from './route-by-shard-key.ts';
 
 /** All rules in the order they run. */
 export function rulesFor(indexKinds: readonly PlannedIndexKind[]): readonly Rule[] {
@@ -42,7 +43,8 @@ export function rulesFor(indexKinds: readonly PlannedIndexKind[]): readonly Rule
     splitFilters,
     moveFiltersUp,
     replaceOrWithIn,
-    evaluateSubqueriesOnce,
+routeByShardKey,
+evaluateSubqueriesOnce,
     collectCount,
     ...indexKinds.flatMap(filterRules),
     useTextIndex,

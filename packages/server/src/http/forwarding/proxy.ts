@@ -17,6 +17,8 @@ export interface ProxyOptions {
   readonly channel: Pick<ShardChannel, 'duplex'>;
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly config: ServerConfig;
+/** Sees the header names and values of each response, alternating. */
+readonly onHeaders?: (fields: readonly string[]) => void;
 }
 
 /** Proxies a client's request to a node unchanged, and relays the response. Never rejects. */
@@ -68,13 +70,12 @@ const none: AsyncIterable<Uint8Array> = {
 };
 
 async function relayResponse(
-  { env, config }: ProxyOptions,
-  transport: RequestTransport,
-  bytes: Uint8Array,
+  { env, config, onHeaders }: ProxyOptions, transport: RequestTransport, bytes: Uint8Array,
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<void> {
   const { head, body } = decodeHead<ResponseHead>(bytes);
   const fields = [...head.head];
+onHeaders?.(fields);
   if (transport.hasLargeUnreadBody(config.limits.bodyBytesMax)) fields.push('connection', 'close');
   if (head.isStream !== true) {
     const parts = [body];

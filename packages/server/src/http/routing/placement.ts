@@ -1,6 +1,8 @@
 import { resolveReference, type EntityReference } from '@themisdb/database';
 import { tokenOf } from '@themisdb/sharding';
+import { looksLikeUrn } from '@themisdb/protocol';
 import type { RequestContext } from './request-context.ts';
+import { type HttpResponse } from '../transport/response.ts';
 
 type PathParams = Readonly<Record<string, string>>;
 
@@ -10,7 +12,7 @@ type PathParams = Readonly<Record<string, string>>;
  * - `here`: the node that received it, without any consistency guarantee.
  * - `catalog`: the node that received it, once its catalog is as fresh as X-Themis-Consistency requires.
  * - `read`: the node that received it. Its transaction contacts the shards that it reads. `consistency`
- *   overrides the header.
+ *   overrides the header. With `ringToken`, a strong read runs on the leader of that token.
  * - `write`: the leader of the shard that the request writes first, which saves RPCs. That shard owns
  *   `ringToken` if it is given, and otherwise the idempotency record.
  * - `leader`: the leader of shard 1, which holds the catalog and the users. The request waits for an election.
@@ -20,7 +22,7 @@ type PathParams = Readonly<Record<string, string>>;
 export type Placement =
   | { readonly type: 'here' }
   | { readonly type: 'catalog' }
-  | { readonly type: 'read'; readonly consistency?: string | undefined }
+  | { readonly type: 'read'; readonly consistency?: string | undefined; readonly ringToken?: bigint | undefined }
   | {
       readonly type: 'write';
       /** Returns undefined if the request names no entity. It may throw the error of an invalid name. */
@@ -54,4 +56,20 @@ export function writeOf(reference: (path: PathParams) => EntityReference | undef
       return tokenOf(collection, uuid);
     },
   };
+}
+
+/** Returns the placement of a request that has a shard key, given as its ring token. */
+export function nearToken(placement: Placement, ringToken: bigint | undefined): Placement {
+if (ringToken === undefined) return placement;
+return placement.type === 'read' ? { ...placement, ringToken } : { type: 'write', ringToken: () => ringToken };
+}
+
+/** Adds `X-Themis-Placement`, from which clients and routers learn how to route the keys of a collection. */
+export function withPlacementRule({ services: { data }, namespace }: RequestContext, reference: string | undefined, response: HttpResponse): HttpResponse {
+if (reference === undefined || data.shardMap.shards.length === 1) return response;
+const name = looksLikeUrn(reference) ? reference.split(':')[4]! : reference.split(/[/:]/, 1)[0]!;
+const collection = data.store.catalog().find(namespace, name);
+if (collection === undefined) return response;
+const rule = `${namespace}/${name}=${collection.shardKey === undefined ? 'uuid' : 'shard-key'}`;
+return { ...response, headers: { ...response.headers, 'x-themis-placement': rule } };
 }

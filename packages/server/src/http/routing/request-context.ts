@@ -35,6 +35,7 @@ import {
   type ChargeBytes,
 } from '@themisdb/protocol';
 import type { Consistency } from '@themisdb/storage';
+import { tokenText } from '@themisdb/sharding';
 import type { AcceptedRequest } from '../../signed-requests/signed-requests.ts';
 import { checkContentEncoding, checkContentType } from '../transport/media-type.ts';
 import { originOf } from '../transport/origin.ts';
@@ -103,6 +104,8 @@ export class RequestContext implements Caller {
   denied: Error | undefined;
   /** The commit token to send with an error that depends on the state of the data. */
   readToken: string | undefined;
+  /** The ring token of the request's shard key, at which its idempotency record is stored. */
+  shardKeyToken: bigint | undefined;
   /** The consistency of the request's transactions, once its placement is known. */
   consistency: Consistency | undefined;
 
@@ -181,7 +184,8 @@ export class RequestContext implements Caller {
         details: { header: 'Idempotency-Key' },
       });
     }
-    return (this.#idempotency = { key, fingerprint: this.#fingerprint() });
+    const placed = this.shardKeyToken === undefined || key.includes('@') ? key : `${key}@${tokenText(this.shardKeyToken)}`;
+return (this.#idempotency = { key: placed, fingerprint: this.#fingerprint() });
   }
 
   /** Whether the request has an idempotency key and so takes effect only once. */

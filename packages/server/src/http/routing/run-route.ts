@@ -59,8 +59,12 @@ export async function runRoute(
       if (ctx.consistency!.maxLagMs !== Infinity || ctx.consistency!.after !== undefined)
         await ctx.services.database.store.syncCatalog();
       return await withReadToken(ctx, execute);
-    case 'read':
-      return await withReadToken(ctx, execute, isCatalogError);
+    case 'read': {
+const read = (): Promise<HttpResponse> => withReadToken(ctx, execute, isCatalogError);
+const { ringToken } = placement;
+if (ringToken === undefined || ctx.consistency!.maxLagMs !== 0) return await read();
+return await cluster.requests.nearShard(new RoutedRequest(ctx, read), ctx.services.data.shardMap.shardOf(ringToken));
+}
     case 'write':
       return await cluster.requests.nearShard(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute, isCatalogError)),

@@ -9,16 +9,8 @@ import {
 import type { ShardChannel } from '@themisdb/channel';
 import { mayHaveTakenEffect, unknownOutcome, type ClusterNodes } from '@themisdb/cluster';
 import { idOfReference } from '@themisdb/database';
-import {
-  collectionUuidNamespace,
-  defaultNamespace,
-  looksLikeUrn,
-  parseUrn,
-  splitEntityId,
-  themisError,
-  uuidOfPlainKey,
-} from '@themisdb/protocol';
-import { tokenText } from '@themisdb/sharding';
+import { collectionUuidNamespace, defaultNamespace, looksLikeUrn, parseUrn, splitEntityId, themisError } from '@themisdb/protocol';
+import { tokenText, tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import { proxyRequest, respondWithError } from '../../http/forwarding/proxy.ts';
@@ -32,7 +24,7 @@ export interface RouterDeps {
   readonly config: ServerConfig;
   readonly nodes: ClusterNodes;
   readonly certificates: CertificateFolder | undefined;
-  readonly tokenOf: (uuid: string) => bigint;
+  
 }
 
 const refreshMs = 1000;
@@ -49,7 +41,9 @@ export class RouterNode {
   readonly #guard: HostGuard;
   #table: RoutingTable = { nodes: [], ready: [], ranges: [], revoked: [] };
   readonly #revoked = new Set<string>();
-  #roundRobin = 0;
+  /** The collections that responses have shown to have a shard key, as `namespace/collection`. */
+readonly #withShardKey = new Set<string>();
+#roundRobin = 0;
   #refreshes = 0;
   #timer: TimerHandle | undefined;
   #isClosed = false;
@@ -75,8 +69,16 @@ export class RouterNode {
     if (path === '/readyz')
       return sendHealth(transport, this.#connected(this.#table.ready).length > 0);
     const duplex: ShardChannel['duplex'] = (...call) => this.#send(transport, path, call);
-    await proxyRequest({ ...this.#deps, channel: { duplex } }, transport);
-  }
+    await proxyRequest({ ...this.#deps, channel: { duplex }, onHeaders: this.#learnRule }, transport);
+}
+
+readonly #learnRule = (fields: readonly string[]): void => {
+const at = fields.indexOf('x-themis-placement');
+if (at % 2 !== 0) return;
+const [name, rule] = fields[at + 1]!.split('=') as [string, string];
+if (rule === 'shard-key') this.#withShardKey.add(name);
+else this.#withShardKey.delete(name);
+};
 
   close(): void {
     this.#isClosed = true;
@@ -95,12 +97,13 @@ export class RouterNode {
   ): ReturnType<ShardChannel['duplex']> {
     const { env, nodes, config } = this.#deps;
     const endMs = env.clock.monotonicMs() + config.cluster.leaderWaitMs;
-    const uuid = uuidOfPath(
+    const token = tokenOfPath(
       path,
       String(transport.headers['x-themis-namespace'] ?? defaultNamespace),
-    );
+this.#withShardKey,
+);
     do {
-      const node = this.#choose(uuid);
+      const node = this.#choose(token);
       try {
         if (node !== undefined) return await nodes.peerOf(node)!.duplex(...call);
       } catch (error) {
@@ -116,12 +119,12 @@ export class RouterNode {
     });
   }
 
-  #choose(uuid: string | undefined): number | undefined {
+  #choose(token: string | undefined): number | undefined {
     const { ready, ranges, nodes } = this.#table;
     const best = this.#connected(ready);
     // If one shard has no leader, no node is ready, but all nodes still serve the other shards.
     const usable = best.length > 0 ? best : this.#connected(nodes.map(({ id }) => id));
-    const token = uuid && tokenText(this.#deps.tokenOf(uuid));
+    
     const leader = token && ranges.findLast(({ first }) => first <= token)?.leader;
     return leader && usable.includes(leader) ? leader : usable[this.#roundRobin++ % usable.length];
   }
@@ -157,17 +160,22 @@ export class RouterNode {
 }
 
 /**
- * Returns the UUID of the entity in a path, if any. Invalid paths are left for the receiving node to
+ * Returns the ring token of the entity in a path, if any. Invalid paths are left for the receiving node to
  * reject.
  */
-function uuidOfPath(path: string, namespace: string): string | undefined {
+function tokenOfPath(path: string, namespace: string, withShardKey: ReadonlySet<string>): string | undefined {
   const encoded = /^\/entit(?:y|ies)\/(.+)$/.exec(path)?.[1];
   if (encoded === undefined) return undefined;
   try {
     const reference = decodeURIComponent(encoded);
-    if (looksLikeUrn(reference)) return parseUrn(reference).uuid;
-    const id = splitEntityId(idOfReference(reference));
-    return id && uuidOfPlainKey(collectionUuidNamespace(namespace, id.collection), id.key);
+    const id = looksLikeUrn(reference) ? parseUrn(reference) : splitEntityId(idOfReference(reference));
+if (id === undefined) return undefined;
+const placement = {
+uuidNamespace: collectionUuidNamespace(namespace, id.collection),
+// The name of the attribute does not affect the placement.
+shardKey: withShardKey.has(`${namespace}/${id.collection}`) ? '' : undefined,
+};
+return tokenText(tokenOf(placement, 'uuid' in id ? id.uuid : uuidOfKey(placement, id.key)));
   } catch {
     return undefined;
   }

@@ -32,12 +32,13 @@ export async function startRouter(
     nodes: cluster.peers,
     onBug: (error) => log.write('error', 'a call from a node failed', { error: String(error) }),
   });
+  await loadTokenHash();
   const router = new RouterNode({
     env,
     config,
     nodes,
     certificates,
-    tokenOf: await loadTokenHash(),
+    
   });
   const close = async (): Promise<void> => {
     router.close();

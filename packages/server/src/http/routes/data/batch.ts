@@ -7,7 +7,7 @@ import {
   type BatchDeleteRequest,
   type BatchPutRequest,
 } from '@themisdb/protocol';
-import { dataRead, writeOf } from '../../routing/placement.ts';
+import { dataRead, writeOf, withPlacementRule } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import {
@@ -86,7 +86,11 @@ export const batchRoutes: readonly Route[] = [
     body: { schema: getRequest, kind: 'value' },
     responses: { 200: { description: 'One result for each item.', schema: getResponse } },
     errors: ['LIMIT_EXCEEDED', 'TRANSACTION_NOT_FOUND'],
-    handle: (ctx, { body }) => batchGet(ctx, mustItems(ctx, body as Value)),
+    async handle(ctx, { body }) {
+const items = mustItems(ctx, body as Value);
+const [first] = items;
+return withPlacementRule(ctx, typeof first === 'string' ? first : undefined, await batchGet(ctx, items));
+},
   }),
   defineRoute({
     method: 'POST',

@@ -10,7 +10,7 @@ import {
 } from '@themisdb/database';
 import { themisError, type WriteResponse } from '@themisdb/protocol';
 import { formatTimestamp, type WriteCheck } from '@themisdb/storage';
-import { dataRead, writeOf } from '../../routing/placement.ts';
+import { dataRead, writeOf, withPlacementRule } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { entity, jsonObject, writeResponse } from '../../routing/schemas.ts';
@@ -119,7 +119,7 @@ function getRoute(path: string): Route {
       const rev = formatTimestamp(record.version);
       const headers = { etag: `"${rev}"` };
       if (isNotModified(ctx.header('if-none-match'), rev)) return empty(304, headers);
-      return json(200, record.document(), headers);
+      return withPlacementRule(ctx, params['urn'], json(200, record.document(), headers));
     },
   });
 }
@@ -208,7 +208,7 @@ function deleteRoute(path: string): Route {
     async handle(ctx, { params, query }) {
       const how = { check: checkOf(ctx), returns: { old: query.return_old } };
       const written = await removeEntity(ctx.session, params['urn']!, how);
-      return responseToWrite(written, (removed) => json(200, removed));
+      return withPlacementRule(ctx, params['urn'], responseToWrite(written, (removed) => json(200, removed)));
     },
   });
 }
@@ -235,7 +235,7 @@ async function write(
     check: checkOf(ctx),
     returns: { new: query.return_new, old: query.return_old },
   });
-  return responseToWrite(written, entityResponse);
+  return withPlacementRule(ctx, reference, responseToWrite(written, entityResponse));
 }
 
 /** Responds with 201 if the entity is new, otherwise with 200. */

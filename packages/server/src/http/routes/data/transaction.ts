@@ -8,7 +8,8 @@ import {
 } from '@themisdb/database';
 import { themisError, type TransactionResponse } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
-import { dataRead, dataWrite, type Placement } from '../../routing/placement.ts';
+import { tokenOfShardKey } from '@themisdb/sharding';
+import { dataRead, dataWrite, type Placement, nearToken } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { isolation, shardKeyValue } from '../../routing/schemas.ts';
@@ -58,7 +59,7 @@ export const transactionRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/transaction/begin',
-    runs: (_, { body }) => (body.read_only === true ? dataRead : dataWrite),
+    runs: (_, { body: { read_only, shard_key } }) => nearToken(read_only === true ? dataRead : dataWrite, shard_key === undefined ? undefined : tokenOfShardKey(shard_key)),
     summary: 'Open a transaction.',
     description:
       'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits.',

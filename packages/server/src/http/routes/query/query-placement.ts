@@ -1,25 +1,29 @@
 import { isThemisError, type Awaitable } from '@themisdb/base';
 import type { QueryRequest } from '@themisdb/query';
-import { dataWrite, type Placement } from '../../routing/placement.ts';
+import { tokenOfShardKey } from '@themisdb/sharding';
+import { dataWrite, type Placement, nearToken } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
+import { locate } from './shards.ts';
 
 interface QueryInput {
   readonly body: {
     readonly query: string;
     readonly params?: QueryRequest['params'];
     readonly consistency?: string | undefined;
-    readonly options?: { readonly consistency?: string | undefined } | undefined;
+    readonly shard_key?: string | undefined;
+readonly options?: { readonly consistency?: string | undefined; readonly shardKey?: string | undefined } | undefined;
   };
 }
 
-/** A query that modifies data runs on the leader, any other on the node that received it. */
+/** A query runs on the leader of its shard key. Without one, a read runs on the node that received it. */
 export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awaitable<Placement> {
   const { queries } = ctx.services.database;
   const read: Placement = {
     type: 'read',
     consistency: body.consistency ?? body.options?.consistency,
   };
-  const ofText = (): Placement => (queries.modifies(body.query) ? dataWrite : read);
+  const ringToken = ringTokenOf(ctx, body);
+const ofText = (): Placement => nearToken(queries.modifies(body.query) ? dataWrite : read, ringToken);
   // An invalid query modifies nothing, so any node can report its errors.
   const ofInvalid = (error: unknown): Placement => {
     if (!isThemisError(error)) throw error;
@@ -31,4 +35,17 @@ export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awa
   } catch (error) {
     return ofInvalid(error);
   }
+}
+
+function ringTokenOf(ctx: RequestContext, { shard_key: key, options }: QueryInput['body']): bigint | undefined {
+// The token of an entity depends on this node's catalog, so a retry might not find a record stored there.
+const value = key === undefined ? options?.shardKey : /[/:]/.test(key) ? undefined : key;
+if (value !== undefined) return (ctx.shardKeyToken = tokenOfShardKey(value));
+try {
+return key === undefined ? undefined : locate(ctx, key).token;
+} catch (error) {
+// The handler reports an invalid reference.
+if (!isThemisError(error)) throw error;
+return undefined;
+}
 }

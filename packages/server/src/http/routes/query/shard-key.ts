@@ -19,7 +19,7 @@ const shardKey = z
   .string()
   .min(1)
   .max(2000)
-  .meta({ description: 'A uuid, a URN, or `collection/key`. The entity need not exist.' });
+  .meta({ description: 'The value of a shard key, or an entity as a uuid, a URN or `collection/key`. The entity need not exist.' });
 
 const request = z
   .strictObject({
@@ -34,7 +34,7 @@ const request = z
         description: `How fresh the data read must be: ${consistencyLevels}; also \`atLeast(token)\`. Default \`strong\`. A single node always reads strongly.`,
       }),
     options: queryOptions
-      .omit({ batchSize: true, consistency: true, fullCount: true, profile: true })
+      .omit({ batchSize: true, consistency: true, fullCount: true, profile: true, shardKey: true })
       .optional(),
   })
   .meta({ id: 'ExecuteRequest' });
@@ -57,7 +57,7 @@ export const shardKeyRoutes: readonly Route[] = [
     runs: placementOfQuery,
     summary: 'Run AQL on the shard that owns a key.',
     description:
-      'Returns all rows in one response. The response names the shard that owns the key, but the query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
+      'Returns all rows in one response. It runs on the leader of the shard that owns the key, which the response names, but the query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
     headers: ['Idempotency-Key', 'X-Themis-Transaction'],
     body: { schema: request },
     responses: {
@@ -79,7 +79,7 @@ export const shardKeyRoutes: readonly Route[] = [
     async handle(ctx, { body }) {
       const { clock } = ctx.services.env;
       const startedMs = clock.monotonicMs();
-      const { shard_id } = await shardOfKey(ctx, body.shard_key);
+      const { shard_id } = shardOfKey(ctx, body.shard_key);
       const form = wholeFormat(async (run) => {
         const rows = await run.all();
         const latency_ms = Math.round((clock.monotonicMs() - startedMs) * 1000) / 1000;
@@ -99,14 +99,14 @@ export const shardKeyRoutes: readonly Route[] = [
     query: z.strictObject({ key: shardKey }),
     responses: {
       200: {
-        description: 'The shard and the ring token of the key (xxh64 of its UUID).',
+        description: 'The shard and the ring token of the entity, or the first ring token of the shard key value.',
         schema: z
-          .object({ shard_id: z.string(), token: z.string(), uuid: z.string() })
+          .object({ shard_id: z.string(), token: z.string(), uuid: z.string().optional() })
           .meta({ id: 'ShardOfKey' }),
       },
     },
     errors: keyErrors,
-    handle: async (ctx, { query }) => json(200, await shardOfKey(ctx, query.key)),
+    handle: (ctx, { query }) => json(200, shardOfKey(ctx, query.key)),
   }),
   defineRoute({
     tag: 'entities',

@@ -1,33 +1,33 @@
-import { resolveReference } from '@themisdb/database';
-import { themisError, tryUuid } from '@themisdb/protocol';
-import { loadTokenHash, shardName, tokenText } from '@themisdb/sharding';
+import { idOfReference, resolveReference } from '@themisdb/database';
+import { looksLikeUrn, splitEntityId, tryUuid } from '@themisdb/protocol';
+import { shardName, tokenOf, tokenOfShardKey, tokenText } from '@themisdb/sharding';
 import type { RequestContext } from '../../routing/request-context.ts';
 
 export interface ShardOfKey {
   readonly shard_id: string;
   /** The position on the hash ring, as 16 hexadecimal digits. */
   readonly token: string;
-  readonly uuid: string;
+  readonly uuid?: string | undefined;
+}
+
+/** Finds the shard of an entity or of a shard key value; see `locate`. */
+export function shardOfKey(ctx: RequestContext, key: string): ShardOfKey {
+  const { token, uuid } = locate(ctx, key);
+  const shard_id = shardName(ctx.services.data.shardMap.shardOf(token));
+  return { shard_id, token: tokenText(token), ...(uuid !== undefined && { uuid }) };
 }
 
 /**
- * Finds the shard of an entity. The key is a UUID, a URN or `collection/key`; the entity need not exist,
- * but its collection must. Rejects with INVALID_KEY for any other text, and with the errors of
- * references.
+ * A UUID, a URN, and `collection/key` with an existing collection name an entity, which need not exist. Any
+ * other text is the value of a shard key. A UUID has the same upper 32 bits under both readings.
+ * @throws The errors of references.
  */
-export async function shardOfKey(ctx: RequestContext, key: string): Promise<ShardOfKey> {
-  const uuid = tryUuid(key) ?? uuidOfReference(ctx, key);
-  const hash = await loadTokenHash();
-  const token = hash(uuid);
-  const shard = ctx.services.data.shardMap.shardOf(token);
-  return { shard_id: shardName(shard), token: tokenText(token), uuid };
-}
-
-function uuidOfReference(ctx: RequestContext, key: string): string {
-  if (!/[/:]/.test(key)) {
-    throw themisError('INVALID_KEY', {
-      message: `${JSON.stringify(key.slice(0, 100))} is not a shard key; it must be a UUID, a URN or collection/key`,
-    });
-  }
-  return resolveReference(ctx.session.catalog, ctx.namespace, key).uuid;
+export function locate(ctx: RequestContext, key: string): { readonly token: bigint; readonly uuid?: string } {
+  const plain = tryUuid(key);
+  if (plain !== undefined) return { token: tokenOf({}, plain), uuid: plain };
+  const { catalog } = ctx.session;
+  const name = splitEntityId(idOfReference(key))?.collection ?? '';
+  if (!looksLikeUrn(key) && catalog.find(ctx.namespace, name) === undefined) return { token: tokenOfShardKey(key) };
+  const { collection, uuid } = resolveReference(catalog, ctx.namespace, key);
+  return { token: tokenOf(collection, uuid), uuid };
 }

@@ -1,0 +1,31 @@
+import { isArray, type Value } from '@themisdb/base';
+import { ringRangesOfPrefixes } from '@themisdb/sharding';
+import { prefixOfAttribute } from '@themisdb/storage';
+import type { Evaluate } from '../runtime/contract.ts';
+import type { Source } from './scan.ts';
+
+export interface RouteCode {
+  readonly attribute: string;
+  readonly value: Evaluate;
+  readonly many: boolean;
+}
+
+/** With more values than this, nearly every shard is read anyway, and one scan is cheaper than one per value. */
+const valuesMax = 1000;
+
+/** Limits a source to the ring ranges of the shard key values that each outer row allows. */
+export function routedSource<Item>(source: Source<Item>, { attribute, value, many }: RouteCode): Source<Item> {
+  return {
+    ...source,
+    async *open(outer, run, limit) {
+      const given = await run.evaluate((context) => value(outer, context));
+      const values: readonly Value[] = many ? (isArray(given) ? given : []) : [given];
+      if (values.length > valuesMax) return yield* source.open(outer, run, limit);
+      const ringRanges = ringRangesOfPrefixes(values.flatMap((each) => prefixOfAttribute(attribute, each) ?? []));
+      if (run.checkpoint()) await run.pause();
+      if (ringRanges.length === 0) return;
+      run.ringRanges = ringRanges;
+      yield* source.open(outer, run, limit, ringRanges);
+    },
+  };
+}

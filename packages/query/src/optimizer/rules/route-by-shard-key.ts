@@ -1,0 +1,86 @@
+import { determinesPrefix } from '@themisdb/storage';
+import { isMovable } from '../../expression/movable.ts';
+import { asAccess } from '../../plan/attribute-access.ts';
+import type { Expression } from '../../plan/expression.ts';
+import type { EqualBound, Pipeline, PlanNode, Route, ScanNode } from '../../plan/node.ts';
+import { isFixed } from '../../plan/route.ts';
+import { definitionsOf, variablesOf } from '../../plan/variables.ts';
+import { mapNested, type Rule } from '../rule.ts';
+
+/**
+ * Limits a scan to the ring ranges of the shard key values that `==` and `IN` allow. Equality is transitive, so
+ * `o.tenant == @t AND c.tenant == o.tenant` routes both scans by `@t`, in either join order and into subqueries.
+ * The values are computed at run time, so a cached plan serves every tenant and survives range moves.
+ */
+export const routeByShardKey: Rule = {
+  name: 'route-by-shard-key',
+  apply: (pipeline) => withRoutes(pipeline, []),
+};
+
+/** `subject == value` or `subject IN value`, where the subject is a variable or one of its attributes. */
+interface Fact extends EqualBound {
+  readonly subject: string;
+}
+
+/** `outer` holds for every row that enters the pipeline. */
+function withRoutes(pipeline: Pipeline, outer: readonly Fact[]): Pipeline {
+  const factsBefore = (at: number): Fact[] => {
+    // COLLECT ends the scope of earlier variables.
+    const start = pipeline.slice(0, at).findLastIndex(({ type }) => type === 'collect') + 1;
+    return [...(start === 0 ? outer : []), ...pipeline.slice(start, at).flatMap(factsOf)];
+  };
+  let out = mapNested(pipeline, (inner, at) => withRoutes(inner, factsBefore(at)));
+  for (const [at, node] of pipeline.entries()) {
+    if (node.type !== 'scan' || node.collection.shardKey === undefined) continue;
+    const rest = pipeline.slice(at);
+    const end = rest.findIndex((each) => !letsFiltersPass(each));
+    const facts = [...factsBefore(at), ...rest.slice(0, end < 0 ? undefined : end).flatMap(factsOf)];
+    const routes = routesOf(node, facts, new Set(rest.flatMap(definitionsOf)));
+    if (routes.length > 0) out = out.with(at, { ...node, routes });
+  }
+  return out;
+}
+
+/** Whether a row that a later filter rejects may be left out before this node. */
+function letsFiltersPass(node: PlanNode): boolean {
+  if (node.type === 'subquery') return !node.modifies;
+  if (node.type === 'let') return isMovable(node.value);
+  if (node.type === 'filter') return isMovable(node.condition);
+  return ['scan', 'enumerate', 'lookup', 'traversal', 'path-search', 'count'].includes(node.type);
+}
+
+function factsOf(node: PlanNode): Fact[] {
+  if (node.type !== 'filter' || node.condition.type !== 'Binary' || !isMovable(node.condition)) return [];
+  const { operator, left, right } = node.condition;
+  const fact = (side: Expression, value: Expression): Fact[] => {
+    const subject = subjectOf(side);
+    return subject === undefined ? [] : [{ subject, value, many: operator === 'IN' }];
+  };
+  if (operator === 'IN') return fact(left, right);
+  return operator === '==' ? [...fact(left, right), ...fact(right, left)] : [];
+}
+
+function subjectOf(expression: Expression): string | undefined {
+  const access = asAccess(expression);
+  return access && JSON.stringify([access.variable, ...access.steps]);
+}
+
+/** Returns the best route, and the best fixed one if that is another. `undefinedYet` cannot be evaluated. */
+function routesOf({ collection, variable }: ScanNode, facts: readonly Fact[], undefinedYet: ReadonlySet<string>): Route[] {
+  const routes: Route[] = [];
+  for (const attribute of [collection.shardKey!, '_key', '_from', '_to']) {
+    if (!determinesPrefix(collection, attribute)) continue;
+    // The set grows while it is iterated, until it has everything that equals the attribute.
+    const equals = new Set([JSON.stringify([variable, attribute])]);
+    for (const known of equals)
+      for (const { subject, value, many } of facts) {
+        if (subject !== known) continue;
+        if (!many) equals.add(subjectOf(value) ?? known);
+        if (![...variablesOf(value)].some((name) => undefinedYet.has(name))) routes.push({ attribute, value, many });
+      }
+  }
+  const rank = (route: Route): number => (route.many ? 2 : 0) + (isFixed(route) ? 0 : 1);
+  routes.sort((a, b) => rank(a) - rank(b));
+  const fixed = routes.find(isFixed);
+  return routes.filter((route, i) => i === 0 || route === fixed);
+}

@@ -1,0 +1,13 @@
+import type { Route, ScanNode } from './node.ts';
+import { variablesOf } from './variables.ts';
+
+/** Returns the route that a scan follows. A hash table is built once, so its route cannot vary by row. */
+export function routeOf({ access, routes }: ScanNode): Route | undefined {
+  if (access.type === 'primary') return undefined;
+  return access.type === 'hash' ? routes?.find(isFixed) : routes?.[0];
+}
+
+/** Whether a route depends on bind parameters alone, and so is the same for a whole execution. */
+export function isFixed({ value }: Route): boolean {
+  return [...variablesOf(value)].every((name) => name.startsWith('@'));
+}

@@ -17,8 +17,8 @@ export interface ScriptedResponse {
   readonly token?: string;
   /** The header `X-Themis-Shard-Map`. */
   readonly shard_map?: string;
-/** The header `X-Themis-Placement`, without the namespace: `things=shard-key`. */
-readonly placement?: string;
+  /** The header `X-Themis-Placement`, without the namespace: `things=shard-key`. */
+  readonly placement?: string;
   /** The node that the header `X-Themis-Leader` names, from 1. */
   readonly leader?: number;
 }
@@ -66,8 +66,12 @@ export class Script {
       headers: {
         ...(response.token === undefined ? {} : { 'x-themis-commit-token': response.token }),
         ...(response.shard_map === undefined ? {} : { 'x-themis-shard-map': response.shard_map }),
-        ...(response.placement === undefined ? {} : { 'x-themis-placement': `${String(request.headers['x-themis-namespace'])}/${response.placement}` }),
-...(response.leader === undefined
+        ...(response.placement === undefined
+          ? {}
+          : {
+              'x-themis-placement': `${String(request.headers['x-themis-namespace'])}/${response.placement}`,
+            }),
+        ...(response.leader === undefined
           ? {}
           : { 'x-themis-leader': this.#urls[response.leader - 1]! }),
       },

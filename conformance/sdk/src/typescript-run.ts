@@ -86,7 +86,7 @@ interface Step {
   readonly after?: string;
   readonly limit?: number;
   readonly shard_key?: string;
-readonly isolation?: 'serializable' | 'snapshot';
+  readonly isolation?: 'serializable' | 'snapshot';
   readonly method: string;
   readonly path: string;
   readonly json?: unknown;

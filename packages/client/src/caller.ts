@@ -206,8 +206,8 @@ export class Caller {
       throw error;
     }
     this.#observe(response, origin);
-const learning = this.routes.recordRule(response.header('x-themis-placement'));
-if (learning !== undefined) await learning;
+    const learning = this.routes.recordRule(response.header('x-themis-placement'));
+    if (learning !== undefined) await learning;
     if (isSuccess(response))
       return { response, body: parseResponse(text, response, largeIntegers) };
     if (response.status === 503) endpoints.failed(origin);

@@ -434,8 +434,8 @@ export class Transaction extends Scope {
 }
 
 export interface BeginOptions extends Omit<TransactionBeginRequest, 'shard_key'> {
-/** Runs the transaction on the leader of this shard key value. It never filters rows. */
-readonly shardKey?: string | undefined;
+  /** Runs the transaction on the leader of this shard key value. It never filters rows. */
+  readonly shardKey?: string | undefined;
 }
 
 export interface TransactionOptions extends BeginOptions {
@@ -576,13 +576,14 @@ export class ThemisClient extends Scope {
    * @param options - The fields of `POST /transaction/begin`, such as `isolation`.
    */
   async begin(options: BeginOptions = {}): Promise<Transaction> {
-const { shardKey, ...fields } = options;
-const findHome = async (): Promise<string | undefined> => shardKey === undefined ? undefined : this.session.caller.routes.placementOfValue(shardKey);
+    const { shardKey, ...fields } = options;
+    const findHome = async (): Promise<string | undefined> =>
+      shardKey === undefined ? undefined : this.session.caller.routes.placementOfValue(shardKey);
     const response = await this.session.call({
       method: 'POST',
       path: '/transaction/begin',
-json: { ...fields, shard_key: shardKey },
-placement: await findHome(),
+      json: { ...fields, shard_key: shardKey },
+      placement: await findHome(),
       isWrite: true,
       // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
       isRepeatable: true,
@@ -590,8 +591,8 @@ placement: await findHome(),
     const { id } = response.body as TransactionResponse;
     const hasPriority = options.retry_of !== undefined;
     // The response may have been the first to show that there are several shards.
-const home = await findHome();
-return new Transaction(this.session.with({ transaction: id, hasPriority, home }), id);
+    const home = await findHome();
+    return new Transaction(this.session.with({ transaction: id, hasPriority, home }), id);
   }
 
   /**

@@ -123,10 +123,13 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     const { timeoutMs, signal, consistency, ...options } = this.#options;
     const isWrite = modifyingWords.test(this.#text);
     const { shardKey } = options;
-const call = {
-placement: shardKey === undefined ? undefined : await this.#session.caller.routes.placementOfValue(shardKey),
-method: 'POST',
-path: '/query/aql',
+    const call = {
+      placement:
+        shardKey === undefined
+          ? undefined
+          : await this.#session.caller.routes.placementOfValue(shardKey),
+      method: 'POST',
+      path: '/query/aql',
       json: { query: this.#text, params: unlessEmpty(this.#params), options: unlessEmpty(options) },
       isWrite,
       isRepeatable: this.#session.transaction === undefined,

@@ -8,7 +8,8 @@ export {
   ThemisClient,
   Transaction,
   type RequestOptions,
-  type BeginOptions, type TransactionOptions,
+  type BeginOptions,
+  type TransactionOptions,
 } from './client.ts';
 export type { ClientOptions } from './client-options.ts';
 export { Collection, type ImportOptions } from './collection.ts';

@@ -12,8 +12,8 @@ export interface SessionOptions {
   readonly transaction?: string | undefined;
   /** Whether the transaction has retry priority after a conflict, so that others wait for it. */
   readonly hasPriority?: boolean | undefined;
-/** The ring token of the transaction's shard key, which routes all its calls. */
-readonly home?: string | undefined;
+  /** The ring token of the transaction's shard key, which routes all its calls. */
+  readonly home?: string | undefined;
   /** Combine point reads made in the same turn of the event loop into one request. */
   readonly coalesceReads: boolean;
   readonly coalesceWrites: boolean;
@@ -38,7 +38,7 @@ export class Session {
     this.caller = options.caller;
     this.namespace = options.namespace;
     this.transaction = options.transaction;
-this.lastPlacement = options.home;
+    this.lastPlacement = options.home;
     this.reads = options.coalesceReads ? new ReadCoalescer(this) : undefined;
     const combines = options.coalesceWrites && options.transaction === undefined;
     this.writes = combines ? new WriteCoalescer(this) : undefined;
@@ -91,7 +91,8 @@ this.lastPlacement = options.home;
     if (this.transaction !== undefined) return this.call({ ...call, isWrite, isRepeatable: false });
     // The `@…` suffix makes the server store the idempotency record on that entity's shard.
     const key =
-      idempotencyKey ?? this.#options.newId() + (call.placement === undefined ? '' : `@${call.placement}`);
+      idempotencyKey ??
+      this.#options.newId() + (call.placement === undefined ? '' : `@${call.placement}`);
     return this.call({
       ...call,
       isWrite,
@@ -114,7 +115,7 @@ this.lastPlacement = options.home;
 
   scoped(call: Omit<Call, 'namespace' | 'transaction'>): Call {
     const { namespace, transaction, hasPriority, home } = this.#options;
-const scoped = { ...call, namespace, transaction, hasPriority };
-return home === undefined ? scoped : { ...scoped, placement: home };
+    const scoped = { ...call, namespace, transaction, hasPriority };
+    return home === undefined ? scoped : { ...scoped, placement: home };
   }
 }

@@ -6,7 +6,14 @@ import {
   uuidOfPlainKey,
   type ShardMapResponse,
 } from '@themisdb/protocol';
-import { loadTokenHash, type TokenHash, prefixOfKey, ringRangeOfPrefix, tokenOfShardKey, tokenText } from '@themisdb/sharding';
+import {
+  loadTokenHash,
+  type TokenHash,
+  prefixOfKey,
+  ringRangeOfPrefix,
+  tokenOfShardKey,
+  tokenText,
+} from '@themisdb/sharding';
 
 export interface ShardRoute {
   readonly first: bigint;
@@ -30,8 +37,8 @@ export class ShardRoutes {
   #source: string | undefined;
   #nextRefreshMs = 0;
   readonly #uuidNamespaces = new Map<string, Uint8Array>();
-/** The collections that are known to have a shard key, as `namespace/collection`. */
-readonly #withShardKey = new Set<string>();
+  /** The collections that are known to have a shard key, as `namespace/collection`. */
+  readonly #withShardKey = new Set<string>();
 
   /** Records the shard map version from a response's `X-Themis-Shard-Map` header. */
   recordVersion(origin: string, version: string | undefined): void {
@@ -66,41 +73,42 @@ readonly #withShardKey = new Set<string>();
 
   /**
    * Returns the UUID of the referenced entity, or the ring token of its shard key value. Undefined if
- * there is only one shard or the reference is malformed.
- */
-placementOf(namespace: string, reference: string): string | undefined {
-if (!this.#isSharded) return undefined;
-if (looksLikeUrn(reference)) {
-const uuid = tryUuid(reference.slice(-36));
-const isKeyed = this.#withShardKey.has(`${namespace}/${reference.split(':')[4]}`);
-return isKeyed ? uuid?.slice(0, 8).padEnd(tokenLength, '0') : uuid;
-}
+   * there is only one shard or the reference is malformed.
+   */
+  placementOf(namespace: string, reference: string): string | undefined {
+    if (!this.#isSharded) return undefined;
+    if (looksLikeUrn(reference)) {
+      const uuid = tryUuid(reference.slice(-36));
+      const isKeyed = this.#withShardKey.has(`${namespace}/${reference.split(':')[4]}`);
+      return isKeyed ? uuid?.slice(0, 8).padEnd(tokenLength, '0') : uuid;
+    }
     const end = reference.search(/[/:]/);
     if (end <= 0) return undefined;
-const [collection, key] = [reference.slice(0, end), reference.slice(end + 1)];
-if (this.#withShardKey.has(`${namespace}/${collection}`))
-return tokenText(ringRangeOfPrefix(prefixOfKey(key)).start);
-return uuidOfPlainKey(this.#uuidNamespace(namespace, collection), key);
-}
+    const [collection, key] = [reference.slice(0, end), reference.slice(end + 1)];
+    if (this.#withShardKey.has(`${namespace}/${collection}`))
+      return tokenText(ringRangeOfPrefix(prefixOfKey(key)).start);
+    return uuidOfPlainKey(this.#uuidNamespace(namespace, collection), key);
+  }
 
-/** Returns the ring token of a shard key value, or undefined if there is only one shard. */
-async placementOfValue(shardKey: string): Promise<string | undefined> {
-const isKnown = this.#isSharded && typeof shardKey === 'string' && (await canHash());
-return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
-}
+  /** Returns the ring token of a shard key value, or undefined if there is only one shard. */
+  async placementOfValue(shardKey: string): Promise<string | undefined> {
+    const isKnown = this.#isSharded && typeof shardKey === 'string' && (await canHash());
+    return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
+  }
 
-/** Records whether a collection has a shard key, from a response's `X-Themis-Placement` header. */
-recordRule(header: string | undefined): Promise<void> | undefined {
-const [name = '', rule] = header?.split('=') ?? [];
-if (rule !== 'shard-key') return void this.#withShardKey.delete(name);
-if (this.#withShardKey.has(name)) return undefined;
-if (this.#withShardKey.size >= collectionsMax) this.#withShardKey.clear();
-return canHash().then((can) => void (can && this.#withShardKey.add(name)));
-}
+  /** Records whether a collection has a shard key, from a response's `X-Themis-Placement` header. */
+  recordRule(header: string | undefined): Promise<void> | undefined {
+    const [name = '', rule] = header?.split('=') ?? [];
+    if (rule !== 'shard-key') return void this.#withShardKey.delete(name);
+    if (this.#withShardKey.has(name)) return undefined;
+    if (this.#withShardKey.size >= collectionsMax) this.#withShardKey.clear();
+    return canHash().then((can) => void (can && this.#withShardKey.add(name)));
+  }
 
-routeOf(placement: string | undefined): ShardRoute | undefined {
-if (placement === undefined || this.#map === undefined) return undefined;
-const token = placement.length === tokenLength ? BigInt(`0x${placement}`) : this.#map.hash(placement);
+  routeOf(placement: string | undefined): ShardRoute | undefined {
+    if (placement === undefined || this.#map === undefined) return undefined;
+    const token =
+      placement.length === tokenLength ? BigInt(`0x${placement}`) : this.#map.hash(placement);
     return this.#map.routes.findLast(({ first }) => first <= token);
   }
 
@@ -117,5 +125,8 @@ const token = placement.length === tokenLength ? BigInt(`0x${placement}`) : this
 
 /** The content security policy of a web page may forbid WebAssembly, which only costs a forwarding hop. */
 function canHash(): Promise<boolean> {
-return loadTokenHash().then(() => true, () => false);
+  return loadTokenHash().then(
+    () => true,
+    () => false,
+  );
 }

@@ -16,8 +16,8 @@ beforeAll(async () => {
   client = new ThemisClient({ urls, transport });
   const things = await client.createCollection({ name: 'things' });
   for (const key of keys) await things.put(key, { key });
-const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
-await orders.createIndex({ type: 'persistent', fields: ['tenant', 'n'], unique: true });
+  const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
+  await orders.createIndex({ type: 'persistent', fields: ['tenant', 'n'], unique: true });
 });
 afterAll(async () => {
   await client.close();
@@ -51,9 +51,19 @@ const patiently = { timeout: 60_000, interval: 200 };
 test.each([
   ['write', (n: number) => client.patch('things/k0', { n })],
   ['transaction', (n: number) => client.transaction((tx) => tx.patch('things/k0', { n }))],
-['write with a shard key', (n: number) => client.put(`orders/a:${n}`, { tenant: 'a', n })],
-['query with a shard key', (n: number) => client.query('INSERT { tenant: "b", n: @n } INTO orders', { n }, { shardKey: 'b' }).all()],
-['transaction with a shard key', (n: number) => client.transaction((tx) => tx.collection('orders').insert({ tenant: 'c', n }), { shardKey: 'c' })],
+  ['write with a shard key', (n: number) => client.put(`orders/a:${n}`, { tenant: 'a', n })],
+  [
+    'query with a shard key',
+    (n: number) =>
+      client.query('INSERT { tenant: "b", n: @n } INTO orders', { n }, { shardKey: 'b' }).all(),
+  ],
+  [
+    'transaction with a shard key',
+    (n: number) =>
+      client.transaction((tx) => tx.collection('orders').insert({ tenant: 'c', n }), {
+        shardKey: 'c',
+      }),
+  ],
 ])('a %s and its idempotency key are committed by one shard', async (_, write) => {
   const applied = async (): Promise<number[]> => {
     type Nodes = { nodes: { shards: { applied_index: number }[] }[] };

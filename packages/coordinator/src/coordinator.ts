@@ -461,7 +461,7 @@ export class Coordinator implements Store {
       keys,
       limits,
       clock,
-      
+
       retryPriority,
       keyMaker,
       arena,

@@ -129,9 +129,9 @@ export interface QueryOptionsBody {
   readonly isolation?: 'serializable' | 'snapshot';
   /** strong, bounded, bounded=<ms>, eventual, at-least=<token>; in place of X-Themis-Consistency. */
   readonly consistency?: string;
-/** Runs the query on the leader of this shard key value. It never filters rows. */
-readonly shardKey?: string;
-readonly optimizer?: { readonly rules?: readonly string[] };
+  /** Runs the query on the leader of this shard key value. It never filters rows. */
+  readonly shardKey?: string;
+  readonly optimizer?: { readonly rules?: readonly string[] };
 }
 
 /** The response to POST /query/aql and POST /cursor/{id}. `cursor` is present while `has_more` is true. */
@@ -488,8 +488,8 @@ export interface TransactionBeginRequest {
   readonly timeout_ms?: number;
   /** Id of an attempt that failed with WRITE_CONFLICT. The new attempt gets retry priority. */
   readonly retry_of?: string;
-/** Runs the transaction on the leader of this shard key value. It never filters rows. */
-readonly shard_key?: string;
+  /** Runs the transaction on the leader of this shard key value. It never filters rows. */
+  readonly shard_key?: string;
 }
 
 export interface TransactionResponse {

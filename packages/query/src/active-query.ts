@@ -384,8 +384,11 @@ export class ActiveQuery implements QueryRun {
 
   /** Rows that have left cannot be taken back, so the reads that follow them must not conflict. */
   async #stabilize(transaction: Transaction): Promise<void> {
-    const ringRanges = this.#rows === 0 && readsOneValue(this.#prepared.plan.root) ? this.#execution!.ringRanges : undefined;
-const pinning = this.#rows === 0 ? transaction.pin(ringRanges) : undefined;
+    const ringRanges =
+      this.#rows === 0 && readsOneValue(this.#prepared.plan.root)
+        ? this.#execution!.ringRanges
+        : undefined;
+    const pinning = this.#rows === 0 ? transaction.pin(ringRanges) : undefined;
     if (pinning !== undefined) await pinning;
     const validating = transaction.validate();
     if (validating !== undefined) await validating;

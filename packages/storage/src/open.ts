@@ -117,7 +117,7 @@ export async function openMachine(
   const keys = new KeySpace(shard);
   await loadTokenHash();
   const recovered = await recover(engine, keys);
-  const context = makeContext(options, { keys,  recovered });
+  const context = makeContext(options, { keys, recovered });
   const { prepared, pipeline } = context;
   await readPrepared(engine, keys, prepared);
   const writer = new SchemaWriter(context);
@@ -155,12 +155,12 @@ function makeContext(
   options: OpenMachineOptions,
   parts: {
     readonly keys: KeySpace;
-    
+
     readonly recovered: Recovered;
   },
 ): StoreContext {
   const { env, engine, initialRanges = wholeRing } = options;
-  const { keys,  recovered } = parts;
+  const { keys, recovered } = parts;
   const { applied, catalog, counters, membership } = recovered;
   const clock = new HybridClock(env.clock, () =>
     isWholeRing(ownedIn(whole, views.current.catalog)) ? undefined : keys.shard,
@@ -192,7 +192,7 @@ function makeContext(
     limits,
     arena: new BodyArena(limits),
     retention: { ...defaultRetention, ...options.retention },
-    
+
     counters,
     statistics: recovered.statistics,
     keyMaker: new KeyMaker(env.random),

@@ -47,6 +47,8 @@ beforeAll(async () => {
     collection: 'cpu',
     series: [{ tags: { host: 'a1' }, times: [1000, 2000, 3000], values: [1, 2, 3] }],
   });
+  const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
+  for (const key of ['a:1', 'a:2']) await orders.put(key, { tenant: 'a' });
   await client.namespace('other').createCollection({ name: 'notes' });
   await client.namespace('other').collection('notes').put('a', { text: 'ä\n"€"' });
 });
@@ -112,6 +114,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
 
   await client.query('FOR i IN 3001..5000 REMOVE CONCAT("u", i) IN users').all();
   await client.collection('users').patch('u2', { n: -2 });
+  await client.delete('orders/a:1');
   await client.query('FOR p IN cpu FILTER p.value == 2 REMOVE p IN cpu').all();
   const pointInTime = new Date().toISOString();
   await new Promise((resolve) => setTimeout(resolve, 5));
@@ -139,6 +142,8 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   await expect(now.collection('products').put('z', { sku: 'c2' })).rejects.toMatchObject({
     code: 'SCHEMA_VIOLATION',
   });
+  const tenantUrns = 'FOR o IN orders FILTER o.tenant == "a" RETURN o._urn';
+  expect(await now.query(tenantUrns).all()).toEqual([(await client.get('orders/a:2'))!._urn]);
   const notes = now.inNamespace('other').collection('notes');
   expect(await notes.get('a')).toMatchObject({ text: 'ä\n"€"' });
   expect(now.collections().map(({ name }) => name)).toContain('later');

@@ -78,15 +78,15 @@ describe.skipIf(!isCommandBuilt())('an import of rows without keys', () => {
   });
 
   test('creates a collection with a shard key, and refuses one that has another', async () => {
-const file = join(folder, 'tenants.csv');
-writeFileSync(file, 'tenant,n\nacme,1\n');
-expect(await once(startImport(file, '--create', '--shard-key', 'tenant'), 'exit')).toContain(0);
-expect(await once(startImport(file, '--create', '--shard-key', 'n'), 'exit')).toContain(1);
-const response = await fetch(`${server.url}/collections/tenants`);
-expect(await response.json()).toMatchObject({ shardKey: 'tenant', count: 1 });
-});
+    const file = join(folder, 'tenants.csv');
+    writeFileSync(file, 'tenant,n\nacme,1\n');
+    expect(await once(startImport(file, '--create', '--shard-key', 'tenant'), 'exit')).toContain(0);
+    expect(await once(startImport(file, '--create', '--shard-key', 'n'), 'exit')).toContain(1);
+    const response = await fetch(`${server.url}/collections/tenants`);
+    expect(await response.json()).toMatchObject({ shardKey: 'tenant', count: 1 });
+  });
 
-test('does not resume into a recreated collection', async () => {
+  test('does not resume into a recreated collection', async () => {
     const file = join(folder, 'again.csv');
     writeFileSync(file, `n\n${Array.from({ length: rowCount }, (_, i) => i).join('\n')}\n`);
     await interrupt(startImport(file, '--create', '--chunk', '5000'), file, 'SIGINT');

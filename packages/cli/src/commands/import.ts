@@ -25,7 +25,7 @@ interface ImportFlags extends ConnectionFlags {
   readonly onDuplicate: ImportChoices['onDuplicate'];
   readonly create: boolean;
   readonly key?: string;
-readonly shardKey?: string;
+  readonly shardKey?: string;
   readonly delimiter?: string;
   readonly encoding?: string;
   readonly null: readonly string[];
@@ -49,8 +49,11 @@ export const setupImport: Setup = (command, terminal, fail) => {
         'input format; json is an array or a sequence of objects (default: from the file extension)',
       ).choices(['jsonl', 'json', 'csv']),
     )
-    .option('--shard-key <name>', 'with --create: column or attribute whose value places a record on a shard')
-.option('--key <name>', 'column or attribute that becomes the _key')
+    .option(
+      '--shard-key <name>',
+      'with --create: column or attribute whose value places a record on a shard',
+    )
+    .option('--key <name>', 'column or attribute that becomes the _key')
     .addOption(
       new Option('--on-duplicate <action>', 'what to do if the _key already exists')
         .choices(['error', 'ignore', 'replace', 'update'])
@@ -86,9 +89,10 @@ export const setupImport: Setup = (command, terminal, fail) => {
     .option('--json', 'print the result as JSON', false)
     .addHelpText('after', helpText)
     .action(async (file: string, flags: ImportFlags) => {
-      if (flags.shardKey !== undefined && !flags.create) command.error('error: a shard key is set when its collection is created; add --create');
-mustBeFile(file);
-const before = stateOf(file, flags);
+      if (flags.shardKey !== undefined && !flags.create)
+        command.error('error: a shard key is set when its collection is created; add --create');
+      mustBeFile(file);
+      const before = stateOf(file, flags);
       const choices = before?.choices ?? choicesOf(file, flags, terminal);
       const { url, namespace } = choices;
       const client = connect({ ...flags, url: flags.url ?? url, namespace }, terminal);
@@ -221,8 +225,15 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): Import
   };
 }
 
-async function createIfAbsent(client: ThemisClient, name: string, { shardKey }: ImportFlags): Promise<void> {
-await client.createCollection({ name, ...(shardKey !== undefined && { shardKey }) }, { ifNotExists: true });
+async function createIfAbsent(
+  client: ThemisClient,
+  name: string,
+  { shardKey }: ImportFlags,
+): Promise<void> {
+  await client.createCollection(
+    { name, ...(shardKey !== undefined && { shardKey }) },
+    { ifNotExists: true },
+  );
 }
 
 function noCollection(name: string, cause: unknown): Error {

@@ -89,7 +89,11 @@ export async function* recovering<Item>(
 }
 
 /** Returns the states for a read of all entities of a collection in `ringRanges`. */
-export function coverCollection(view: DistributedView, id: number, ringRanges: readonly TokenRange[] = wholeRing): Promise<ShardStates> {
+export function coverCollection(
+  view: DistributedView,
+  id: number,
+  ringRanges: readonly TokenRange[] = wholeRing,
+): Promise<ShardStates> {
   view.use(id);
   return view.cover(ringRanges, rangeOf(virtualKeys.owned(space.record, id)));
 }

@@ -1,6 +1,19 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import { mergeSorted, type CollectionInfo, type EdgeLists, type EdgeRequest, type IndexInfo, type InMemoryIndex, type SearchHit, type SearchRequest, type ShardSnapshot, type SlotSet, determinesPrefix, wholeRing } from '@themisdb/storage';
+import {
+  mergeSorted,
+  type CollectionInfo,
+  type EdgeLists,
+  type EdgeRequest,
+  type IndexInfo,
+  type InMemoryIndex,
+  type SearchHit,
+  type SearchRequest,
+  type ShardSnapshot,
+  type SlotSet,
+  determinesPrefix,
+  wholeRing,
+} from '@themisdb/storage';
 import {
   CommittedRecord,
   hitOrder,
@@ -41,9 +54,9 @@ export class DistributedReader implements IndexReader {
     view: TransactionView,
     index: IndexInfo,
     { ringRanges = wholeRing, ...request }: SearchRequest,
-changes: readonly EntityChange[],
-): AsyncGenerator<readonly SearchHit[], void> {
-const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId, ringRanges);
+    changes: readonly EntityChange[],
+  ): AsyncGenerator<readonly SearchHit[], void> {
+    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId, ringRanges);
     const collection = view.catalog.byId(index.collectionId)!;
     const { among } = request;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
@@ -92,10 +105,14 @@ const snapshot = await coverCollection(viewOf(view.snapshot()), index.collection
     collectionId: number,
     request: EdgeRequest,
   ): Promise<EdgeLists> {
-    const ringRanges = determinesPrefix(view.catalog.byId(collectionId)!, request.end) ? ringRangesOfPrefixes(request.vertices.map(prefixOfId)) : wholeRing;
-const snapshot = await coverCollection(viewOf(view.snapshot()), collectionId, ringRanges);
-const responses = await Promise.all(
-ownersOf(snapshot.map, ringRanges).map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
+    const ringRanges = determinesPrefix(view.catalog.byId(collectionId)!, request.end)
+      ? ringRangesOfPrefixes(request.vertices.map(prefixOfId))
+      : wholeRing;
+    const snapshot = await coverCollection(viewOf(view.snapshot()), collectionId, ringRanges);
+    const responses = await Promise.all(
+      ownersOf(snapshot.map, ringRanges).map(async (shard) =>
+        snapshot.at(shard).edges(collectionId, request),
+      ),
     );
     return request.vertices.map((_, i) => {
       const parts = responses.map((lists) => lists[i]);
@@ -106,7 +123,10 @@ ownersOf(snapshot.map, ringRanges).map(async (shard) => snapshot.at(shard).edges
   /** Returns the request for each shard that can have hits. */
   #requests(
     snapshot: ShardStates,
-    collection: CollectionInfo, ringRanges: readonly TokenRange[], request: SearchRequest, ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
+    collection: CollectionInfo,
+    ringRanges: readonly TokenRange[],
+    request: SearchRequest,
+  ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
     if (request.among === undefined)
       return ownersOf(snapshot.map, ringRanges).map((shard) => [snapshot.at(shard), request]);
     const byShard = new Map<number, Set<Uuid>>();

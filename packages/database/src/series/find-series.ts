@@ -22,8 +22,9 @@ export async function findSeries(
   }));
   const found: (FoundSeries & { readonly key: string })[] = [];
   const routed = tests.find(({ path }) => path.steps[0] === collection.shardKey);
-const ringRanges = routed && ringRangesOfPrefixes(routed.values.flatMap((value) => prefixOfValue(value) ?? []));
-for await (const records of transaction.scan(collection, { ringRanges })) {
+  const ringRanges =
+    routed && ringRangesOfPrefixes(routed.values.flatMap((value) => prefixOfValue(value) ?? []));
+  for await (const records of transaction.scan(collection, { ringRanges })) {
     for (const record of records) {
       const isWanted = tests.every(({ path, values }) => {
         const tag = record.read(path);

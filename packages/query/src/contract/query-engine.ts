@@ -294,9 +294,9 @@ export interface Explanation {
 /** How a query is distributed over the shards. */
 export type Strategy =
   /** Reads one entity by key, or the entities of one shard key value. */
-| 'single shard'
-/** Reads only the shards of the keys and shard key values that it meets. */
-| 'routed'
+  | 'single shard'
+  /** Reads only the shards of the keys and shard key values that it meets. */
+  | 'routed'
   /** Scans all shards and merges their rows. */
   | 'scatter-gather'
   /** Rows from one shard lead to reads on other shards. */

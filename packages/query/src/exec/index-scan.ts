@@ -1,6 +1,14 @@
 import { compareValues, equalValues, isArray, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import { type CollectionInfo, type IndexBound, type IndexEntry, type IndexInfo, type IndexRange, type StoredRecord, type ScanRequest } from '@themisdb/storage';
+import {
+  type CollectionInfo,
+  type IndexBound,
+  type IndexEntry,
+  type IndexInfo,
+  type IndexRange,
+  type StoredRecord,
+  type ScanRequest,
+} from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import { sortInSteps } from '../runtime/merge-sort.ts';
 import type { Row, Run } from './operator.ts';
@@ -50,8 +58,8 @@ async function* scanRange(
   seen: Set<Uuid> | undefined,
   { limit, ringRanges }: ScanRequest,
 ): AsyncGenerator<readonly IndexEntry[], void> {
-const request = {
-ringRanges,
+  const request = {
+    ringRanges,
     reverse: deps.reverse,
     ...(limit === undefined || seen !== undefined ? {} : { limit }),
   };

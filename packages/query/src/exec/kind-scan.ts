@@ -1,5 +1,10 @@
 import type { IndexPlanner, IndexSource } from '@themisdb/models';
-import { type CollectionInfo, type IndexInfo, type StoredRecord, type ScanRequest } from '@themisdb/storage';
+import {
+  type CollectionInfo,
+  type IndexInfo,
+  type StoredRecord,
+  type ScanRequest,
+} from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Row, Run } from './operator.ts';
 import { fullScan, type Source } from './scan.ts';
@@ -19,7 +24,10 @@ export function kindScan(deps: KindScanDeps): Source<StoredRecord> {
       const inputs = await run.evaluate((context) =>
         deps.inputs.map(([name, value]) => [name, value(outer, context)] as const),
       );
-      yield* deps.planner.read(Object.fromEntries(inputs), sourceOf(deps, outer, run, { limit, ringRanges }));
+      yield* deps.planner.read(
+        Object.fromEntries(inputs),
+        sourceOf(deps, outer, run, { limit, ringRanges }),
+      );
     },
   };
 }
@@ -36,7 +44,10 @@ function sourceOf(
     index,
     limit,
     async *entries(range, request) {
-      for await (const entries of transaction.scanIndex(collection, index, range, { ...request, ringRanges })) {
+      for await (const entries of transaction.scanIndex(collection, index, range, {
+        ...request,
+        ringRanges,
+      })) {
         counters.scannedIndex += entries.length;
         yield entries;
         if (run.checkpoint()) await run.pause();

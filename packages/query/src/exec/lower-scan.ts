@@ -47,7 +47,7 @@ export function lowerScan(node: ScanNode, lowering: LoweringTools): Operator {
     return makePrimaryScan(node.id, { collection, attribute, value, many, reader, test });
   }
   const open = routedSourceOf(node, access, lowering);
-const reading = open(declareFields(node, lowering));
+  const reading = open(declareFields(node, lowering));
   const test = lowering.test(node.filters);
   const limit = lowering.maybe(node.limit);
   return makeScan(node.id, { ...reading, test, limit });
@@ -59,14 +59,18 @@ interface AnyReading {
   readonly reader: Reader<unknown>;
 }
 
-function routedSourceOf(node: ScanNode, access: Exclude<Access, { type: 'hash' | 'primary' }>, lowering: LoweringTools): (fields: readonly Field[]) => AnyReading {
-const route = routeOf(node);
-const code = route && { ...route, value: lowering.compile(route.value) };
-const open = sourceOf(node, access, lowering);
-return (fields) => {
-const { source, reader } = open(fields) as AnyReading;
-return { source: code === undefined ? source : routedSource(source, code), reader };
-};
+function routedSourceOf(
+  node: ScanNode,
+  access: Exclude<Access, { type: 'hash' | 'primary' }>,
+  lowering: LoweringTools,
+): (fields: readonly Field[]) => AnyReading {
+  const route = routeOf(node);
+  const code = route && { ...route, value: lowering.compile(route.value) };
+  const open = sourceOf(node, access, lowering);
+  return (fields) => {
+    const { source, reader } = open(fields) as AnyReading;
+    return { source: code === undefined ? source : routedSource(source, code), reader };
+  };
 }
 
 /** Compiles the access path, and then declares the variable and pairs the source with a reader. */

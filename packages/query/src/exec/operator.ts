@@ -53,8 +53,8 @@ export interface Run {
   readonly memory: MemoryMeter;
   readonly counters: Counters;
   /** The ring ranges of the last routed scan. */
-ringRanges: readonly TokenRange[] | undefined;
-/** Rows per batch between operators. */
+  ringRanges: readonly TokenRange[] | undefined;
+  /** Rows per batch between operators. */
   readonly batchRows: number;
   /** Set when the query is profiled. */
   readonly profiler:

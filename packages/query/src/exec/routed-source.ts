@@ -14,14 +14,19 @@ export interface RouteCode {
 const valuesMax = 1000;
 
 /** Limits a source to the ring ranges of the shard key values that each outer row allows. */
-export function routedSource<Item>(source: Source<Item>, { attribute, value, many }: RouteCode): Source<Item> {
+export function routedSource<Item>(
+  source: Source<Item>,
+  { attribute, value, many }: RouteCode,
+): Source<Item> {
   return {
     ...source,
     async *open(outer, run, limit) {
       const given = await run.evaluate((context) => value(outer, context));
       const values: readonly Value[] = many ? (isArray(given) ? given : []) : [given];
       if (values.length > valuesMax) return yield* source.open(outer, run, limit);
-      const ringRanges = ringRangesOfPrefixes(values.flatMap((each) => prefixOfAttribute(attribute, each) ?? []));
+      const ringRanges = ringRangesOfPrefixes(
+        values.flatMap((each) => prefixOfAttribute(attribute, each) ?? []),
+      );
       if (run.checkpoint()) await run.pause();
       if (ringRanges.length === 0) return;
       run.ringRanges = ringRanges;

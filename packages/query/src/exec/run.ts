@@ -45,7 +45,7 @@ const sleepMsMax = 50;
 
 /** One attempt at running a query. */
 export class Execution implements Run {
-ringRanges: readonly TokenRange[] | undefined;
+  ringRanges: readonly TokenRange[] | undefined;
   readonly transaction: Transaction;
   readonly memory: Meter;
   readonly profiler: Profiler | undefined;

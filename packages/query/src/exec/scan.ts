@@ -8,10 +8,15 @@ import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
 /** Produces the items of a scan (records or index entries) for one outer row. */
 export interface Source<Item> {
   /**
- * `limit` is the number of items that the caller needs, or `undefined` if it may need all. The caller needs no
- * item outside of `ringRanges`, but may get some.
- */
-open(outer: Row, run: Run, limit: number | undefined, ringRanges?: readonly TokenRange[]): AsyncIterable<readonly Item[]>;
+   * `limit` is the number of items that the caller needs, or `undefined` if it may need all. The caller needs no
+   * item outside of `ringRanges`, but may get some.
+   */
+  open(
+    outer: Row,
+    run: Run,
+    limit: number | undefined,
+    ringRanges?: readonly TokenRange[],
+  ): AsyncIterable<readonly Item[]>;
   /** Emits rows without waiting for a full batch, because later items are expensive and probably not needed. */
   readonly isEager?: boolean;
 }

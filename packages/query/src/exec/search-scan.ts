@@ -33,10 +33,10 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
   const { collection, query, wanted, where, rest, within } = deps;
   return {
     isEager: true,
-async *open(outer, run, _limit, ringRanges) {
+    async *open(outer, run, _limit, ringRanges) {
       const count = await run.evaluate((context) => wanted?.(outer, context));
       const request: SearchRequest = {
-ringRanges,
+        ringRanges,
         query: await run.evaluate((context) => query(outer, context)),
         wanted: typeof count === 'number' ? count : undefined,
         where: (await run.evaluate((context) => where?.(outer, context))) as SearchRequest['where'],
@@ -54,7 +54,11 @@ ringRanges,
         }
       }
       if (within !== undefined && isNarrow) {
-        const among = await entitiesOf(within.entries.open(outer, run, undefined, ringRanges), seen, run);
+        const among = await entitiesOf(
+          within.entries.open(outer, run, undefined, ringRanges),
+          seen,
+          run,
+        );
         yield* searchHits(deps, { ...request, among }, run);
       }
       if (!rest) return;
@@ -120,7 +124,8 @@ export async function* searchHits(
 
 /** The entities that the index entries refer to, excluding those already returned. */
 async function entitiesOf(
-  entries: AsyncIterable<readonly IndexEntry[]>, given: ReadonlySet<Uuid>,
+  entries: AsyncIterable<readonly IndexEntry[]>,
+  given: ReadonlySet<Uuid>,
   run: Run,
 ): Promise<ReadonlySet<Uuid>> {
   const found = new Set<Uuid>();

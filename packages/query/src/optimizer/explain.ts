@@ -5,7 +5,17 @@ import type { ExplainedNode, Explanation, QueryWarning } from '../contract/query
 import { estimateNode } from './cost.ts';
 import type { Estimate } from './cost-factors.ts';
 import { graphDetails, pathSearchText, traversalText } from './graph/explain.ts';
-import { type Access, type IndexRangePlan, type Pipeline, type Plan, type PlanNode, type PointsAccess, type ScanNode, type SearchAccess, type Route } from '../plan/node.ts';
+import {
+  type Access,
+  type IndexRangePlan,
+  type Pipeline,
+  type Plan,
+  type PlanNode,
+  type PointsAccess,
+  type ScanNode,
+  type SearchAccess,
+  type Route,
+} from '../plan/node.ts';
 import type { Statistics } from './rule.ts';
 import { show } from '../plan/show.ts';
 import { strategyOf } from '../plan/strategy.ts';
@@ -197,8 +207,8 @@ function aggregatesText(aggregates: Extract<PlanNode, { type: 'collect' }>['aggr
 function scanText(node: ScanNode): string {
   const parts = [`FOR ${node.variable} IN ${node.collection.name} ${accessText(node.access)}`];
   const route = routeOf(node);
-if (route !== undefined) parts.push(`routed by ${routeText(route)}`);
-if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' && ')}`);
+  if (route !== undefined) parts.push(`routed by ${routeText(route)}`);
+  if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' && ')}`);
   if (node.limit !== undefined) parts.push(`limit ${show(node.limit)}`);
   const { document, projections } = node.output;
   if (document === 'none' || document === 'record') {
@@ -210,7 +220,7 @@ if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' 
 }
 
 function routeText({ attribute, many, value }: Route): string {
-return `${attribute} ${many ? 'IN' : '=='} ${show(value)}`;
+  return `${attribute} ${many ? 'IN' : '=='} ${show(value)}`;
 }
 
 function accessText(access: Access): string {
@@ -301,8 +311,8 @@ function scanDetails(node: ScanNode): ValueObject {
   }
   if (used.type === 'kind' || used.type === 'search') details['indexes'] = [used.index.name];
   const route = routeOf(node);
-if (route !== undefined) details['routedBy'] = routeText(route);
-details['filters'] = node.filters.map(show);
+  if (route !== undefined) details['routedBy'] = routeText(route);
+  details['filters'] = node.filters.map(show);
   details['document'] = output.document !== 'none';
   details['projections'] = output.projections.map(({ steps }) => [...steps]);
   return objectFrom(details);

@@ -56,13 +56,13 @@ export interface ScanNode extends NodeBase {
   /** The total number of rows needed, from a following LIMIT. */
   readonly limit: Expression | undefined;
   readonly hint: IndexHint | undefined;
-/** Conditions that limit the scan to some shard key values, best first. The filters are still checked. */
-readonly routes?: readonly Route[] | undefined;
+  /** Conditions that limit the scan to some shard key values, best first. The filters are still checked. */
+  readonly routes?: readonly Route[] | undefined;
 }
 
 /** A condition on an attribute that determines the shard key value of every row that the query keeps. */
 export interface Route extends EqualBound {
-readonly attribute: string;
+  readonly attribute: string;
 }
 
 /**

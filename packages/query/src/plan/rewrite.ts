@@ -16,7 +16,9 @@ export function mapExpressions(node: PlanNode, change: Change): PlanNode {
         ...node,
         access: mapAccess(node.access, change),
         filters: node.filters.map(change),
-...(node.routes && { routes: node.routes.map((route) => ({ ...route, value: change(route.value) })) }),
+        ...(node.routes && {
+          routes: node.routes.map((route) => ({ ...route, value: change(route.value) })),
+        }),
         limit: maybe(node.limit),
       };
     case 'enumerate':

@@ -11,8 +11,9 @@ export function strategyOf(root: Pipeline): Strategy | undefined {
   const [first] = reads;
   if (first === undefined) return undefined;
   if (readsOneValue(root)) return 'single shard';
-if (reads.some(isRouted) && reads.every((node) => isRouted(node) || readsByKey(node))) return 'routed';
-if (reads.length > 1 || first.type === 'traversal' || first.type === 'path-search')
+  if (reads.some(isRouted) && reads.every((node) => isRouted(node) || readsByKey(node)))
+    return 'routed';
+  if (reads.length > 1 || first.type === 'traversal' || first.type === 'path-search')
     return 'cross-shard join';
   const isOne = first.type === 'scan' && first.access.type === 'primary' && !first.access.many;
   return isOne ? 'single shard' : 'scatter-gather';
@@ -20,27 +21,31 @@ if (reads.length > 1 || first.type === 'traversal' || first.type === 'path-searc
 
 /** Whether everything that a query reads has one value of a shard key. */
 export function readsOneValue(root: Pipeline): boolean {
-const reads = eachNode(root).filter(isReading);
-const values = new Set(
-reads.map((node) => {
-const route = node.type === 'scan' ? routeOf(node) : undefined;
-if (route === undefined || route.many || !isFixed(route)) return undefined;
-return `${route.attribute.startsWith('_') ? route.attribute : ''} ${printExpression(route.value)}`;
-}),
-);
-return values.size === 1 && !values.has(undefined);
+  const reads = eachNode(root).filter(isReading);
+  const values = new Set(
+    reads.map((node) => {
+      const route = node.type === 'scan' ? routeOf(node) : undefined;
+      if (route === undefined || route.many || !isFixed(route)) return undefined;
+      return `${route.attribute.startsWith('_') ? route.attribute : ''} ${printExpression(route.value)}`;
+    }),
+  );
+  return values.size === 1 && !values.has(undefined);
 }
 
 function isRouted(node: PlanNode): boolean {
-if (node.type === 'scan') return routeOf(node) !== undefined;
-if (node.type !== 'traversal' && node.type !== 'path-search') return false;
-// A path search also walks backwards from its target.
-return node.graph.edges.every(({ collection, direction }) =>
-determinesPrefix(collection, direction === 'OUTBOUND' && node.type === 'traversal' ? '_from' : '_to'));
+  if (node.type === 'scan') return routeOf(node) !== undefined;
+  if (node.type !== 'traversal' && node.type !== 'path-search') return false;
+  // A path search also walks backwards from its target.
+  return node.graph.edges.every(({ collection, direction }) =>
+    determinesPrefix(
+      collection,
+      direction === 'OUTBOUND' && node.type === 'traversal' ? '_from' : '_to',
+    ),
+  );
 }
 
 function readsByKey(node: PlanNode): boolean {
-return node.type === 'lookup' || (node.type === 'scan' && node.access.type === 'primary');
+  return node.type === 'lookup' || (node.type === 'scan' && node.access.type === 'primary');
 }
 
 function isReading({ type }: PlanNode): boolean {

@@ -28,7 +28,7 @@ export function expressionsOf(node: PlanNode): readonly Expression[] {
       return [
         ...accessExpressions(node.access),
         ...node.filters,
-...(node.routes ?? []).map(({ value }) => value),
+        ...(node.routes ?? []).map(({ value }) => value),
         ...(node.limit === undefined ? [] : [node.limit]),
       ];
     case 'enumerate':

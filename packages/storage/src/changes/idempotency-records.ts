@@ -1,4 +1,11 @@
-import { assert, objectFrom, pooledBytes, utf8Encode, type ValueObject, latin1Decode } from '@themisdb/base';
+import {
+  assert,
+  objectFrom,
+  pooledBytes,
+  utf8Encode,
+  type ValueObject,
+  latin1Decode,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { tokenOfBytes } from '@themisdb/sharding';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
@@ -46,7 +53,8 @@ export function idempotencySuffix(key: string): Uint8Array {
  * write and its idempotency record are then on the same shard, which avoids two-phase commit.
  */
 function tokenOfName(name: Uint8Array): bigint {
-  if (name[name.length - uuidLength - 1] === atSign) return tokenOfBytes(name.subarray(-uuidLength));
+  if (name[name.length - uuidLength - 1] === atSign)
+    return tokenOfBytes(name.subarray(-uuidLength));
   if (name[name.length - tokenLength - 1] === atSign) {
     const digits = latin1Decode(name.subarray(-tokenLength));
     if (/^[0-9a-f]+$/.test(digits)) return BigInt(`0x${digits}`);

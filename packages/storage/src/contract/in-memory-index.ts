@@ -80,8 +80,8 @@ export interface SearchRequest {
   /** Restricts the search to these entities. */
   readonly among?: ReadonlySet<Uuid> | undefined;
   /** See `ScanRequest.ringRanges`. */
-readonly ringRanges?: readonly TokenRange[] | undefined;
-/** Filters that the index may apply. The caller must still apply them to the hits. */
+  readonly ringRanges?: readonly TokenRange[] | undefined;
+  /** Filters that the index may apply. The caller must still apply them to the hits. */
   readonly where?: readonly Comparison[] | undefined;
 }
 

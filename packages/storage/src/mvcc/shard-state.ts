@@ -67,7 +67,7 @@ export interface ShardState {
   readonly engine: KvEngine;
   readonly keys: KeySpace;
   readonly clock: HybridClock;
-  
+
   readonly views: ReadViews;
   readonly recent: RecentWrites;
   readonly pages: PageCache;

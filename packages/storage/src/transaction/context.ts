@@ -40,7 +40,7 @@ export interface TransactionContext {
   readonly keys: KeySpace;
   readonly limits: StoreLimits;
   readonly clock: HybridClock;
-  
+
   readonly retryPriority: RetryPriority;
   readonly views: {
     hold(options: TransactionOptions): TransactionView;

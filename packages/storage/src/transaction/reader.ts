@@ -177,14 +177,19 @@ export async function* scanEntries(
     return;
   }
   const ringRanges = ringRangesOfEntries(index, indexRange.equal) ?? request.ringRanges;
-if (ringRanges?.length === 0) return;
-const own = state.writeBuffer.entries.slice(keyText(range.gte), keyText(range.lt));
-yield* trackedScan(state, range, { ...request, ringRanges }, {
-    own,
-    rowsAtOnce: scanBatchEntries,
-    fromEngine: ({ key, value }: KvEntry): IndexEntry => new StoredEntry(index, key, value),
-    fromOwn: ({ key, value }) => value && new StoredEntry(index, key, value),
-  });
+  if (ringRanges?.length === 0) return;
+  const own = state.writeBuffer.entries.slice(keyText(range.gte), keyText(range.lt));
+  yield* trackedScan(
+    state,
+    range,
+    { ...request, ringRanges },
+    {
+      own,
+      rowsAtOnce: scanBatchEntries,
+      fromEngine: ({ key, value }: KvEntry): IndexEntry => new StoredEntry(index, key, value),
+      fromOwn: ({ key, value }) => value && new StoredEntry(index, key, value),
+    },
+  );
 }
 
 /**

@@ -39,8 +39,12 @@ export function CollectionView({
           <span className="tag">
             <Icon name={collectionIcon(collection)} />
             {holds}
-</span>
-{shardKey !== undefined && (<span className="tag">{text.shardKey}: <bdi>{shardKey}</bdi></span>)}
+          </span>
+          {shardKey !== undefined && (
+            <span className="tag">
+              {text.shardKey}: <bdi>{shardKey}</bdi>
+            </span>
+          )}
         </div>
         <div>
           <h3>{holds}</h3>

@@ -19,8 +19,8 @@ interface CollectionForm {
   readonly columns: readonly ColumnBody[];
   readonly vector: VectorShape;
   readonly retentionDays: string;
-readonly shardKey: string;
-readonly disjoint: boolean;
+  readonly shardKey: string;
+  readonly disjoint: boolean;
   readonly encrypted: readonly EncryptedField[];
 }
 
@@ -30,8 +30,8 @@ const blank: CollectionForm = {
   columns: [blankColumn],
   vector: blankVector,
   retentionDays: '',
-shardKey: '',
-disjoint: false,
+  shardKey: '',
+  disjoint: false,
   encrypted: [],
 };
 
@@ -84,9 +84,19 @@ export function CreateCollection({ namespace, onClose }: CreateCollectionProps):
       {form.kind === 'vectors' && (
         <VectorInputs value={form.vector} onChange={(vector) => set({ vector })} />
       )}
-      <TextInput label={text.shardKeyInput} value={form.shardKey} onChange={(shardKey) => set({ shardKey: shardKey.trim() })} />
-{form.kind === 'edges' && form.shardKey !== '' && (<Checkbox label={text.disjoint} value={form.disjoint} onChange={(disjoint) => set({ disjoint })} />)}
-{form.kind === 'points' ? (
+      <TextInput
+        label={text.shardKeyInput}
+        value={form.shardKey}
+        onChange={(shardKey) => set({ shardKey: shardKey.trim() })}
+      />
+      {form.kind === 'edges' && form.shardKey !== '' && (
+        <Checkbox
+          label={text.disjoint}
+          value={form.disjoint}
+          onChange={(disjoint) => set({ disjoint })}
+        />
+      )}
+      {form.kind === 'points' ? (
         <TextInput
           label={text.retention}
           type="number"
@@ -102,7 +112,7 @@ export function CreateCollection({ namespace, onClose }: CreateCollectionProps):
 }
 
 function shardKeyOf({ kind, shardKey, disjoint }: CollectionForm): Partial<CollectionSpecBody> {
-return shardKey === '' ? {} : { shardKey, ...(kind === 'edges' && { disjoint }) };
+  return shardKey === '' ? {} : { shardKey, ...(kind === 'edges' && { disjoint }) };
 }
 
 function specOf({

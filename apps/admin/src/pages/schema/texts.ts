@@ -205,7 +205,8 @@ export const words = {
     pointsWhy: 'Messwerte mit Zeit und Merkmalen, verdichtet gespeichert.',
     retention: 'Aufbewahrung in Tagen; leer für unbegrenzt',
     shardKey: 'Shard-Schlüssel',
-    shardKeyInput: 'Shard-Schlüssel: Attribut, dessen gleiche Werte auf einem Shard liegen (optional)',
+    shardKeyInput:
+      'Shard-Schlüssel: Attribut, dessen gleiche Werte auf einem Shard liegen (optional)',
     disjoint: 'Beide Enden haben den Wert der Kante (disjoint)',
     encryption: 'Verschlüsselung',
     changeColumns: 'Spalten ändern',

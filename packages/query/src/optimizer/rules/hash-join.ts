@@ -25,8 +25,8 @@ export const hashJoin: Rule = {
       if (joined === undefined) continue;
       const outerRows = rowsBefore(out, i, context) * context.repeats;
       // A table of all tenants would cost every shard, while a few outer rows cost only their own.
-if (node.routes?.some(isFixed) === false && outerRows < routedRowsMax) continue;
-if (outerRows < 2 || !isWorthIt(node, joined, outerRows, context)) continue;
+      if (node.routes?.some(isFixed) === false && outerRows < routedRowsMax) continue;
+      if (outerRows < 2 || !isWorthIt(node, joined, outerRows, context)) continue;
       const kept = filtersAfter(out, i).filter((f) => joined.rest.includes(f.condition));
       out = [...out.slice(0, i), joined.scan, ...kept, ...out.slice(i + 1 + filters.length)];
     }

@@ -34,7 +34,10 @@ function withRoutes(pipeline: Pipeline, outer: readonly Fact[]): Pipeline {
     if (node.type !== 'scan' || node.collection.shardKey === undefined) continue;
     const rest = pipeline.slice(at);
     const end = rest.findIndex((each) => !letsFiltersPass(each));
-    const facts = [...factsBefore(at), ...rest.slice(0, end < 0 ? undefined : end).flatMap(factsOf)];
+    const facts = [
+      ...factsBefore(at),
+      ...rest.slice(0, end < 0 ? undefined : end).flatMap(factsOf),
+    ];
     const routes = routesOf(node, facts, new Set(rest.flatMap(definitionsOf)));
     if (routes.length > 0) out = out.with(at, { ...node, routes });
   }
@@ -50,7 +53,8 @@ function letsFiltersPass(node: PlanNode): boolean {
 }
 
 function factsOf(node: PlanNode): Fact[] {
-  if (node.type !== 'filter' || node.condition.type !== 'Binary' || !isMovable(node.condition)) return [];
+  if (node.type !== 'filter' || node.condition.type !== 'Binary' || !isMovable(node.condition))
+    return [];
   const { operator, left, right } = node.condition;
   const fact = (side: Expression, value: Expression): Fact[] => {
     const subject = subjectOf(side);
@@ -66,7 +70,11 @@ function subjectOf(expression: Expression): string | undefined {
 }
 
 /** Returns the best route, and the best fixed one if that is another. `undefinedYet` cannot be evaluated. */
-function routesOf({ collection, variable }: ScanNode, facts: readonly Fact[], undefinedYet: ReadonlySet<string>): Route[] {
+function routesOf(
+  { collection, variable }: ScanNode,
+  facts: readonly Fact[],
+  undefinedYet: ReadonlySet<string>,
+): Route[] {
   const routes: Route[] = [];
   for (const attribute of [collection.shardKey!, '_key', '_from', '_to']) {
     if (!determinesPrefix(collection, attribute)) continue;
@@ -76,7 +84,8 @@ function routesOf({ collection, variable }: ScanNode, facts: readonly Fact[], un
       for (const { subject, value, many } of facts) {
         if (subject !== known) continue;
         if (!many) equals.add(subjectOf(value) ?? known);
-        if (![...variablesOf(value)].some((name) => undefinedYet.has(name))) routes.push({ attribute, value, many });
+        if (![...variablesOf(value)].some((name) => undefinedYet.has(name)))
+          routes.push({ attribute, value, many });
       }
   }
   const rank = (route: Route): number => (route.many ? 2 : 0) + (isFixed(route) ? 0 : 1);

@@ -43,7 +43,7 @@ const examples: Readonly<Record<string, string>> = {
     'FOR d IN docs SORT d.t DESC, d.n LIMIT 2 RETURN d.n + LENGTH(d)',
   'use-covering-index': 'FOR d IN docs FILTER d.n > 4 RETURN d.n',
   'route-by-shard-key': 'FOR d IN placed FILTER d.t == "a" RETURN d.n',
-'gather-from-shards': 'FOR d IN docs COLLECT t = d.t AGGREGATE n = SUM(d.n) RETURN [t, n]',
+  'gather-from-shards': 'FOR d IN docs COLLECT t = d.t AGGREGATE n = SUM(d.n) RETURN [t, n]',
 };
 
 const links = [0, 1, 2].map((n) => ({ _from: `docs/k${n}`, _to: `docs/k${n + 1}`, n }));
@@ -77,8 +77,8 @@ describe('every rule', () => {
           { type: 'text', fields: ['t'] },
         ]);
         await database.store.createCollection('default', { name: 'placed', shardKey: 't' });
-await database.query('FOR d IN docs INSERT { t: d.t, n: d.n } INTO placed');
-await database.load('links', links, [], 'edge');
+        await database.query('FOR d IN docs INSERT { t: d.t, n: d.n } INTO placed');
+        await database.load('links', links, [], 'edge');
         await database.load('cpu', points, [], 'timeseries');
         const explain = (off: string[]): { rules: readonly string[]; plan: string } => {
           const options = { optimizer: { rules: off } };

@@ -17,8 +17,8 @@ export interface ProxyOptions {
   readonly channel: Pick<ShardChannel, 'duplex'>;
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly config: ServerConfig;
-/** Sees the header names and values of each response, alternating. */
-readonly onHeaders?: (fields: readonly string[]) => void;
+  /** Sees the header names and values of each response, alternating. */
+  readonly onHeaders?: (fields: readonly string[]) => void;
 }
 
 /** Proxies a client's request to a node unchanged, and relays the response. Never rejects. */
@@ -70,12 +70,14 @@ const none: AsyncIterable<Uint8Array> = {
 };
 
 async function relayResponse(
-  { env, config, onHeaders }: ProxyOptions, transport: RequestTransport, bytes: Uint8Array,
+  { env, config, onHeaders }: ProxyOptions,
+  transport: RequestTransport,
+  bytes: Uint8Array,
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<void> {
   const { head, body } = decodeHead<ResponseHead>(bytes);
   const fields = [...head.head];
-onHeaders?.(fields);
+  onHeaders?.(fields);
   if (transport.hasLargeUnreadBody(config.limits.bodyBytesMax)) fields.push('connection', 'close');
   if (head.isStream !== true) {
     const parts = [body];

@@ -22,7 +22,11 @@ type PathParams = Readonly<Record<string, string>>;
 export type Placement =
   | { readonly type: 'here' }
   | { readonly type: 'catalog' }
-  | { readonly type: 'read'; readonly consistency?: string | undefined; readonly ringToken?: bigint | undefined }
+  | {
+      readonly type: 'read';
+      readonly consistency?: string | undefined;
+      readonly ringToken?: bigint | undefined;
+    }
   | {
       readonly type: 'write';
       /** Returns undefined if the request names no entity. It may throw the error of an invalid name. */
@@ -60,16 +64,22 @@ export function writeOf(reference: (path: PathParams) => EntityReference | undef
 
 /** Returns the placement of a request that has a shard key, given as its ring token. */
 export function nearToken(placement: Placement, ringToken: bigint | undefined): Placement {
-if (ringToken === undefined) return placement;
-return placement.type === 'read' ? { ...placement, ringToken } : { type: 'write', ringToken: () => ringToken };
+  if (ringToken === undefined) return placement;
+  return placement.type === 'read'
+    ? { ...placement, ringToken }
+    : { type: 'write', ringToken: () => ringToken };
 }
 
 /** Adds `X-Themis-Placement`, from which clients and routers learn how to route the keys of a collection. */
-export function withPlacementRule({ services: { data }, namespace }: RequestContext, reference: string | undefined, response: HttpResponse): HttpResponse {
-if (reference === undefined || data.shardMap.shards.length === 1) return response;
-const name = looksLikeUrn(reference) ? reference.split(':')[4]! : reference.split(/[/:]/, 1)[0]!;
-const collection = data.store.catalog().find(namespace, name);
-if (collection === undefined) return response;
-const rule = `${namespace}/${name}=${collection.shardKey === undefined ? 'uuid' : 'shard-key'}`;
-return { ...response, headers: { ...response.headers, 'x-themis-placement': rule } };
+export function withPlacementRule(
+  { services: { data }, namespace }: RequestContext,
+  reference: string | undefined,
+  response: HttpResponse,
+): HttpResponse {
+  if (reference === undefined || data.shardMap.shards.length === 1) return response;
+  const name = looksLikeUrn(reference) ? reference.split(':')[4]! : reference.split(/[/:]/, 1)[0]!;
+  const collection = data.store.catalog().find(namespace, name);
+  if (collection === undefined) return response;
+  const rule = `${namespace}/${name}=${collection.shardKey === undefined ? 'uuid' : 'shard-key'}`;
+  return { ...response, headers: { ...response.headers, 'x-themis-placement': rule } };
 }

@@ -184,8 +184,11 @@ export class RequestContext implements Caller {
         details: { header: 'Idempotency-Key' },
       });
     }
-    const placed = this.shardKeyToken === undefined || key.includes('@') ? key : `${key}@${tokenText(this.shardKeyToken)}`;
-return (this.#idempotency = { key: placed, fingerprint: this.#fingerprint() });
+    const placed =
+      this.shardKeyToken === undefined || key.includes('@')
+        ? key
+        : `${key}@${tokenText(this.shardKeyToken)}`;
+    return (this.#idempotency = { key: placed, fingerprint: this.#fingerprint() });
   }
 
   /** Whether the request has an idempotency key and so takes effect only once. */

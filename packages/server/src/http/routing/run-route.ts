@@ -60,11 +60,14 @@ export async function runRoute(
         await ctx.services.database.store.syncCatalog();
       return await withReadToken(ctx, execute);
     case 'read': {
-const read = (): Promise<HttpResponse> => withReadToken(ctx, execute, isCatalogError);
-const { ringToken } = placement;
-if (ringToken === undefined || ctx.consistency!.maxLagMs !== 0) return await read();
-return await cluster.requests.nearShard(new RoutedRequest(ctx, read), ctx.services.data.shardMap.shardOf(ringToken));
-}
+      const read = (): Promise<HttpResponse> => withReadToken(ctx, execute, isCatalogError);
+      const { ringToken } = placement;
+      if (ringToken === undefined || ctx.consistency!.maxLagMs !== 0) return await read();
+      return await cluster.requests.nearShard(
+        new RoutedRequest(ctx, read),
+        ctx.services.data.shardMap.shardOf(ringToken),
+      );
+    }
     case 'write':
       return await cluster.requests.nearShard(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute, isCatalogError)),

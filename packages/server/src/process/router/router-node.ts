@@ -9,7 +9,14 @@ import {
 import type { ShardChannel } from '@themisdb/channel';
 import { mayHaveTakenEffect, unknownOutcome, type ClusterNodes } from '@themisdb/cluster';
 import { idOfReference } from '@themisdb/database';
-import { collectionUuidNamespace, defaultNamespace, looksLikeUrn, parseUrn, splitEntityId, themisError } from '@themisdb/protocol';
+import {
+  collectionUuidNamespace,
+  defaultNamespace,
+  looksLikeUrn,
+  parseUrn,
+  splitEntityId,
+  themisError,
+} from '@themisdb/protocol';
 import { tokenText, tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
@@ -24,7 +31,6 @@ export interface RouterDeps {
   readonly config: ServerConfig;
   readonly nodes: ClusterNodes;
   readonly certificates: CertificateFolder | undefined;
-  
 }
 
 const refreshMs = 1000;
@@ -42,8 +48,8 @@ export class RouterNode {
   #table: RoutingTable = { nodes: [], ready: [], ranges: [], revoked: [] };
   readonly #revoked = new Set<string>();
   /** The collections that responses have shown to have a shard key, as `namespace/collection`. */
-readonly #withShardKey = new Set<string>();
-#roundRobin = 0;
+  readonly #withShardKey = new Set<string>();
+  #roundRobin = 0;
   #refreshes = 0;
   #timer: TimerHandle | undefined;
   #isClosed = false;
@@ -69,16 +75,19 @@ readonly #withShardKey = new Set<string>();
     if (path === '/readyz')
       return sendHealth(transport, this.#connected(this.#table.ready).length > 0);
     const duplex: ShardChannel['duplex'] = (...call) => this.#send(transport, path, call);
-    await proxyRequest({ ...this.#deps, channel: { duplex }, onHeaders: this.#learnRule }, transport);
-}
+    await proxyRequest(
+      { ...this.#deps, channel: { duplex }, onHeaders: this.#learnRule },
+      transport,
+    );
+  }
 
-readonly #learnRule = (fields: readonly string[]): void => {
-const at = fields.indexOf('x-themis-placement');
-if (at % 2 !== 0) return;
-const [name, rule] = fields[at + 1]!.split('=') as [string, string];
-if (rule === 'shard-key') this.#withShardKey.add(name);
-else this.#withShardKey.delete(name);
-};
+  readonly #learnRule = (fields: readonly string[]): void => {
+    const at = fields.indexOf('x-themis-placement');
+    if (at % 2 !== 0) return;
+    const [name, rule] = fields[at + 1]!.split('=') as [string, string];
+    if (rule === 'shard-key') this.#withShardKey.add(name);
+    else this.#withShardKey.delete(name);
+  };
 
   close(): void {
     this.#isClosed = true;
@@ -100,8 +109,8 @@ else this.#withShardKey.delete(name);
     const token = tokenOfPath(
       path,
       String(transport.headers['x-themis-namespace'] ?? defaultNamespace),
-this.#withShardKey,
-);
+      this.#withShardKey,
+    );
     do {
       const node = this.#choose(token);
       try {
@@ -124,7 +133,7 @@ this.#withShardKey,
     const best = this.#connected(ready);
     // If one shard has no leader, no node is ready, but all nodes still serve the other shards.
     const usable = best.length > 0 ? best : this.#connected(nodes.map(({ id }) => id));
-    
+
     const leader = token && ranges.findLast(({ first }) => first <= token)?.leader;
     return leader && usable.includes(leader) ? leader : usable[this.#roundRobin++ % usable.length];
   }
@@ -163,19 +172,25 @@ this.#withShardKey,
  * Returns the ring token of the entity in a path, if any. Invalid paths are left for the receiving node to
  * reject.
  */
-function tokenOfPath(path: string, namespace: string, withShardKey: ReadonlySet<string>): string | undefined {
+function tokenOfPath(
+  path: string,
+  namespace: string,
+  withShardKey: ReadonlySet<string>,
+): string | undefined {
   const encoded = /^\/entit(?:y|ies)\/(.+)$/.exec(path)?.[1];
   if (encoded === undefined) return undefined;
   try {
     const reference = decodeURIComponent(encoded);
-    const id = looksLikeUrn(reference) ? parseUrn(reference) : splitEntityId(idOfReference(reference));
-if (id === undefined) return undefined;
-const placement = {
-uuidNamespace: collectionUuidNamespace(namespace, id.collection),
-// The name of the attribute does not affect the placement.
-shardKey: withShardKey.has(`${namespace}/${id.collection}`) ? '' : undefined,
-};
-return tokenText(tokenOf(placement, 'uuid' in id ? id.uuid : uuidOfKey(placement, id.key)));
+    const id = looksLikeUrn(reference)
+      ? parseUrn(reference)
+      : splitEntityId(idOfReference(reference));
+    if (id === undefined) return undefined;
+    const placement = {
+      uuidNamespace: collectionUuidNamespace(namespace, id.collection),
+      // The name of the attribute does not affect the placement.
+      shardKey: withShardKey.has(`${namespace}/${id.collection}`) ? '' : undefined,
+    };
+    return tokenText(tokenOf(placement, 'uuid' in id ? id.uuid : uuidOfKey(placement, id.key)));
   } catch {
     return undefined;
   }

@@ -38,7 +38,6 @@ export async function startRouter(
     config,
     nodes,
     certificates,
-    
   });
   const close = async (): Promise<void> => {
     router.close();

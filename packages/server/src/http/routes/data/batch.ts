@@ -87,10 +87,14 @@ export const batchRoutes: readonly Route[] = [
     responses: { 200: { description: 'One result for each item.', schema: getResponse } },
     errors: ['LIMIT_EXCEEDED', 'TRANSACTION_NOT_FOUND'],
     async handle(ctx, { body }) {
-const items = mustItems(ctx, body as Value);
-const [first] = items;
-return withPlacementRule(ctx, typeof first === 'string' ? first : undefined, await batchGet(ctx, items));
-},
+      const items = mustItems(ctx, body as Value);
+      const [first] = items;
+      return withPlacementRule(
+        ctx,
+        typeof first === 'string' ? first : undefined,
+        await batchGet(ctx, items),
+      );
+    },
   }),
   defineRoute({
     method: 'POST',

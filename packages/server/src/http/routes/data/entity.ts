@@ -208,7 +208,11 @@ function deleteRoute(path: string): Route {
     async handle(ctx, { params, query }) {
       const how = { check: checkOf(ctx), returns: { old: query.return_old } };
       const written = await removeEntity(ctx.session, params['urn']!, how);
-      return withPlacementRule(ctx, params['urn'], responseToWrite(written, (removed) => json(200, removed)));
+      return withPlacementRule(
+        ctx,
+        params['urn'],
+        responseToWrite(written, (removed) => json(200, removed)),
+      );
     },
   });
 }

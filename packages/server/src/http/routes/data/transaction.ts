@@ -25,7 +25,7 @@ const begin = z
         'Idle time after which the transaction is rolled back; at most the server setting.',
     }),
     shard_key: shardKeyValue.optional(),
-retry_of: z.string().optional().meta({
+    retry_of: z.string().optional().meta({
       description:
         'Id of a transaction that failed with WRITE_CONFLICT. The retry queues for retry priority. While it has priority and is used at least once per second, conflicting commits of other transactions wait.',
     }),
@@ -59,7 +59,11 @@ export const transactionRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/transaction/begin',
-    runs: (_, { body: { read_only, shard_key } }) => nearToken(read_only === true ? dataRead : dataWrite, shard_key === undefined ? undefined : tokenOfShardKey(shard_key)),
+    runs: (_, { body: { read_only, shard_key } }) =>
+      nearToken(
+        read_only === true ? dataRead : dataWrite,
+        shard_key === undefined ? undefined : tokenOfShardKey(shard_key),
+      ),
     summary: 'Open a transaction.',
     description:
       'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits.',

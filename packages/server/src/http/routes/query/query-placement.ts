@@ -11,7 +11,9 @@ interface QueryInput {
     readonly params?: QueryRequest['params'];
     readonly consistency?: string | undefined;
     readonly shard_key?: string | undefined;
-readonly options?: { readonly consistency?: string | undefined; readonly shardKey?: string | undefined } | undefined;
+    readonly options?:
+      | { readonly consistency?: string | undefined; readonly shardKey?: string | undefined }
+      | undefined;
   };
 }
 
@@ -23,7 +25,8 @@ export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awa
     consistency: body.consistency ?? body.options?.consistency,
   };
   const ringToken = ringTokenOf(ctx, body);
-const ofText = (): Placement => nearToken(queries.modifies(body.query) ? dataWrite : read, ringToken);
+  const ofText = (): Placement =>
+    nearToken(queries.modifies(body.query) ? dataWrite : read, ringToken);
   // An invalid query modifies nothing, so any node can report its errors.
   const ofInvalid = (error: unknown): Placement => {
     if (!isThemisError(error)) throw error;
@@ -37,15 +40,18 @@ const ofText = (): Placement => nearToken(queries.modifies(body.query) ? dataWri
   }
 }
 
-function ringTokenOf(ctx: RequestContext, { shard_key: key, options }: QueryInput['body']): bigint | undefined {
-// The token of an entity depends on this node's catalog, so a retry might not find a record stored there.
-const value = key === undefined ? options?.shardKey : /[/:]/.test(key) ? undefined : key;
-if (value !== undefined) return (ctx.shardKeyToken = tokenOfShardKey(value));
-try {
-return key === undefined ? undefined : locate(ctx, key).token;
-} catch (error) {
-// The handler reports an invalid reference.
-if (!isThemisError(error)) throw error;
-return undefined;
-}
+function ringTokenOf(
+  ctx: RequestContext,
+  { shard_key: key, options }: QueryInput['body'],
+): bigint | undefined {
+  // The token of an entity depends on this node's catalog, so a retry might not find a record stored there.
+  const value = key === undefined ? options?.shardKey : /[/:]/.test(key) ? undefined : key;
+  if (value !== undefined) return (ctx.shardKeyToken = tokenOfShardKey(value));
+  try {
+    return key === undefined ? undefined : locate(ctx, key).token;
+  } catch (error) {
+    // The handler reports an invalid reference.
+    if (!isThemisError(error)) throw error;
+    return undefined;
+  }
 }

@@ -35,7 +35,7 @@ export const queryOptions: z.ZodObject = z
         description: `How fresh the data read must be, in place of the header X-Themis-Consistency: ${consistencyLevels}. Default \`strong\`.`,
       }),
     shardKey: shardKeyValue.optional(),
-optimizer: z.strictObject({ rules: z.array(z.string()).optional() }).optional(),
+    optimizer: z.strictObject({ rules: z.array(z.string()).optional() }).optional(),
   })
   .meta({ id: 'QueryOptions' });
 

@@ -43,20 +43,30 @@ describe('the shard of a key', () => {
     });
   });
 
-  test.each(['acme', 'a:b', 'no/collection'])('the shard key value %j has the entities with that value', async (tenant) => {
-await server.send('POST', '/collections?if_not_exists=true', { json: { name: 'orders', shardKey: 'tenant' } });
-const { json: made } = await server.send('POST', '/entity/orders', { json: { tenant } });
-const high = (made._urn as string).slice(-36, -28);
-expect((await where(tenant)).json).toEqual({ shard_id: 'shard-001', token: `${high}00000000` });
-for (const key of [made._urn, made._id]) expect((await where(key)).json.token.slice(0, 8)).toBe(high);
-const put = (name: string) => server.send('PUT', `/entity/${name}`, { json: { tenant, n: 1 } });
-expect((await put(made._urn)).json._key).toBe(made._key);
-expect((await put(made._urn.slice(0, -36) + uuid)).code).toBe('INVALID_SHARD_KEY');
-});
+  test.each(['acme', 'a:b', 'no/collection'])(
+    'the shard key value %j has the entities with that value',
+    async (tenant) => {
+      await server.send('POST', '/collections?if_not_exists=true', {
+        json: { name: 'orders', shardKey: 'tenant' },
+      });
+      const { json: made } = await server.send('POST', '/entity/orders', { json: { tenant } });
+      const high = (made._urn as string).slice(-36, -28);
+      expect((await where(tenant)).json).toEqual({
+        shard_id: 'shard-001',
+        token: `${high}00000000`,
+      });
+      for (const key of [made._urn, made._id])
+        expect((await where(key)).json.token.slice(0, 8)).toBe(high);
+      const put = (name: string) =>
+        server.send('PUT', `/entity/${name}`, { json: { tenant, n: 1 } });
+      expect((await put(made._urn)).json._key).toBe(made._key);
+      expect((await put(made._urn.slice(0, -36) + uuid)).code).toBe('INVALID_SHARD_KEY');
+    },
+  );
 
-test.each([
-['users/', 'INVALID_KEY'],
-    
+  test.each([
+    ['users/', 'INVALID_KEY'],
+
     ['urn:themis:document:default:users', 'INVALID_URN'],
     [urn.replace('default', 'other'), 'NAMESPACE_MISMATCH'],
     ['', 'INVALID_FIELD'],

@@ -19,7 +19,10 @@ const shardKey = z
   .string()
   .min(1)
   .max(2000)
-  .meta({ description: 'The value of a shard key, or an entity as a uuid, a URN or `collection/key`. The entity need not exist.' });
+  .meta({
+    description:
+      'The value of a shard key, or an entity as a uuid, a URN or `collection/key`. The entity need not exist.',
+  });
 
 const request = z
   .strictObject({
@@ -99,7 +102,8 @@ export const shardKeyRoutes: readonly Route[] = [
     query: z.strictObject({ key: shardKey }),
     responses: {
       200: {
-        description: 'The shard and the ring token of the entity, or the first ring token of the shard key value.',
+        description:
+          'The shard and the ring token of the entity, or the first ring token of the shard key value.',
         schema: z
           .object({ shard_id: z.string(), token: z.string(), uuid: z.string().optional() })
           .meta({ id: 'ShardOfKey' }),

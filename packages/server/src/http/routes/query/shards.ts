@@ -22,12 +22,16 @@ export function shardOfKey(ctx: RequestContext, key: string): ShardOfKey {
  * other text is the value of a shard key. A UUID has the same upper 32 bits under both readings.
  * @throws The errors of references.
  */
-export function locate(ctx: RequestContext, key: string): { readonly token: bigint; readonly uuid?: string } {
+export function locate(
+  ctx: RequestContext,
+  key: string,
+): { readonly token: bigint; readonly uuid?: string } {
   const plain = tryUuid(key);
   if (plain !== undefined) return { token: tokenOf({}, plain), uuid: plain };
   const { catalog } = ctx.session;
   const name = splitEntityId(idOfReference(key))?.collection ?? '';
-  if (!looksLikeUrn(key) && catalog.find(ctx.namespace, name) === undefined) return { token: tokenOfShardKey(key) };
+  if (!looksLikeUrn(key) && catalog.find(ctx.namespace, name) === undefined)
+    return { token: tokenOfShardKey(key) };
   const { collection, uuid } = resolveReference(catalog, ctx.namespace, key);
   return { token: tokenOf(collection, uuid), uuid };
 }

@@ -24,6 +24,16 @@ is_installed() {
   command -v "$1" >/dev/null 2>&1 || [ -x "/usr/sbin/$1" ] || compgen -G "/usr/lib/postgresql/*/bin/$1" >/dev/null
 }
 
+# PostGIS, the reference for geo queries, comes from conda-forge with a PostgreSQL of its own.
+postgis=/opt/themisdb-postgis
+if [ -x "$postgis/bin/initdb" ]; then
+  say 'PostGIS is installed'
+elif timeout 300 micromamba create --yes --quiet --prefix "$postgis" --channel conda-forge postgis >/dev/null 2>&1; then
+  say 'installed PostGIS'
+else
+  say "NOT installed: PostGIS, which needs micromamba, conda-forge and the right to write $postgis"
+fi
+
 missing=()
 for line in "${wanted[@]}"; do
   read -r program package purpose <<<"$line"

@@ -6,14 +6,14 @@ export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';
 export { collectionRules } from './rules/collection-rules.ts';
 export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
-export { area, centroid, distance, isMostOfEarth, type Ellipsoid } from './geo/measure.ts';
-export { contains, equals, intersects, isInside } from './geo/relate.ts';
+export { envelopeOf } from './geo/envelope.ts';
+export { area, centroidDistance, distance, isWithinDistance, type Ellipsoid } from './geo/measure.ts';
+export { NotAShape } from './geo/not-a-shape.ts';
+export { contains, covers, equals, intersects, isInside } from './geo/relate.ts';
 export {
   isCompound,
-  NotAShape,
   pointShape,
   polygonOf,
-  positionCount,
   shapeInSteps,
   shapeOf,
   type GeoShape,

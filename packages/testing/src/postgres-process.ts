@@ -35,6 +35,22 @@ export class PostgresProcess {
       );
       return undefined;
     }
+    return PostgresProcess.#open(bin, folder, settings);
+  }
+
+  /** Like `create`, with the PostGIS extension, which scripts/install-test-servers.sh installs. */
+  static async withPostgis(folder: string): Promise<PostgresProcess | undefined> {
+    const bin = process.env['POSTGIS_BIN'] ?? '/opt/themisdb-postgis/bin';
+    if (!existsSync(join(bin, 'initdb'))) {
+      console.log('PostGIS is not installed (conda-forge package postgis): continuing without it.');
+      return undefined;
+    }
+    const postgres = await PostgresProcess.#open(bin, folder, ['fsync=off', 'jit=off']);
+    await postgres.execute('CREATE EXTENSION postgis');
+    return postgres;
+  }
+
+  static async #open(bin: string, folder: string, settings: readonly string[]): Promise<PostgresProcess> {
     const [port] = await freePorts(1);
     const postgres = new PostgresProcess(bin, folder, port!, settings);
     await postgres.#initialize();

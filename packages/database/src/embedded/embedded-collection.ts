@@ -1,5 +1,5 @@
 import type { Entity } from '@themisdb/protocol';
-import type { WriteOptions } from '@themisdb/storage';
+import type { StoredRecord, WriteOptions } from '@themisdb/storage';
 import { Collections } from '../collections/collections.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { findEntity, insertEntity, removeEntity, writeEntity } from '../entities/entities.ts';
@@ -30,15 +30,13 @@ export function makeEntityOperations<T extends object>(
   };
   return {
     async get(key) {
-      return (await findEntity(session, { collection, key }))?.document() as Entity<T> | undefined;
+      return entityOf<T>(await findEntity(session, { collection, key }));
     },
     async getMany(keys) {
       return session.read(async (transaction) => {
         const info = mustCollection(transaction.catalog, namespace, collection);
         const uuids = keys.map((key) => targetOfKey(info, key).uuid);
-        return (await transaction.getMany(info, uuids)).map(
-          (record) => record?.document() as Entity<T> | undefined,
-        );
+        return (await transaction.getMany(info, uuids)).map(entityOf<T>);
       });
     },
     async insert(document) {
@@ -78,6 +76,12 @@ export function makeCollection<T extends object>(session: Session, name: string)
     truncate: async () => collections.truncate(name),
     drop: async () => collections.drop(name),
   };
+}
+
+/** A document that the caller may change. Storage freezes the documents that its readers share. */
+function entityOf<T>(record: StoredRecord | undefined): Entity<T> | undefined {
+  const document = record?.document();
+  return (Object.isFrozen(document) ? structuredClone(document) : document) as Entity<T> | undefined;
 }
 
 function writeOptions({

@@ -9,6 +9,7 @@ import type {
   SearchRequest,
   StoredRecord,
 } from '@themisdb/storage';
+import type { Meter, Steps } from './meter.ts';
 
 /** An index type with both its storage format and its query planner. */
 export interface PlannedIndexKind extends IndexKind {
@@ -68,7 +69,9 @@ export interface IndexSource {
   readonly limit: number | undefined;
   /** Scans an index whose entries are stored in the key-value engine. */
   entries(range: IndexRange, request?: ScanRequest): AsyncIterable<readonly IndexEntry[]>;
-  recordsOf(entries: readonly IndexEntry[]): Promise<readonly StoredRecord[]>;
+  recordsOf(entries: readonly Pick<IndexEntry, 'uuid'>[]): Promise<readonly StoredRecord[]>;
+  /** Runs a long computation in the query's time slices. */
+  compute<T>(steps: (meter: Meter) => Steps<T>): Promise<T>;
   /** Searches an in-memory index. */
   search(request: SearchRequest): RecordBatches;
   /** Scans the whole collection, for inputs that the index cannot use. */

@@ -1,46 +1,63 @@
-import type { Meter } from '../contract/meter.ts';
-import { mayEnter, type Arc, type Ball } from './arc.ts';
-import { between, chord } from './vector.ts';
+import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
+import { arcOf, mayEnter, nearestOn, tolerance, type Arc, type Ball } from './arc.ts';
+import { angle, between, chord, type Vector } from './vector.ts';
 
-type Node = Arc | (Ball & { readonly left: Node; readonly right: Node });
+/** A run of consecutive arcs. Only its vertices are kept, because an `Arc` takes four times the memory. */
+interface Leaf extends Ball {
+  readonly path: readonly Vector[];
+  readonly from: number;
+  readonly to: number;
+}
 
 /**
  * A bounding volume hierarchy over arcs. Consecutive arcs of a line are close together, so halving the
  * list gives a good tree without sorting.
  */
-export class ArcTree {
-  readonly arcs: readonly Arc[];
-  readonly #root: Node;
+export type ArcTree = Leaf | (Ball & { readonly left: ArcTree; readonly right: ArcTree });
 
-  /** There must be at least one arc. */
-  constructor(arcs: readonly Arc[]) {
-    this.arcs = arcs;
-    this.#root = nodeOf(arcs, 0, arcs.length);
-  }
-
-  /** Returns all arcs that intersect `arc`, and possibly some that only come close. */
-  near(arc: Arc, meter: Pick<Meter, 'work'>): Arc[] {
-    const found: Arc[] = [];
-    const open = [this.#root];
-    let visited = 0;
-    for (let node = open.pop(); node !== undefined; node = open.pop()) {
-      visited++;
-      if (!mayEnter(arc, node)) continue;
-      if ('left' in node) open.push(node.right, node.left);
-      else found.push(node);
-    }
-    meter.work(visited + 4 * found.length);
-    return found;
-  }
+/** An arc of a tree, with the position of its start in its path. */
+export interface Edge extends Arc {
+  readonly index: number;
 }
 
-function nodeOf(arcs: readonly Arc[], from: number, to: number): Node {
-  if (to - from === 1) return arcs[from]!;
-  const half = (from + to) >> 1;
-  const left = nodeOf(arcs, from, half);
-  const right = nodeOf(arcs, half, to);
-  const { centre, radius } = around(left, right);
-  return { centre, radius, left, right };
+const arcsPerLeaf = 4;
+
+/** The tree of a single point, which counts as an arc without length. */
+export function treeOfPoint(point: Vector): ArcTree {
+  return { centre: point, radius: 0, path: [point, point], from: 0, to: 1 };
+}
+
+/** The tree of the arcs between consecutive vertices, of which there must be at least two. */
+export function* treeOfPath(path: readonly Vector[], meter: Meter): Steps<ArcTree> {
+  const leaves: ArcTree[] = [];
+  for (let from = 0; from < path.length - 1; from += arcsPerLeaf) {
+    const to = Math.min(from + arcsPerLeaf, path.length - 1);
+    let ball: Ball = { centre: path[from]!, radius: 0 };
+    for (let i = from; i < to; i++) {
+      const [start, end] = [path[i]!, path[i + 1]!];
+      ball = around(ball, { centre: between(start, end, 0.5), radius: chord(start, end) / 2 });
+    }
+    leaves.push({ centre: ball.centre, radius: ball.radius, path, from, to });
+    if (meter.work(10 * arcsPerLeaf)) yield;
+  }
+  return yield* joinTrees(leaves, meter);
+}
+
+/** One tree with the arcs of all given trees, of which there must be at least one. */
+export function* joinTrees(trees: readonly ArcTree[], meter: Meter): Steps<ArcTree> {
+  let level = trees;
+  while (level.length > 1) {
+    const below = level;
+    const join = (left: ArcTree, i: number): ArcTree => {
+      const right = below[2 * i + 1];
+      if (right === undefined) return left;
+      const { centre, radius } = around(left, right);
+      return { centre, radius, left, right };
+    };
+    const lefts = below.filter((_, i) => i % 2 === 0);
+    level = yield* mapInSteps(lefts, join, 10, meter);
+  }
+  return level[0]!;
 }
 
 /** The smallest ball that encloses both. */
@@ -50,4 +67,98 @@ function around(a: Ball, b: Ball): Ball {
   if (apart + a.radius <= b.radius) return b;
   const radius = (apart + a.radius + b.radius) / 2;
   return { centre: between(a.centre, b.centre, (radius - a.radius) / apart), radius };
+}
+
+function edgesOf({ path, from, to }: Leaf): Edge[] {
+  const edges: Edge[] = [];
+  for (let index = from; index < to; index++) {
+    const { start, end, normal, centre, radius } = arcOf(path[index]!, path[index + 1]);
+    edges.push({ start, end, normal, centre, radius, index });
+  }
+  return edges;
+}
+
+/** Returns all edges that intersect `arc`, and possibly some that only come close. */
+export function edgesNear(tree: ArcTree, arc: Arc, meter: Pick<Meter, 'work'>): Edge[] {
+  const found: Edge[] = [];
+  const open = [tree];
+  let units = 0;
+  for (let node = open.pop(); node !== undefined; node = open.pop()) {
+    units++;
+    if (!mayEnter(arc, node)) continue;
+    if ('left' in node) open.push(node.right, node.left);
+    else {
+      units += 4 * arcsPerLeaf;
+      for (const edge of edgesOf(node)) if (mayEnter(arc, edge)) found.push(edge);
+    }
+  }
+  meter.work(units);
+  return found;
+}
+
+/** Yields the edges in their order, except for some that are outside of `ball`. */
+export function* edgesIn(tree: ArcTree, ball: Ball = tree): Generator<Edge, void> {
+  const open = [tree];
+  for (let node = open.pop(); node !== undefined; node = open.pop()) {
+    if (gapBetween(node, ball) > tolerance) continue;
+    if ('left' in node) open.push(node.right, node.left);
+    else yield* edgesOf(node);
+  }
+}
+
+/** A lower bound of the angle between anything in one ball and anything in the other. */
+function gapBetween(a: Ball, b: Ball): number {
+  const gap = chord(a.centre, b.centre) - a.radius - b.radius;
+  return gap <= 0 ? 0 : 2 * Math.asin(Math.min(1, gap / 2));
+}
+
+/** Two points, and the angle between them. */
+export interface Gap {
+  readonly from: Vector;
+  readonly to: Vector;
+  readonly angle: number;
+}
+
+/**
+ * Finds the nearest points of two trees whose arcs do not cross, by branch and bound.
+ *
+ * @param limit If given, the search only decides whether the trees come within this angle: it returns
+ * the first gap that is no wider, or else undefined.
+ */
+export function* narrowestGap(
+  a: ArcTree,
+  b: ArcTree,
+  meter: Meter,
+  limit?: number,
+): Steps<Gap | undefined> {
+  let best: Gap | undefined;
+  let bound = limit ?? Infinity;
+  const consider = (from: Vector, to: Vector): void => {
+    const apart = angle(from, to);
+    if (apart <= bound) [best, bound] = [{ from, to, angle: apart }, apart];
+  };
+  const open: (readonly [ArcTree, ArcTree])[] = [[a, b]];
+  for (let pair = open.pop(); pair !== undefined; pair = open.pop()) {
+    const [x, y] = pair;
+    if (meter.work(8)) yield;
+    if (gapBetween(x, y) > bound + tolerance) continue;
+    const [split, other] = 'left' in x && (!('left' in y) || x.radius > y.radius) ? [x, y] : [y, x];
+    if ('left' in split) {
+      const { left, right } = split;
+      const isLeftNearer = chord(left.centre, other.centre) < chord(right.centre, other.centre);
+      for (const half of isLeftNearer ? [right, left] : [left, right])
+        open.push(split === x ? [half, y] : [x, half]);
+      continue;
+    }
+    const [ours, theirs] = [edgesOf(x as Leaf), edgesOf(y as Leaf)];
+    for (const edge of ours) for (const end of endsOf(theirs)) consider(nearestOn(edge, end), end);
+    for (const edge of theirs) for (const end of endsOf(ours)) consider(end, nearestOn(edge, end));
+    if (best !== undefined && limit !== undefined) break;
+    meter.work(20 * ours.length * theirs.length);
+  }
+  return best;
+}
+
+function endsOf(edges: readonly Edge[]): Vector[] {
+  return [edges[0]!.start, ...edges.filter(({ radius }) => radius > 0).map(({ end }) => end)];
 }

@@ -1,4 +1,4 @@
-import { between, chord, cross, dot, minus, normalized, type Vector } from './vector.ts';
+import { between, chord, cross, dot, minus, normalized, scaled, type Vector } from './vector.ts';
 
 /** Points closer than this (in radians, less than a millimetre) count as the same. */
 export const tolerance = 1e-10;
@@ -67,4 +67,24 @@ export function passes(way: Arc, edge: Arc): boolean {
 
 export function middle(a: Vector, b: Vector): Vector {
   return normalized(between(a, b, 0.5)) ?? a;
+}
+
+/** The point at which `a` crosses `b`. */
+export function crossingOf(a: Arc, b: Arc): Vector {
+  const [from, to] = [dot(b.normal, a.start), dot(b.normal, a.end)];
+  return normalized(between(a.start, a.end, from / (from - to)))!;
+}
+
+/** The point of an arc that is nearest to `point`. */
+export function nearestOn({ start, end, normal }: Arc, point: Vector): Vector {
+  const along = cross(point, normal);
+  if (dot(along, start) > 0 && dot(along, end) < 0)
+    return normalized(minus(point, scaled(normal, dot(normal, point)))) ?? start;
+  return chord(start, point) <= chord(end, point) ? start : end;
+}
+
+/** The points a few millimetres to the left and to the right of a point on an arc. */
+export function sidesOf({ normal }: Arc, point: Vector): readonly [left: Vector, right: Vector] {
+  const step = scaled(normal, 10 * tolerance);
+  return [minus(point, scaled(step, -1)), minus(point, step)];
 }

@@ -10,9 +10,9 @@ import {
   type NumberRange,
 } from './cells.ts';
 import { tryShape, type GeoShape } from './geo-shape.ts';
-import { centroid, distance } from './measure.ts';
+import { centroidDistance, distance } from './measure.ts';
 import { intersects } from './relate.ts';
-import { loopOf } from './ring-loop.ts';
+import { s2 } from './s2.ts';
 import { angle, earthRadius } from './vector.ts';
 
 /** Every location near a point, or touching a shape, lies in the index ranges that the search reads. */
@@ -26,13 +26,16 @@ test.each([1, 2, 3])('no place is missed (seed %i)', (seed) => {
   for (let i = 0; i < 40; i++) {
     const target = randomShape(prng);
     const metres = 10 ** (1 + prng.float() * 6.3);
-    const around = rangesAround(centroid(target), metres);
-    const touching = rangesTouching(target);
+    const around = rangesAround(target.centroid, metres);
+    const touching = runToCompletion(rangesTouching(target, 0, unmetered));
+    const near = runToCompletion(rangesTouching(target, metres, unmetered));
     for (const { shape, numbers } of shapes) {
-      if (distance(shape, target) <= metres) {
+      if (centroidDistance(shape, target) <= metres) {
         found++;
         expect(isIn(numbers, around)).toBe(true);
       }
+      if (runToCompletion(distance(shape, target, 'sphere', unmetered)) <= metres)
+        expect(isIn(numbers, near)).toBe(true);
       if (runToCompletion(intersects(shape, target, unmetered))) {
         found++;
         expect(isIn(numbers, touching)).toBe(true);
@@ -52,7 +55,7 @@ test('the rim of a circle is within its ranges, anywhere on earth', () => {
     ];
     const centre = tryShape([x, y])!;
     const rim = tryShape([x + size * (prng.float() - 0.5), y + size * (prng.float() - 0.5)])!;
-    expect(isIn(numbersOf(rim), rangesAround(centroid(centre), distance(centre, rim)))).toBe(true);
+    expect(isIn(numbersOf(rim), rangesAround(centre.centroid, centroidDistance(centre, rim)))).toBe(true);
   }
 });
 
@@ -63,12 +66,14 @@ test('positions of cells, areas and insides of rings are those of S2', () => {
     tryShape(objectFrom({ type: 'Polygon', coordinates: [ring] }))!,
   );
   for (const shape of [...caps, ...Array.from({ length: 400 }, () => randomShape(prng))]) {
-    const centre = centroid(shape);
+    const centre = shape.centroid;
     expect(angle(centre, positionOf(numberAt(centre))) * earthRadius).toBeLessThan(0.5);
     for (const { outer } of shape.polygons) {
-      expect(outer.area / loopOf(outer).area()).toBeCloseTo(1, 6);
-      expect(outer.enclosesOrigin).toBe(loopOf(outer).originInside);
-      expect(outer.isMostOfEarth).toBe(!loopOf(outer).isNormalized());
+      const loop = new s2.Loop(outer.vertices.slice(1).map((each) => s2.Point.fromCoords(...each)));
+      expect(outer.area / loop.area()).toBeCloseTo(1, 6);
+      expect(outer.enclosesOrigin).toBe(loop.originInside);
+      const { x, y, z } = loop.centroid().vector;
+      expect(angle(centre, [x, y, z]) * earthRadius).toBeLessThan(0.5);
     }
   }
 });

@@ -1,8 +1,10 @@
-import { loopOf } from './ring-loop.ts';
+import { runToCompletion, unmetered, type Meter, type Steps } from '../contract/meter.ts';
+import { narrowestGap, treeOfPoint } from './arc-tree.ts';
+import { tolerance } from './arc.ts';
 import { s2 } from './s2.ts';
-import { positionCount, type GeoShape } from './geo-shape.ts';
-import { centroid } from './measure.ts';
-import { earthRadius, normalized, type Vector } from './vector.ts';
+import type { GeoShape } from './geo-shape.ts';
+import { isInside } from './relate.ts';
+import { angle, earthRadius, normalized, type Vector } from './vector.ts';
 
 const { cellid } = s2;
 
@@ -22,10 +24,6 @@ const unusedBits = 12n;
 const coveringCells = 8;
 /** The maximum number of cells in the covering of a search region. */
 const regionCells = 16;
-/** A MultiPoint with more points than this is covered as a whole. */
-const pointsMax = 32;
-/** Lines and polygons with more positions are covered by their bounding rectangle, which is much faster. */
-const positionsMax = 200;
 
 function numberOf(cell: bigint): number {
   return Number(cell >> unusedBits);
@@ -37,9 +35,10 @@ function cellOf([x, y, z]: Vector): bigint {
 
 /** All numbers under which a shape is indexed; see above. */
 export function numbersOf(shape: GeoShape): number[] {
-  const own = numberAt(centroid(shape));
+  const own = numberAt(shape.centroid);
   if (shape.type === 'Point') return [own];
-  return [own, ...coverOf(shape, coveringCells).map((cell) => -numberOf(cell))];
+  const cells = runToCompletion(coverOf(shape, 0, coveringCells, unmetered));
+  return [own, ...cells.map((cell) => -numberOf(cell))];
 }
 
 /** A range of numbers that includes both ends. */
@@ -98,7 +97,8 @@ export function rangesAround(centre: Vector, metres: number): NumberRange[] {
   const block = blockAround(centre, radius);
   if (block !== undefined) return joined(block.map(rangeOf));
   const cap = s2.Cap.fromCenterAngle(s2.Point.fromCoords(...centre), radius);
-  return joined([...coverer(regionCells).covering(cap)].map(rangeOf));
+  const coverer = new s2.RegionCoverer({ maxLevel: levelMax, maxCells: regionCells });
+  return joined([...coverer.covering(cap)].map(rangeOf));
 }
 
 /**
@@ -143,45 +143,75 @@ function fromGrid(s: number): number {
   return (Math.sign(s - 0.5) * ((2 * Math.abs(s - 0.5) + 1) ** 2 - 1)) / 3;
 }
 
-/** The ranges that contain everything that may touch a shape. */
-export function rangesTouching(shape: GeoShape): NumberRange[] {
-  const cells = coverOf(shape, regionCells);
+/** The ranges that contain everything that may come within a distance of a shape, in ascending order. */
+export function* rangesTouching(
+  shape: GeoShape,
+  metres: number,
+  meter: Meter,
+): Steps<NumberRange[]> {
+  const cells = yield* coverOf(shape, Math.max(0, metres) / earthRadius, regionCells, meter);
   const ancestors = new Set<number>();
   for (const cell of cells) {
     for (let level = cellid.level(cell) - 1; level >= 0; level--) {
       ancestors.add(numberOf(cellid.parent(cell, level)));
     }
   }
+  meter.work(100 * ancestors.size);
   const points = cells.map(rangeOf);
   const shapes = points.map(({ from, to }) => ({ from: -to, to: -from }));
   const larger = [...ancestors].map((number) => ({ from: -number, to: -number }));
   return joined([...points, ...shapes, ...larger]);
 }
 
-/** The cells that cover a shape, without duplicates. */
-function coverOf(shape: GeoShape, cellsMax: number): bigint[] {
-  const { points, lines, polygons } = shape;
-  if (points.length > pointsMax) {
-    const bound = s2.Cap.emptyCap();
-    return coverer(cellsMax).covering(
-      points.reduce((cap, point) => cap.addPoint(s2.Point.fromCoords(...point)), bound),
-    );
-  }
-  const each = Math.max(4, Math.floor(cellsMax / Math.max(1, lines.length + polygons.length)));
-  const regions = [
-    ...lines.map((line) => new s2.Polyline(line.map((vertex) => s2.Point.fromCoords(...vertex)))),
-    ...polygons.map(({ outer }) => loopOf(outer)),
-  ];
-  if (positionCount(shape) > positionsMax) {
-    const bounds = regions.map((region) => region.rectBound());
-    return coverer(cellsMax).covering(bounds.reduce((all, bound) => all.union(bound)));
-  }
-  const covers = regions.flatMap((region) => [...coverer(each).covering(region)]);
-  return [...new Set([...points.map(cellOf), ...covers])];
+/** A cell by its place on the grid of a face, which is cheaper to split than an S2 cell. */
+interface GridCell {
+  readonly face: number;
+  readonly level: number;
+  readonly i: number;
+  readonly j: number;
 }
 
-function coverer(maxCells: number): InstanceType<typeof s2.RegionCoverer> {
-  return new s2.RegionCoverer({ maxLevel: levelMax, maxCells });
+const corners = [0, 1, 2, 3].map((n) => [n >> 1, n & 1] as const);
+
+function pointIn({ face, level, i, j }: GridCell, across: number, up: number): Vector {
+  const side = 1 << level;
+  return normalized(faces[face]!(fromGrid((i + across) / side), fromGrid((j + up) / side)))!;
+}
+
+/**
+ * Covers everything within the angle `margin` of a shape. Starting from the six faces, it splits the
+ * largest cell first, as long as the number of cells allows.
+ */
+function* coverOf(
+  shape: GeoShape,
+  margin: number,
+  cellsMax: number,
+  meter: Meter,
+): Steps<bigint[]> {
+  if (shape.type === 'Point' && margin === 0) return [cellOf(shape.centroid)];
+  function* touched(cells: readonly GridCell[]): Steps<GridCell[]> {
+    const found: GridCell[] = [];
+    for (const cell of cells) {
+      const centre = pointIn(cell, 0.5, 0.5);
+      const radius = Math.max(...corners.map(([x, y]) => angle(centre, pointIn(cell, x, y))));
+      const reach = radius + margin + 10 * tolerance;
+      meter.work(40);
+      const gap = yield* narrowestGap(shape.outline, treeOfPoint(centre), meter, reach);
+      if (gap !== undefined || isInside(shape, centre, meter)) found.push(cell);
+    }
+    return found;
+  }
+  const open = yield* touched(faces.map((_, face) => ({ face, level: 0, i: 0, j: 0 })));
+  const done: GridCell[] = [];
+  for (let cell = open.shift(); cell !== undefined; cell = open.shift()) {
+    const { face, level, i, j } = cell;
+    const quarters = corners.map(([x, y]) => ({ face, level: level + 1, i: 2 * i + x, j: 2 * j + y }));
+    const parts = level < levelMax ? yield* touched(quarters) : undefined;
+    if (parts !== undefined && done.length + open.length + parts.length <= cellsMax)
+      open.push(...parts);
+    else done.push(cell);
+  }
+  return done.map((cell) => cellid.parent(cellOf(pointIn(cell, 0.5, 0.5)), cell.level));
 }
 
 function rangeOf(cell: bigint): NumberRange {

@@ -1,10 +1,11 @@
-import { objectFrom, type Value } from '@themisdb/base';
+import { isObject, objectFrom, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { parseAttributePath, valueAt, type IndexInfo } from '@themisdb/storage';
 import type { PlannedIndexKind } from '../contract/index-planner.ts';
 import { numbersOf } from './cells.ts';
 import { geoPlanner } from './geo-planner.ts';
-import { NotAShape, shapeOf, tryShape } from './geo-shape.ts';
+import { shapeOf, tryShape } from './geo-shape.ts';
+import { NotAShape } from './not-a-shape.ts';
 
 /**
  * A geo index over one attribute with GeoJSON or `[longitude, latitude]`, or over two with latitude and
@@ -52,6 +53,8 @@ export const geoIndex: PlannedIndexKind = {
 function locationOf({ paths }: IndexInfo, document: Value): Value {
   const values = paths.map(({ steps }) => valueAt(document, steps));
   if (values.includes(null)) return null;
+  if (isObject(values[0]) && values[0]['type'] === 'Feature' && values[0]['geometry'] === null)
+    return null;
   return values.length === 1 ? values[0]! : [values[1]!, values[0]!];
 }
 

@@ -2,7 +2,7 @@ import type { Expression } from '@themisdb/aql';
 import type { IndexPlan, IndexPlanner, IndexScope } from '../contract/index-planner.ts';
 import { geoScan } from './geo-scan.ts';
 
-/** `GEO_DISTANCE(shape, d.location)` and its aliases, on a sphere. */
+/** Functions such as `GEO_DISTANCE(shape, d.location)`, on a sphere. */
 const distances: ReadonlySet<string> = new Set(['GEO_DISTANCE', 'ST_DISTANCE', 'PROXIMITY']);
 /** Predicates that can be true only if the two shapes intersect. */
 const touching: ReadonlySet<string> = new Set([
@@ -11,6 +11,8 @@ const touching: ReadonlySet<string> = new Set([
   'GEO_EQUALS',
   'ST_CONTAINS',
   'ST_WITHIN',
+  'ST_COVERS',
+  'ST_COVEREDBY',
   'ST_INTERSECTS',
   'ST_EQUALS',
 ]);
@@ -28,18 +30,22 @@ export const geoPlanner: IndexPlanner = {
     if (shape !== undefined && touching.has(condition.name))
       return { inputs: { shape }, share: shareDefault, text: `touching ${scope.show(shape)}` };
     const most = { ST_DWITHIN: 2, GEO_IN_RANGE: 3 }[condition.name];
-    return most === undefined ? undefined : circle(shape, condition.arguments[most], scope);
+    if (most === undefined) return undefined;
+    return circle(shape, condition.arguments[most], measureOf(condition), scope);
   },
 
   forSort({ expression, descending }, scope, filtered) {
     const nearest = descending ? undefined : centreOf(expression, scope);
     if (nearest === undefined) return undefined;
     const text = `nearest to ${scope.show(nearest)} first`;
-    if (filtered === undefined) return { inputs: { nearest }, share: 1, text };
-    const { shape, metres } = filtered.inputs;
+    const measure = measureOf(expression);
+    if (filtered === undefined) return { inputs: { nearest, ...measure }, share: 1, text };
+    const { shape, metres, byOutline } = filtered.inputs;
+    if ((byOutline === undefined) !== (measure['byOutline'] === undefined)) return undefined;
     // If the filter uses another centre or a shape, it is cheaper to read its region and sort the rows.
     if (metres === undefined || scope.show(shape!) !== scope.show(nearest)) return undefined;
-    return { inputs: { nearest, metres }, share: filtered.share, text: `${filtered.text} ${text}` };
+    const inputs = { nearest, metres, ...measure };
+    return { inputs, share: filtered.share, text: `${filtered.text} ${text}` };
   },
 
   read: geoScan,
@@ -54,19 +60,26 @@ function nearerThan(
   metres: Expression,
   scope: IndexScope,
 ): IndexPlan | undefined {
-  const plan = circle(centreOf(distance, scope), metres, scope);
+  const plan = circle(centreOf(distance, scope), metres, measureOf(distance), scope);
   const withNull: Expression = { type: 'Boolean', span: metres.span, value: true };
   return plan && { ...plan, inputs: { ...plan.inputs, withNull } };
+}
+
+/** The input that selects the distance between the nearest points, if a call measures that. */
+function measureOf(call: Expression): IndexPlan['inputs'] {
+  const isByOutline = call.type === 'FunctionCall' && call.name.startsWith('ST_');
+  return isByOutline ? { byOutline: { type: 'Boolean', span: call.span, value: true } } : {};
 }
 
 function circle(
   shape: Expression | undefined,
   metres: Expression | undefined,
+  measure: IndexPlan['inputs'],
   scope: IndexScope,
 ): IndexPlan | undefined {
   if (shape === undefined || metres === undefined || !scope.isKnown(metres)) return undefined;
   const text = `within ${scope.show(metres)} m of ${scope.show(shape)}`;
-  return { inputs: { shape, metres }, share: shareWithin(metres), text };
+  return { inputs: { shape, metres, ...measure }, share: shareWithin(metres), text };
 }
 
 const shareDefault = 0.01;

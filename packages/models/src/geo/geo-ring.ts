@@ -1,73 +1,148 @@
-import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
-import { ArcTree } from './arc-tree.ts';
-import { arcOf, crosses, type Arc } from './arc.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
+import { edgesIn, edgesNear, treeOfPath, type ArcTree, type Edge } from './arc-tree.ts';
+import { arcOf, crosses, crossingOf, meets, middle, passes, sidesOf, type Arc } from './arc.ts';
 import { s2 } from './s2.ts';
-import { cross, dot, minus, type Vector } from './vector.ts';
+import { chord, cross, dot, minus, normalized, scaled, type Vector } from './vector.ts';
 
-/** A ring without its closing position. The inside is to the left of its edges. */
+/** A closed ring. The inside is to the left of its edges. */
 export interface GeoRing {
+  /** The last vertex repeats the first. */
   readonly vertices: readonly Vector[];
   readonly edges: ArcTree;
   /** The area on the unit sphere. */
   readonly area: number;
-  readonly isMostOfEarth: boolean;
+  /** The sum of all positions inside, which points to the centroid. */
+  readonly moment: Vector;
   readonly enclosesOrigin: boolean;
+  /** A point inside. */
+  readonly inner: Vector;
 }
+
+type Border = Pick<GeoRing, 'edges' | 'enclosesOrigin'>;
 
 const { vector: s2Origin } = s2.Point.originPoint();
 /** A point that is unlikely to be on any edge. */
-export const origin: Vector = [s2Origin.x, s2Origin.y, s2Origin.z];
-const areaError = 1e-14;
+const origin: Vector = [s2Origin.x, s2Origin.y, s2Origin.z];
+/** Another such point, far from the origin and from its antipode. */
+const detour = normalized([0.7390851332, 0.5671432904, 0.0123456789])!;
 
-/** Neighbouring vertices must differ. */
-export function* ringOf(vertices: readonly Vector[], meter: Meter): Steps<GeoRing> {
-  const arcs = yield* mapInSteps(
-    vertices,
-    (start, i) => arcOf(start, vertices[(i + 1) % vertices.length]),
-    50,
-    meter,
-  );
-  const triangles = yield* mapInSteps(arcs, triangleArea, 20, meter);
-  // The triangles sum to the ring's area, minus the sphere's area if the origin is inside.
-  const sum = triangles.reduce((a, b) => a + b);
-  const enclosesOrigin = sum < -areaError;
-  const area = enclosesOrigin ? sum + 4 * Math.PI : Math.abs(sum);
-  return {
-    vertices,
-    edges: new ArcTree(arcs),
-    area,
-    isMostOfEarth: area > 2 * Math.PI + areaError,
-    enclosesOrigin,
-  };
+/**
+ * Builds a ring around the smaller or the larger of the two sides of a closed path, whichever way the
+ * path runs. Returns undefined if that side has no area. Neighbouring vertices must differ.
+ */
+export function* ringOf(
+  path: readonly Vector[],
+  side: 'smaller' | 'larger',
+  meter: Meter,
+): Steps<GeoRing | undefined> {
+  // The triangles sum to the area of the side without the origin, which is positive if it is on the left.
+  let sum = 0;
+  let moment: Vector = [0, 0, 0];
+  for (let i = 1; i < path.length; i++) {
+    const [start, end] = [path[i - 1]!, path[i]!];
+    sum += triangleArea(start, end);
+    const normal = cross(start, minus(end, start));
+    const sine = Math.sqrt(dot(normal, normal));
+    moment = minus(moment, scaled(normal, -Math.atan2(sine, dot(start, end)) / sine / 2));
+    if (meter.work(20)) yield;
+  }
+  const enclosesOrigin = Math.abs(sum) > 2 * Math.PI === (side === 'smaller');
+  const isReversed = sum < 0 !== enclosesOrigin;
+  const vertices = isReversed ? path.toReversed() : path;
+  const edges = yield* treeOfPath(vertices, meter);
+  for (const edge of edgesIn(edges)) {
+    const sides = sidesOf(edge, middle(edge.start, edge.end));
+    const [inner, both] = sides.filter((each) => encloses({ edges, enclosesOrigin }, wayFrom(each), meter));
+    if (inner !== undefined && both === undefined) {
+      const area = enclosesOrigin ? 4 * Math.PI - Math.abs(sum) : Math.abs(sum);
+      return { vertices, edges, area, moment: scaled(moment, isReversed ? -1 : 1), enclosesOrigin, inner };
+    }
+    if (meter.work(40)) yield;
+  }
+  return undefined;
 }
 
 /** The signed area between an arc and the antipode of the origin (Van Oosterom and Strackee, 1983). */
-function triangleArea({ start, end }: Arc): number {
+function triangleArea(start: Vector, end: Vector): number {
   const from = minus(start, origin);
   return (
     -2 * Math.atan2(dot(origin, cross(from, minus(end, start))), dot(from, minus(end, origin)))
   );
 }
 
-/** Orients the ring so that it encloses less than half of the earth. */
-export function* enclosingLess(given: GeoRing, meter: Meter): Steps<GeoRing> {
-  return given.isMostOfEarth ? yield* ringOf(given.vertices.toReversed(), meter) : given;
+/** The arcs from a point to the origin. One arc has no direction if the two are equal or opposite. */
+export function wayFrom(point: Vector): readonly Arc[] {
+  const way = arcOf(point, origin);
+  const hasDirection = way.radius > 1e-6 && way.radius < 1 - 1e-6;
+  return hasDirection ? [way] : [arcOf(point, detour), arcOf(detour, origin)];
+}
+
+/** Whether the start of a `wayFrom` is inside a ring, by the even-odd rule. */
+export function encloses(ring: Border, way: readonly Arc[], meter: Pick<Meter, 'work'>): boolean {
+  let isInside = ring.enclosesOrigin;
+  for (const arc of way)
+    for (const edge of edgesNear(ring.edges, arc, meter)) isInside = isInside !== passes(arc, edge);
+  return isInside;
 }
 
 /**
  * The work budget per edge of the self-intersection check. Real borders need a third of it; if most
  * edges are close together, the check stops early.
  */
-const checkUnitsPerEdge = 200;
+const checkUnitsPerEdge = 400;
 
-export function* crossesItself({ edges }: GeoRing, meter: Meter): Steps<boolean> {
-  let left = edges.arcs.length * checkUnitsPerEdge;
-  const budget = { work: (units: number) => (left -= units) < 0 };
-  for (const edge of edges.arcs) {
-    const before = left;
-    if (edges.near(edge, budget).some((other) => crosses(edge, other))) return true;
-    if (left <= 0) break;
-    if (meter.work(2 * (before - left))) yield;
+/**
+ * Finds a point at which a ring crosses itself, at a vertex or between vertices. Crossings that cut off
+ * a loop of at most `areaMin` are ignored: rounding leaves such loops in most published borders.
+ */
+export function* selfCrossingOf(
+  ring: GeoRing,
+  areaMin: number,
+  meter: Meter,
+): Steps<Vector | undefined> {
+  const { vertices, edges } = ring;
+  const count = vertices.length - 1;
+  let left = (count + 100) * checkUnitsPerEdge;
+  const budget = {
+    work(units: number): boolean {
+      left -= units;
+      return meter.work(units);
+    },
+  };
+  const isReversed = (edge: Edge): boolean => {
+    const sides = sidesOf(edge, middle(edge.start, edge.end));
+    const [onLeft, onRight] = sides.map((each) => encloses(ring, wayFrom(each), budget));
+    return onRight! && !onLeft!;
+  };
+  for (const edge of edgesIn(edges)) {
+    for (const other of edgesNear(edges, edge, budget)) {
+      if (budget.work(10)) yield;
+      if (left <= 0) return undefined;
+      const apart = other.index - edge.index;
+      if (apart <= 1 || apart === count - 1 || !meets(edge, other)) continue;
+      const isCrossing = crosses(edge, other);
+      if (!isCrossing && !isReversed(edge) && !isReversed(other)) continue;
+      const at = isCrossing ? crossingOf(edge, other) : nearestEnd(edge, other);
+      const loops = [
+        [edge.index, other.index],
+        [other.index, edge.index + count],
+      ] as const;
+      const [from, to] = loops[apart < count / 2 ? 0 : 1];
+      let sum = 0;
+      for (let i = from; i <= to; i++)
+        sum += triangleArea(
+          i === from ? at : vertices[i % count]!,
+          i === to ? at : vertices[(i + 1) % count]!,
+        );
+      // The signed areas of the two loops add up to that of the ring.
+      const rest = ring.area - (ring.enclosesOrigin ? 4 * Math.PI : 0) - sum;
+      if (Math.min(Math.abs(sum), Math.abs(rest)) > areaMin) return at;
+      budget.work(10 * (to - from));
+    }
   }
-  return false;
+  return undefined;
+}
+
+function nearestEnd({ start, end }: Arc, { centre }: Arc): Vector {
+  return chord(start, centre) < chord(end, centre) ? start : end;
 }

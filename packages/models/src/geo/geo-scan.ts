@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type { IndexEntry, IndexInfo, IndexRange, StoredRecord } from '@themisdb/storage';
+import type { IndexEntry, IndexInfo, IndexRange, ScanRequest, StoredRecord } from '@themisdb/storage';
 import type { IndexSource } from '../contract/index-planner.ts';
 import {
   numberAt,
@@ -10,36 +10,43 @@ import {
   squareMetresPerNumber,
   type NumberRange,
 } from './cells.ts';
-import { tryShape, type GeoShape } from './geo-shape.ts';
-import { centroid, distance } from './measure.ts';
+import { isCompound, tryShape, tryShapeInSteps, type GeoShape } from './geo-shape.ts';
+import { centroidDistance, distance } from './measure.ts';
 import { angle, earthRadius, type Vector } from './vector.ts';
 
 /**
  * Scans a geo index. Yields records by increasing distance from `nearest`, or else those that intersect
- * `shape`. `metres` limits the distance, and `withNull` adds records without a location. The result may
- * include false positives. If the requested location is invalid, it includes every record, and the
- * query's filters decide.
+ * `shape`. `metres` limits the distance, which is measured between centroids, or with `byOutline` between
+ * the nearest points. `withNull` adds records without a location. The result may include false positives.
+ * If the requested location is invalid, it includes every record, and the query's filters decide.
  */
 export async function* geoScan(
-  { nearest, shape, metres, withNull }: Readonly<Record<string, Value>>,
+  { nearest, shape, metres, byOutline, withNull }: Readonly<Record<string, Value>>,
   source: IndexSource,
 ): Records {
-  const place = tryShape(nearest ?? shape ?? null);
-  const isBound = typeof metres === 'number';
-  if (place !== undefined && nearest !== undefined)
-    return yield* nearestFirst(place, isBound ? metres : undefined, source);
-  if (place === undefined || (metres !== undefined && !isBound)) return yield* source.all();
-  if (withNull === true) yield* withoutLocation(source);
-  if (!isBound) return yield* recordsIn(rangesTouching(place).map(indexRangeOf), source);
-  for await (const found of candidatesAround(centroid(place), metres, source))
+  const place = await source.compute((meter) => tryShapeInSteps(nearest ?? shape ?? null, meter));
+  const bound = typeof metres === 'number' ? metres : undefined;
+  if (place === undefined || (nearest === undefined && metres !== undefined && bound === undefined))
+    return yield* source.all();
+  if (withNull === true || nearest !== undefined) yield* withoutLocation(source);
+  // Between points both distances are the same, and the search by centroids reads less.
+  const byCentroid = byOutline !== true || (place.type === 'Point' && !(await hasShapes(source)));
+  if (nearest !== undefined) {
+    const end = Math.min(halfWayRound, bound ?? halfWayRound);
+    return yield* (byCentroid ? byNearestCentroid : byNearestOutline)(place, end, source);
+  }
+  if (bound === undefined || !byCentroid)
+    return yield* recordsOf(entriesTouching(place, bound ?? 0, source), source);
+  for await (const found of candidatesAround(place.centroid, bound, source))
     yield await source.recordsOf(found.map(({ entry }) => entry));
 }
 
+type Entries = AsyncGenerator<readonly IndexEntry[], void>;
 type Records = AsyncGenerator<readonly StoredRecord[], void>;
 
 /** Yields the records without a location. Their distance is null, which sorts before every number. */
 function withoutLocation(source: IndexSource): Records {
-  return recordsIn([{ equal: [null] }], source);
+  return recordsOf(entriesIn([{ equal: [null] }], source), source);
 }
 
 function indexRangeOf({ from, to }: NumberRange): IndexRange {
@@ -50,21 +57,62 @@ function indexRangeOf({ from, to }: NumberRange): IndexRange {
   };
 }
 
-async function* recordsIn(ranges: readonly IndexRange[], source: IndexSource): Records {
-  const seen = new Set<Uuid>();
-  for await (const entries of entriesIn(ranges, source)) {
+async function firstEntries(
+  range: NumberRange,
+  request: ScanRequest,
+  source: IndexSource,
+): Promise<readonly IndexEntry[]> {
+  const found: IndexEntry[] = [];
+  for await (const entries of source.entries(indexRangeOf(range), request)) found.push(...entries);
+  return found;
+}
+
+function numberIn({ values }: IndexEntry): number {
+  return values[0] as number;
+}
+
+/** Whether the index holds anything but points. */
+async function hasShapes(source: IndexSource): Promise<boolean> {
+  const covers = { from: -Number.MAX_SAFE_INTEGER, to: -1 };
+  return (await firstEntries(covers, { limit: 1 }, source)).length > 0;
+}
+
+/** Fetches the entities that are not in `seen`, and adds them to it. */
+async function* recordsOf(batches: Entries, source: IndexSource, seen = new Set<Uuid>()): Records {
+  for await (const entries of batches) {
     const fresh = entries.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid));
     if (fresh.length > 0) yield await source.recordsOf(fresh);
   }
 }
 
+/** The number of entries that one step of a skip scan reads. */
+const skipEntries = 16;
+
+/**
+ * Yields the entries of everything that may be within a distance of a shape, some of them repeatedly.
+ * Most of the many ranges of covering cells are empty, so a skip scan passes over them.
+ */
+async function* entriesTouching(shape: GeoShape, metres: number, source: IndexSource): Entries {
+  const ranges = await source.compute((meter) => rangesTouching(shape, metres, meter));
+  const whole = ranges.filter(({ to }) => to >= 0);
+  let open = ranges.filter(({ to }) => to < 0);
+  while (open.length > 0) {
+    const rest = { from: open[0]!.from, to: open.at(-1)!.to };
+    const entries = await firstEntries(rest, { limit: skipEntries }, source);
+    yield entries.filter((entry) =>
+      open.some(({ from, to }) => from <= numberIn(entry) && numberIn(entry) <= to),
+    );
+    const last = entries.length < skipEntries ? Infinity : numberIn(entries.at(-1)!);
+    whole.push(...open.filter(({ from, to }) => from <= last && last <= to));
+    open = open.filter(({ from }) => from > last);
+  }
+  yield* entriesIn(whole.map(indexRangeOf), source);
+}
+
 /** Entries from several short ranges are batched, so that their records are fetched together. */
 const entriesAtOnce = 200;
 
-async function* entriesIn(
-  ranges: readonly IndexRange[],
-  source: IndexSource,
-): AsyncGenerator<readonly IndexEntry[], void> {
+async function* entriesIn(ranges: readonly IndexRange[], source: IndexSource): Entries {
   let found: readonly IndexEntry[] = [];
   for (const range of ranges) {
     for await (const entries of source.entries(range)) {
@@ -95,7 +143,7 @@ async function* candidatesAround(
     const found = entries
       .map((entry) => ({
         entry,
-        metres: angle(centre, positionOf(entry.values[0] as number)) * earthRadius,
+        metres: angle(centre, positionOf(numberIn(entry))) * earthRadius,
       }))
       .filter(({ metres }) => metres <= radius + errorMetres);
     if (found.length > 0) yield found;
@@ -108,20 +156,41 @@ const growth = 2;
 /** The number of records to aim for when filters make the required number unknown. */
 const wantedDefault = 20;
 
-/** Yields records nearest first, by scanning rings of increasing radius around the centre. */
-async function* nearestFirst(
-  centre: GeoShape,
-  metresMax: number | undefined,
-  source: IndexSource,
-): Records {
+/** Yields records by the distance of their nearest points, up to `end`, by widening a zone around the shape. */
+async function* byNearestOutline(shape: GeoShape, end: number, source: IndexSource): Records {
   const wanted = source.limit ?? wantedDefault;
-  yield* withoutLocation(source);
-  const end = Math.min(halfWayRound, metresMax ?? halfWayRound);
+  const seen = new Set<Uuid>();
+  // Records are fetched again when they are due, because a zone can hold more than fit in memory.
+  const held: { readonly uuid: Uuid; readonly metres: number }[] = [];
+  for (let radius = await radiusOf(wanted, shape.centroid, source); ; radius *= growth) {
+    const reach = Math.min(radius, end);
+    for await (const records of recordsOf(entriesTouching(shape, reach, source), source, seen)) {
+      for (const record of records) {
+        const value = placeIn(record, source.index);
+        const metres = await source.compute(function* (meter) {
+          const place = yield* tryShapeInSteps(value, meter);
+          return place === undefined ? NaN : yield* distance(shape, place, 'sphere', meter);
+        });
+        if (metres <= end) held.push({ uuid: record.uuid, metres });
+      }
+    }
+    held.sort((a, b) => a.metres - b.metres);
+    const ready = held.splice(0, held.findLastIndex(({ metres }) => metres <= reach) + 1);
+    const size = Math.min(entriesAtOnce, Math.max(1, wanted));
+    for (let at = 0; at < ready.length; at += size)
+      yield await source.recordsOf(ready.slice(at, at + size));
+    if (reach >= end) return;
+  }
+}
+
+/** Yields records by the distance of their centroids, up to `end`, by scanning rings of increasing radius. */
+async function* byNearestCentroid(centre: GeoShape, end: number, source: IndexSource): Records {
+  const wanted = source.limit ?? wantedDefault;
   let inner = -1;
-  let outer = Math.min(end, await radiusOf(wanted, centroid(centre), source));
+  let outer = Math.min(end, await radiusOf(wanted, centre.centroid, source));
   while (inner < end) {
     const ring: Candidate[] = [];
-    for await (const found of candidatesAround(centroid(centre), outer, source))
+    for await (const found of candidatesAround(centre.centroid, outer, source))
       for (const each of found) if (each.metres >= inner - errorMetres) ring.push(each);
     ring.sort((a, b) => a.metres - b.metres);
     let held: { readonly record: StoredRecord; readonly metres: number }[] = [];
@@ -129,8 +198,11 @@ async function* nearestFirst(
       const next = ring.slice(at, at + Math.min(entriesAtOnce, Math.max(1, wanted, at)));
       at += next.length;
       for (const record of await source.recordsOf(next.map(({ entry }) => entry))) {
-        const place = tryShape(placeIn(record, source.index));
-        const metres = place === undefined ? NaN : distance(centre, place);
+        const value = placeIn(record, source.index);
+        const place = isCompound(value)
+          ? await source.compute((meter) => tryShapeInSteps(value, meter))
+          : tryShape(value);
+        const metres = place === undefined ? NaN : centroidDistance(centre, place);
         if (metres > inner && metres <= outer) held.push({ record, metres });
       }
       // Yield a record only when no unread record can be nearer.
@@ -155,16 +227,9 @@ async function radiusOf(wanted: number, centre: Vector, source: IndexSource): Pr
   const own = numberAt(centre);
   const limit = Math.max(4, Math.min(wanted, entriesAtOnce));
   const spans = [false, true].map(async (reverse) => {
-    const range = indexRangeOf(
-      reverse ? { from: 0, to: own } : { from: own, to: Number.MAX_SAFE_INTEGER },
-    );
-    const found: IndexEntry[] = [];
-    for await (const entries of source.entries(range, {
-      limit,
-      reverse,
-    }))
-      found.push(...entries);
-    return found.length < limit ? Infinity : Math.abs((found.at(-1)!.values[0] as number) - own);
+    const range = reverse ? { from: 0, to: own } : { from: own, to: Number.MAX_SAFE_INTEGER };
+    const found = await firstEntries(range, { limit, reverse }, source);
+    return found.length < limit ? Infinity : Math.abs(numberIn(found.at(-1)!) - own);
   });
   const area = Math.min(...(await Promise.all(spans))) * squareMetresPerNumber;
   return errorMetres + Math.sqrt((2 * area) / Math.PI);

@@ -6,51 +6,50 @@ import {
   type Meter,
   type Steps,
 } from '../contract/meter.ts';
-import { crossesItself, enclosingLess, ringOf, type GeoRing } from './geo-ring.ts';
-import { fromDegrees, samePoint, type Vector } from './vector.ts';
+import { joinTrees, treeOfPath, treeOfPoint, type ArcTree } from './arc-tree.ts';
+import { polygonsOf, type GeoPolygon } from './geo-polygon.ts';
+import { ringOf } from './geo-ring.ts';
+import { NotAShape } from './not-a-shape.ts';
+import { listOf, pathOf, vectorOf } from './positions.ts';
+import { angle, normalized, scaled, sumOf, type Vector } from './vector.ts';
 
 /**
- * A GeoJSON geometry (RFC 7946) on the sphere. As in ArangoDB, edges are arcs of great circles, so the
- * antimeridian and the poles need no special treatment.
+ * A GeoJSON geometry (RFC 7946) on the sphere: the union of its parts. As in ArangoDB and for PostGIS's
+ * `geography`, edges are arcs of great circles, so the antimeridian and the poles need no special treatment.
  */
 export interface GeoShape {
-  readonly type: GeoType;
+  /** The GeoJSON type. A Feature has that of its geometry. */
+  readonly type: string;
   readonly points: readonly Vector[];
   readonly lines: readonly (readonly Vector[])[];
   readonly polygons: readonly GeoPolygon[];
+  /** The points, the lines and the borders of the polygons. */
+  readonly outline: ArcTree;
+  /** Weighted by area if there are polygons, or else by length, or else the mean of the points. */
+  readonly centroid: Vector;
 }
 
-export type GeoType =
-  'Point' | 'MultiPoint' | 'LineString' | 'MultiLineString' | 'Polygon' | 'MultiPolygon';
-
-export interface GeoPolygon {
-  readonly outer: GeoRing;
-  /**
-   * Each hole is oriented so that it encloses the part that is cut out, whatever its orientation in the
-   * input.
-   */
-  readonly holes: readonly GeoRing[];
+interface Parts {
+  readonly points: Vector[];
+  readonly lines: (readonly Vector[])[];
+  readonly polygons: GeoPolygon[];
 }
 
-/** The value is not a valid shape; the message says why. */
-export class NotAShape extends Error {}
+const none = [] as const;
 
-const known = new WeakMap<object, GeoShape>();
-
-/**
- * Converts GeoJSON or `[longitude, latitude]` to a shape, and caches it by the value. Throws
- * `NotAShape`.
- */
+/** Converts GeoJSON or `[longitude, latitude]` to a shape. Throws `NotAShape`. */
 export function shapeOf(value: Value): GeoShape {
   if (isCompound(value)) return runToCompletion(shapeInSteps(value, unmetered));
   if (typeof value !== 'object' || value === null)
     throw new NotAShape('expected GeoJSON, or [longitude, latitude]');
   // Parsing a point is cheaper than caching it.
-  return {
-    ...nothing,
-    type: 'Point',
-    points: [position(isArray(value) ? value : (value['coordinates'] ?? null))],
-  };
+  const point = vectorOf(isArray(value) ? value : (value['coordinates'] ?? null));
+  const outline = treeOfPoint(point);
+  return { type: 'Point', points: [point], lines: none, polygons: none, outline, centroid: point };
+}
+
+export function pointShape(longitude: number, latitude: number): GeoShape {
+  return shapeOf([longitude, latitude]);
 }
 
 /** Whether a value may be a shape of many positions. */
@@ -59,120 +58,149 @@ export function isCompound(value: Value): value is ValueObject & { readonly type
 }
 
 /** Like `shapeOf` for compound values, but yields between time slices. */
-export function* shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape> {
-  let shape = known.get(value);
-  if (shape !== undefined) return shape;
-  admit(value['coordinates'] ?? null, meter);
-  known.set(value, (shape = yield* readShape(value, meter)));
+export function shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape> {
+  const { type = null, coordinates } = value;
+  return cached(isArray(coordinates) ? coordinates : value, type, function* () {
+    const parts: Parts = { points: [], lines: [], polygons: [] };
+    const geometries = geometriesOf(value, meter);
+    admit(
+      geometries.map((each) => each['coordinates'] ?? null),
+      meter,
+    );
+    for (const geometry of geometries) yield* addParts(geometry, parts, meter);
+    const only = geometries.length === 1 ? geometries[0]!['type'] : undefined;
+    return yield* assembled(typeof only === 'string' ? only : 'GeometryCollection', parts, meter);
+  });
+}
+
+/** The polygon of one ring, closed or not, that encloses less than half of the earth. */
+export function polygonOf(given: Value, isLongitudeFirst: boolean, meter: Meter): Steps<GeoShape> {
+  const ring = listOf(given, 3);
+  return cached(ring, isLongitudeFirst, function* () {
+    admit(ring, meter);
+    const positions = [...ring, ring[0]!].map((pair) =>
+      isArray(pair) && !isLongitudeFirst ? pair.toReversed() : pair,
+    );
+    const path = yield* pathOf(positions, meter);
+    const outer = path.length < 4 ? undefined : yield* ringOf(path, 'smaller', meter);
+    if (outer === undefined) throw new NotAShape('the ring has no area');
+    const polygons = [{ outer, holes: none }];
+    return yield* assembled('Polygon', { points: [], lines: [], polygons }, meter);
+  });
+}
+
+/**
+ * Prepared shapes, by the identity of their coordinates. Storage keeps that identity for as long as it
+ * caches a version of an entity, so a stored shape is prepared once.
+ */
+const known = new WeakMap<object, { readonly reading: Value; readonly shape: GeoShape }>();
+
+/** @param reading Distinguishes the shapes that can be made of the same coordinates. */
+function* cached(key: object, reading: Value, prepare: () => Steps<GeoShape>): Steps<GeoShape> {
+  const found = known.get(key);
+  if (found?.reading === reading) return found.shape;
+  const shape = yield* prepare();
+  known.set(key, { reading, shape });
   return shape;
 }
 
 /** Limits the size of a shape, because an index parses it without yielding, at about 5 µs per position. */
 const positionsMax = 100_000;
+const tooLarge = `a shape may have ${positionsMax} positions; simplify or split it`;
+const bytesPerPosition = 200;
 
 /** Charges the meter for parsing a shape, or rejects the shape as too large. */
 function admit(coordinates: Value, meter: Meter): void {
   let count = 0;
   const visit = (value: Value): void => {
     if (isArray(value) && isArray(value[0])) value.forEach(visit);
-    else if (++count > positionsMax)
-      throw new NotAShape(`a shape may have ${positionsMax} positions; simplify or split it`);
+    else if (++count > positionsMax) throw new NotAShape(tooLarge);
   };
   visit(coordinates);
-  meter.charge(count * 800);
+  meter.charge(count * bytesPerPosition);
   meter.work(count);
 }
 
-const nothing = { points: [], lines: [], polygons: [] };
-
-export function pointShape(longitude: number, latitude: number): GeoShape {
-  return { ...nothing, type: 'Point', points: [position([longitude, latitude])] };
+/** Unwraps features and collections. */
+function geometriesOf(value: ValueObject, meter: Meter): readonly ValueObject[] {
+  const found: ValueObject[] = [];
+  let count = 0;
+  const visit = (each: Value): void => {
+    if (++count > positionsMax) throw new NotAShape(tooLarge);
+    if (!isObject(each)) throw new NotAShape('features and geometries must be GeoJSON objects');
+    const { type, geometry = null, features, geometries } = each;
+    if (type === 'Feature') {
+      if (geometry !== null) visit(geometry);
+    } else if (type === 'FeatureCollection' && isArray(features)) features.forEach(visit);
+    else if (type === 'GeometryCollection' && isArray(geometries)) geometries.forEach(visit);
+    else found.push(each);
+  };
+  visit(value);
+  meter.work(10 * count);
+  if (found.length === 0) throw new NotAShape('the shape has no geometry');
+  return found;
 }
 
-function* readShape({ type, coordinates = null }: ValueObject, meter: Meter): Steps<GeoShape> {
+function* addParts({ type, coordinates = null }: ValueObject, parts: Parts, meter: Meter): Steps<void> {
+  const members = (): readonly Value[] =>
+    typeof type === 'string' && type.startsWith('Multi') ? listOf(coordinates, 1) : [coordinates];
+  const addPath = (path: readonly Vector[]): void => {
+    if (path.length > 1) parts.lines.push(path);
+    else parts.points.push(path[0]!);
+  };
   switch (type) {
+    case 'Point':
     case 'MultiPoint':
-      return { ...nothing, type, points: yield* positionsIn(coordinates, 1, meter) };
+      for (const point of yield* mapInSteps(members(), vectorOf, 30, meter)) parts.points.push(point);
+      return;
     case 'LineString':
-    case 'MultiLineString': {
-      const lines: Vector[][] = [];
-      for (const each of type === 'LineString' ? [coordinates] : list(coordinates, 1))
-        lines.push(yield* positionsIn(each, 2, meter));
-      return { ...nothing, type, lines };
-    }
+    case 'MultiLineString':
+      for (const each of members()) addPath(yield* pathOf(listOf(each, 2), meter));
+      return;
     case 'Polygon':
     case 'MultiPolygon': {
-      const polygons: GeoPolygon[] = [];
-      for (const each of type === 'Polygon' ? [coordinates] : list(coordinates, 1))
-        polygons.push(yield* polygon(each, meter));
-      return { ...nothing, type, polygons };
+      const { polygons, collapsed } = yield* polygonsOf(members(), meter);
+      for (const polygon of polygons) parts.polygons.push(polygon);
+      collapsed.forEach(addPath);
+      return;
     }
     default:
       throw new NotAShape(
-        'type must be Point, MultiPoint, LineString, MultiLineString, Polygon or MultiPolygon',
+        'type must be Point, MultiPoint, LineString, MultiLineString, Polygon, MultiPolygon, GeometryCollection, Feature or FeatureCollection',
       );
   }
 }
 
-function list(value: Value, lengthMin: number): readonly Value[] {
-  if (isArray(value) && value.length >= lengthMin) return value;
-  throw new NotAShape(`expected an array of at least ${lengthMin} elements in coordinates`);
-}
-
-/** Converts a position. A third number, the height, is ignored. */
-function position(value: Value): Vector {
-  const [longitude, latitude, ...more] = list(value, 2);
-  if (typeof longitude !== 'number' || typeof latitude !== 'number' || more.length > 1) {
-    throw new NotAShape('a position must be [longitude, latitude], two numbers');
+function* assembled(type: string, parts: Parts, meter: Meter): Steps<GeoShape> {
+  const { points, lines, polygons } = parts;
+  const trees = yield* mapInSteps(points, treeOfPoint, 5, meter);
+  const moments = polygons.length + lines.length === 0 ? points : [];
+  for (const line of lines) {
+    trees.push(yield* treeOfPath(line, meter));
+    if (polygons.length > 0) continue;
+    const momentOf = (end: Vector, i: number): Vector =>
+      scaled(sumOf([line[i]!, end]), Math.tan(angle(line[i]!, end) / 2));
+    moments.push(sumOf(yield* mapInSteps(line.slice(1), momentOf, 20, meter)));
   }
-  if (Math.abs(longitude) > 180 || Math.abs(latitude) > 90) {
-    throw new NotAShape('longitude must be within -180 and 180, latitude within -90 and 90');
+  for (const { outer, holes } of polygons) {
+    for (const ring of [outer, ...holes]) {
+      trees.push(ring.edges);
+      moments.push(scaled(ring.moment, ring === outer ? 1 : -1));
+    }
   }
-  return fromDegrees(longitude, latitude);
+  const first = polygons[0]?.outer.inner ?? lines[0]?.[0] ?? points[0]!;
+  const centroid = normalized(sumOf(moments)) ?? first;
+  return { type, points, lines, polygons, outline: yield* joinTrees(trees, meter), centroid };
 }
 
-function positionsIn(value: Value, lengthMin: number, meter: Meter): Steps<Vector[]> {
-  return mapInSteps(list(value, lengthMin), position, 30, meter);
-}
-
-function* polygon(value: Value, meter: Meter): Steps<GeoPolygon> {
-  const [first, ...others] = list(value, 1);
-  const outer = yield* ring(first!, meter);
-  const holes: GeoRing[] = [];
-  for (const each of others) holes.push(yield* enclosingLess(yield* ring(each, meter), meter));
-  return { outer, holes };
-}
-
-function* ring(value: Value, meter: Meter): Steps<GeoRing> {
-  const positions = yield* positionsIn(value, 4, meter);
-  if (!samePoint(positions[0]!, positions.at(-1)!))
-    throw new NotAShape('a ring must end where it begins');
-  const found = yield* ringOf(verticesOf(positions.slice(0, -1)), meter);
-  if (yield* crossesItself(found, meter)) throw new NotAShape('a ring must not cross itself');
-  return found;
-}
-
-/** The positions of a ring without repeated neighbours. */
-function verticesOf(positions: readonly Vector[]): readonly Vector[] {
-  const vertices = positions.filter((each, i) => !samePoint(each, positions.at(i - 1)!));
-  if (vertices.length < 3) throw new NotAShape('a ring needs three different positions');
-  return vertices;
-}
-
-/** The polygon of one ring, closed or not, that encloses less than half of the earth. */
-export function* polygonOf(positions: Value, meter: Meter): Steps<GeoShape> {
-  admit(positions, meter);
-  const vertices = verticesOf(yield* positionsIn(positions, 3, meter));
-  const outer = yield* enclosingLess(yield* ringOf(vertices, meter), meter);
-  return { ...nothing, type: 'Polygon', polygons: [{ outer, holes: [] }] };
-}
-
-export function positionCount({ points, lines, polygons }: GeoShape): number {
-  let count = points.length;
-  for (const each of lines) count += each.length;
-  for (const { outer, holes } of polygons)
-    count += holes.reduce((sum, hole) => sum + hole.vertices.length, outer.vertices.length);
-  return count;
+/** Like `shapeOf`, but yields between time slices, and returns undefined for an invalid shape. */
+export function* tryShapeInSteps(value: Value, meter: Meter): Steps<GeoShape | undefined> {
+  try {
+    return isCompound(value) ? yield* shapeInSteps(value, meter) : shapeOf(value);
+  } catch (error) {
+    if (error instanceof NotAShape) return undefined;
+    throw error;
+  }
 }
 
 export function tryShape(value: Value): GeoShape | undefined {

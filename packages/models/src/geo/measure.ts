@@ -1,53 +1,40 @@
 import geographiclib from 'geographiclib-geodesic';
 import type { Meter, Steps } from '../contract/meter.ts';
+import { narrowestGap } from './arc-tree.ts';
 import type { GeoRing } from './geo-ring.ts';
 import type { GeoShape } from './geo-shape.ts';
-import { loopOf } from './ring-loop.ts';
-import { angle, earthRadius, normalized, scaled, sumOf, toDegrees, type Vector } from './vector.ts';
+import { intersects } from './relate.ts';
+import { angle, earthRadius, toDegrees, type Vector } from './vector.ts';
 
 const wgs84 = geographiclib.Geodesic.WGS84;
 
 export type Ellipsoid = 'sphere' | 'wgs84';
 
-/** Metres between the centroids of two shapes. */
-export function distance(a: GeoShape, b: GeoShape, ellipsoid: Ellipsoid = 'sphere'): number {
-  const [from, to] = [centroid(a), centroid(b)];
+function metresBetween(from: Vector, to: Vector, ellipsoid: Ellipsoid): number {
   if (ellipsoid === 'sphere') return angle(from, to) * earthRadius;
   const [start, end] = [toDegrees(from), toDegrees(to)];
   return wgs84.Inverse(start.latitude, start.longitude, end.latitude, end.longitude).s12!;
 }
 
-const centroids = new WeakMap<GeoShape, Vector>();
-
-/**
- * The centroid of a shape: weighted by area for polygons and by length for lines, or the mean of the
- * points.
- */
-export function centroid(shape: GeoShape): Vector {
-  if (shape.type === 'Point') return shape.points[0]!;
-  let found = centroids.get(shape);
-  if (found === undefined) centroids.set(shape, (found = findCentroid(shape)));
-  return found;
+/** Metres between the centroids of two shapes. */
+export function centroidDistance(a: GeoShape, b: GeoShape, ellipsoid: Ellipsoid = 'sphere'): number {
+  return metresBetween(a.centroid, b.centroid, ellipsoid);
 }
 
-function findCentroid({ points, lines, polygons }: GeoShape): Vector {
-  const parts: Vector[] = [...points];
-  for (const line of lines) {
-    for (const [i, end] of line.slice(1).entries()) {
-      parts.push(scaled(sumOf([line[i]!, end]), angle(line[i]!, end)));
-    }
-  }
-  for (const { outer, holes } of polygons) {
-    parts.push(centroidOfRing(outer), ...holes.map((hole) => scaled(centroidOfRing(hole), -1)));
-  }
-  const first = points[0] ?? lines[0]?.[0] ?? polygons[0]!.outer.vertices[0]!;
-  return normalized(sumOf(parts)) ?? first;
+/** Metres between the nearest points of two shapes. As in PostGIS, those points are found on the sphere. */
+export function* distance(a: GeoShape, b: GeoShape, ellipsoid: Ellipsoid, meter: Meter): Steps<number> {
+  if (a.type === 'Point' && b.type === 'Point') return centroidDistance(a, b, ellipsoid);
+  if (yield* intersects(a, b, meter)) return 0;
+  const { from, to } = (yield* narrowestGap(a.outline, b.outline, meter))!;
+  return metresBetween(from, to, ellipsoid);
 }
 
-/** The centroid of a ring as a vector whose length is the area of the ring. */
-function centroidOfRing(ring: GeoRing): Vector {
-  const { x, y, z } = loopOf(ring).centroid().vector;
-  return [x, y, z];
+/** Whether the `distance` on the sphere is at most `metres`, which takes less work than measuring it. */
+export function* isWithinDistance(a: GeoShape, b: GeoShape, metres: number, meter: Meter): Steps<boolean> {
+  if (metres < 0) return false;
+  const limit = (metres / earthRadius) * (1 + 2 * Number.EPSILON);
+  const gap = yield* narrowestGap(a.outline, b.outline, meter, limit);
+  return gap !== undefined || (yield* intersects(a, b, meter));
 }
 
 /** The area in square metres; 0 for points and lines. */
@@ -58,22 +45,19 @@ export function* area({ polygons }: GeoShape, ellipsoid: Ellipsoid, meter: Meter
       const own =
         ellipsoid === 'sphere' ? ring.area * earthRadius ** 2 : yield* areaOnEllipsoid(ring, meter);
       sum += ring === outer ? own : -own;
+      if (meter.work(1)) yield;
     }
   }
   return sum;
 }
 
-/** Whether a ring encloses more than a hemisphere, as one does that was written clockwise by mistake. */
-export function isMostOfEarth({ polygons }: GeoShape): boolean {
-  return polygons.some(({ outer }) => outer.isMostOfEarth);
-}
-
-function* areaOnEllipsoid({ vertices }: GeoRing, meter: Meter): Steps<number> {
+function* areaOnEllipsoid(ring: GeoRing, meter: Meter): Steps<number> {
   const polygon = wgs84.Polygon(false);
-  for (const vertex of vertices) {
+  for (const vertex of ring.vertices.slice(1)) {
     const { latitude, longitude } = toDegrees(vertex);
     polygon.AddPoint(latitude, longitude);
     if (meter.work(200)) yield;
   }
-  return polygon.Compute(false, false).area!;
+  // A sliver can turn the other way on the ellipsoid, and must not become the rest of the earth.
+  return Math.abs(polygon.Compute(false, ring.area < 1).area!);
 }

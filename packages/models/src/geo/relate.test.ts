@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { shapeOf, type GeoShape } from './geo-shape.ts';
 import { contains, intersects, isInside } from './relate.ts';
-import { loopOf } from './ring-loop.ts';
 import { s2 } from './s2.ts';
 import { fromDegrees } from './vector.ts';
 
@@ -47,12 +46,15 @@ test('points are inside where S2 says so', () => {
     const [x, y, size] = [prng.pick([0, 77, 180]), prng.between(-70, 70), prng.pick([1e-4, 1])];
     const ring = star(prng.between(5, 60), () => size * (0.3 + prng.float()), [x, y]);
     const area = shape('Polygon', [round % 2 === 0 ? ring : ring.toReversed()]);
+    const loop = new s2.Loop(
+      (ring.slice(1) as [number, number][]).map((each) => s2.Point.fromCoords(...fromDegrees(...each))),
+    );
     for (let i = 0; i < 50; i++) {
       const point = fromDegrees(
         x + size * (2 * prng.float() - 1),
         y + size * (2 * prng.float() - 1),
       );
-      const expected = loopOf(area.polygons[0]!.outer).bruteForceContainsPoint(
+      const expected = loop.bruteForceContainsPoint(
         s2.Point.fromCoords(...point),
       );
       expect(isInside(area, point, unmetered)).toBe(expected);
@@ -73,6 +75,29 @@ test('long borders are not compared edge by edge', () => {
 });
 
 test('a long ring that crosses itself is refused, and so is one that is too long', () => {
-  expect(() => shape('Polygon', [star(3000, () => 1).with(2000, [2, 2])])).toThrow('cross itself');
+  expect(() => shape('Polygon', [star(3000, () => 1).with(2000, [30, 30]).with(2001, [30, 20])])).toThrow('cross itself');
   expect(() => shape('Polygon', [star(100_000, () => 1)])).toThrow('100000 positions');
+});
+
+test.each([
+  ['a figure of eight through a vertex', ['0 0, 1 1, 3 3, 3 0, 1 1, 0 2, 0 0'], 'cross itself'],
+  ['a ring that is drawn twice', ['0 0, 1 0, 1 1, 0 0, 1 0, 1 1, 0 0'], 'no area'],
+  ['a ring along the equator and back', ['0 0, 1 0, 2 0, 0 0'], 'no area'],
+  ['a hole beside its polygon', ['0 0, 2 0, 2 2, 0 2, 0 0', hole], 'need a MultiPolygon'],
+  ['a hole that sticks out', ['0 0, 5 0, 5 9, 0 9, 0 0', hole], 'inside the outer ring'],
+  ['holes that overlap', ['0 0, 9 0, 9 9, 0 9, 0 0', hole, '4 4, 8 4, 8 8, 4 4'], 'overlap'],
+  ['an edge between antipodes', ['0 0, 180 0, 90 50, 0 0'], 'opposite points'],
+  ['the box of the world', ['-180 -90, 180 -90, 180 90, -180 90, -180 -90'], 'ST_MAKEENVELOPE'],
+  ['the box of a wide map', ['-170 -60, -170 70, 170 70, 170 -60, -170 -60'], 'ST_MAKEENVELOPE'],
+])('%s is refused', (_, rings, message) => {
+  expect(() => polygon(...rings)).toThrow(message);
+});
+
+test('a ring around most of the map encloses that, in either direction', () => {
+  const south = Array.from({ length: 37 }, (_, i) => [10 * i - 180, -80]);
+  const ring = [...south, ...south.map(([x]) => [-x!, 80]), south[0]!];
+  for (const each of [ring, ring.toReversed()]) {
+    const isIn = (y: number): boolean => isInside(shape('Polygon', [each]), fromDegrees(13, y), unmetered);
+    expect([-89, 0, 52, 89].map(isIn)).toEqual([false, true, true, false]);
+  }
 });

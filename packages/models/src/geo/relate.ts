@@ -1,56 +1,89 @@
 import type { Meter, Steps } from '../contract/meter.ts';
-import { ArcTree } from './arc-tree.ts';
-import { arcOf, crosses, isOn, meets, middle, passes, tolerance, type Arc } from './arc.ts';
-import { origin, type GeoRing } from './geo-ring.ts';
-import type { GeoPolygon, GeoShape } from './geo-shape.ts';
-import { loopOf } from './ring-loop.ts';
-import { s2 } from './s2.ts';
+import { edgesIn, edgesNear, type ArcTree } from './arc-tree.ts';
+import { arcOf, crosses, crossingOf, isOn, meets, middle, sidesOf, tolerance, type Arc } from './arc.ts';
+import { encloses, wayFrom, type GeoRing } from './geo-ring.ts';
+import type { GeoShape } from './geo-shape.ts';
 import { between, chord, normalized, samePoint, type Vector } from './vector.ts';
 
-/** Whether `a` contains every point of `b`. Lines and points contain nothing. */
-export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
-  if (a.polygons.length === 0) return false;
+/** Whether no point of `b` is outside of `a`. */
+export function* covers(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
   const isOutside = (point: Vector): boolean =>
-    !isInside(a, point, meter) && !isOnOutline(a, point, meter);
-  if (b.points.length > 0) return !(yield* some(b.points, isOutside, meter));
-  for (const edge of outlineOf(b).arcs) {
-    const border = outlineOf(a).near(edge, meter);
-    if (border.some((other) => crosses(edge, other))) return false;
-    if (yield* some(samplesOf(edge, border), isOutside, meter)) return false;
-  }
+    !isInside(a, point, meter) && arcsAt(a, point, meter).length === 0;
+  if (b.type === 'Point') return !isOutside(b.centroid);
+  if (yield* someSample(edgesIn(b.outline), [a.outline], isOutside, meter)) return false;
   if (b.polygons.length === 0) return true;
   // The outline of `b` is in `a`, but `b` may still fill or surround a hole of `a`.
-  const isWithinB = (point: Vector): boolean =>
-    isInside(b, point, meter) && !isOnOutline(b, point, meter);
-  const inner = b.polygons.map(({ outer }) => justLeftOf(outer.edges.arcs[0]!));
-  if (yield* some(inner, (point) => isWithinB(point) && isOutside(point), meter)) return false;
-  const holes = a.polygons
-    .flatMap(ringsOf)
-    .map(({ vertices }) => middle(vertices[0]!, vertices[1]!));
-  return !(yield* some(holes, isWithinB, meter));
+  const isUncovered = (point: Vector): boolean => isInside(b, point, meter) && isOutside(point);
+  if (yield* some(b.polygons, ({ outer }) => isUncovered(outer.inner), meter)) return false;
+  const bordersGap = (point: Vector, edge: Arc): boolean => sidesOf(edge, point).some(isUncovered);
+  let outsideB: Vector | undefined;
+  for (const edge of edgesIn(a.outline, b.outline)) {
+    if (meter.work(10)) yield;
+    const isApart = edgesNear(b.outline, edge, meter).length === 0;
+    if (isApart && (edge.start === outsideB || !isInside(b, edge.start, meter))) outsideB = edge.end;
+    else if (yield* someSample([edge], [a.outline, b.outline], bordersGap, meter)) return false;
+  }
+  return true;
 }
 
-/** Returns one sample point from each segment into which the border's vertices divide an edge. */
-function samplesOf(edge: Arc, border: readonly Arc[]): readonly Vector[] {
-  const cuts = border
-    .map(({ start }) => start)
-    .filter((vertex) => isOn(edge, vertex))
-    .sort((x, y) => chord(edge.start, x) - chord(edge.start, y));
-  return [...cuts, edge.end].map((end, i) => middle(cuts[i - 1] ?? edge.start, end));
+/** Whether `a` covers `b` and their interiors meet, as the OGC defines containment. */
+export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
+  if (!(yield* covers(a, b, meter))) return false;
+  if (b.polygons.length > 0) return true;
+  return yield* someSample(edgesIn(b.outline), [a.outline], (at) => isInterior(a, at, meter), meter);
 }
 
-function justLeftOf({ start, end, normal }: Arc): Vector {
-  return normalized(between(middle(start, end), normal, 10 * tolerance))!;
+/** Whether a point that a shape covers is not on its boundary. A seam between two parts is no boundary. */
+function isInterior(shape: GeoShape, point: Vector, meter: Meter): boolean {
+  const isBorder = (arc: Arc): boolean => {
+    // Step away from the vertex, where the sides of one edge can lie on the next.
+    const share = Math.min(1, (1000 * tolerance) / chord(point, arc.centre));
+    const [left, right] = sidesOf(arc, normalized(between(point, arc.centre, share))!);
+    return isInside(shape, left, meter) !== isInside(shape, right, meter);
+  };
+  const arcs = arcsAt(shape, point, meter);
+  if (arcs.length === 0) return true;
+  // The parts that meet at one point are few in any real shape, and each test cannot yield.
+  if (arcs.slice(0, 16).some(isBorder)) return false;
+  meter.work(shape.lines.length);
+  const ends = shape.lines.flatMap((line) => [line[0]!, line.at(-1)!]);
+  return ends.filter((end) => samePoint(end, point)).length % 2 === 0 || isInside(shape, point, meter);
+}
+
+/** Cuts edges where they meet the given outlines, and tests the middle of each piece. */
+function* someSample(
+  edges: Iterable<Arc>,
+  outlines: readonly ArcTree[],
+  test: (point: Vector, edge: Arc) => boolean,
+  meter: Meter,
+): Steps<boolean> {
+  for (const edge of edges) {
+    const border = outlines.flatMap((outline) => edgesNear(outline, edge, meter));
+    meter.work(20 * border.length);
+    const cuts = border
+      .flatMap((other) =>
+        crosses(edge, other)
+          ? [crossingOf(edge, other)]
+          : [other.start, other.end].filter((vertex) => isOn(edge, vertex)),
+      )
+      .concat([edge.start, edge.end])
+      .sort((x, y) => chord(edge.start, x) - chord(edge.start, y))
+      .filter((cut, i, all) => i === 0 || chord(cut, all[i - 1]!) > tolerance);
+    const samples = cuts.length === 1 ? cuts : cuts.slice(1).map((end, i) => middle(cuts[i]!, end));
+    if (yield* some(samples, (point) => test(point, edge), meter)) return true;
+  }
+  return false;
 }
 
 /** Whether two shapes have a point in common. */
 export function* intersects(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
-  const [few, many] = [outlineOf(a), outlineOf(b)].sort((x, y) => x.arcs.length - y.arcs.length);
-  const isMet = (arc: Arc): boolean => many!.near(arc, meter).some((other) => meets(arc, other));
+  const [small, large] = a.outline.radius < b.outline.radius ? [a, b] : [b, a];
+  const isMet = (arc: Arc): boolean =>
+    edgesNear(large.outline, arc, meter).some((other) => meets(arc, other));
   return (
-    (yield* hasPartIn(a, b, meter)) ||
-    (yield* hasPartIn(b, a, meter)) ||
-    (yield* some(few!.arcs, isMet, meter))
+    (yield* hasPartIn(small, large, meter)) ||
+    (yield* hasPartIn(large, small, meter)) ||
+    (yield* some(edgesIn(small.outline, large.outline), isMet, meter))
   );
 }
 
@@ -60,12 +93,17 @@ export function* intersects(a: GeoShape, b: GeoShape, meter: Meter): Steps<boole
  */
 function* hasPartIn(shape: GeoShape, area: GeoShape, meter: Meter): Steps<boolean> {
   if (area.polygons.length === 0) return false;
-  const parts = [...shape.lines, ...shape.polygons.flatMap(ringsOf).map((ring) => ring.vertices)];
-  const firsts = [...shape.points, ...parts.map((part) => part[0]!)];
+  const firsts = [...shape.points, ...pathsOf(shape).map((path) => path[0]!)];
+  meter.work(firsts.length);
   return yield* some(firsts, (point) => isInside(area, point, meter), meter);
 }
 
-function* some<T>(items: readonly T[], test: (item: T) => boolean, meter: Meter): Steps<boolean> {
+function pathsOf({ lines, polygons }: GeoShape): (readonly Vector[])[] {
+  const rings = polygons.flatMap(({ outer, holes }) => [outer, ...holes]);
+  return [...lines, ...rings.map(({ vertices }) => vertices)];
+}
+
+function* some<T>(items: Iterable<T>, test: (item: T) => boolean, meter: Meter): Steps<boolean> {
   for (const item of items) {
     if (test(item)) return true;
     if (meter.work(10)) yield;
@@ -74,7 +112,15 @@ function* some<T>(items: readonly T[], test: (item: T) => boolean, meter: Meter)
 }
 
 /** Whether two shapes have the same coordinates; rings may begin at different positions. */
-export function equals(a: GeoShape, b: GeoShape): boolean {
+export function equals(a: GeoShape, b: GeoShape, meter: Meter): boolean {
+  const sameLists = <T>(x: readonly T[], y: readonly T[], same: (x: T, y: T) => boolean): boolean => {
+    meter.work(x.length);
+    return x.length === y.length && x.every((each, i) => same(each, y[i]!));
+  };
+  const sameRing = ({ vertices: x }: GeoRing, { vertices: y }: GeoRing): boolean => {
+    const shift = y.findIndex((vertex) => samePoint(vertex, x[0]!));
+    return sameLists(x, [...y.slice(shift, -1), ...y.slice(0, shift + 1)], samePoint);
+  };
   return (
     a.type === b.type &&
     sameLists(a.points, b.points, samePoint) &&
@@ -87,54 +133,15 @@ export function equals(a: GeoShape, b: GeoShape): boolean {
   );
 }
 
-function sameLists<T>(a: readonly T[], b: readonly T[], same: (x: T, y: T) => boolean): boolean {
-  return a.length === b.length && a.every((each, i) => same(each, b[i]!));
-}
-
-function sameRing({ vertices: a }: GeoRing, { vertices: b }: GeoRing): boolean {
-  const shift = b.findIndex((vertex) => samePoint(vertex, a[0]!));
-  if (shift < 0 || a.length !== b.length) return false;
-  return a.every((vertex, i) => samePoint(vertex, b[(i + shift) % b.length]!));
-}
-
-/** Whether the point is inside an odd number of polygons: a polygon within another counts as a hole. */
+/** Whether a point is inside any polygon of a shape. For a point on a border, either result is possible. */
 export function isInside({ polygons }: GeoShape, point: Vector, meter: Meter): boolean {
-  const way = arcOf(point, origin);
-  const hasDirection = way.radius > 1e-6 && way.radius < 1 - 1e-6;
-  const encloses = (ring: GeoRing): boolean => {
-    const { edges, enclosesOrigin } = ring;
-    if (hasDirection)
-      return edges.near(way, meter).reduce((is, edge) => is !== passes(way, edge), enclosesOrigin);
-    meter.work(10 * edges.arcs.length);
-    return loopOf(ring).bruteForceContainsPoint(s2.Point.fromCoords(...point));
-  };
-  return polygons.reduce(
-    (is, { outer, holes }) => is !== (encloses(outer) && !holes.some(encloses)),
-    false,
-  );
+  if (polygons.length === 0) return false;
+  const way = wayFrom(point);
+  const isAround = (ring: GeoRing): boolean => encloses(ring, way, meter);
+  return polygons.some(({ outer, holes }) => isAround(outer) && !holes.some(isAround));
 }
 
-const outlines = new WeakMap<GeoShape, ArcTree>();
-
-/** The points, the lines and the borders of a shape. */
-function outlineOf(shape: GeoShape): ArcTree {
-  const known = outlines.get(shape);
-  if (known !== undefined) return known;
-  const outline = new ArcTree([
-    ...shape.points.map((point) => arcOf(point)),
-    ...shape.lines.flatMap((line) => line.slice(1).map((end, i) => arcOf(line[i]!, end))),
-    ...shape.polygons.flatMap(ringsOf).flatMap(({ edges }) => edges.arcs),
-  ]);
-  if (shape.type !== 'Point') outlines.set(shape, outline);
-  return outline;
-}
-
-function ringsOf({ outer, holes }: GeoPolygon): readonly GeoRing[] {
-  return [outer, ...holes];
-}
-
-function isOnOutline(shape: GeoShape, point: Vector, meter: Meter): boolean {
-  return outlineOf(shape)
-    .near(arcOf(point), meter)
-    .some((arc) => isOn(arc, point));
+/** The arcs of a shape's outline on which a point lies. */
+function arcsAt({ outline }: GeoShape, point: Vector, meter: Meter): readonly Arc[] {
+  return edgesNear(outline, arcOf(point), meter).filter((arc) => isOn(arc, point));
 }

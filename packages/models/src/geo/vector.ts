@@ -4,7 +4,7 @@ export type Vector = readonly [x: number, y: number, z: number];
 /** Mean radius of the earth in metres, as in ArangoDB. */
 export const earthRadius = 6_371_000;
 
-const degree = Math.PI / 180;
+export const degree: number = Math.PI / 180;
 
 export function fromDegrees(longitude: number, latitude: number): Vector {
   const [phi, lambda] = [latitude * degree, longitude * degree];
@@ -63,6 +63,7 @@ export function between(a: Vector, b: Vector, share: number): Vector {
   return [a[0] + (b[0] - a[0]) * share, a[1] + (b[1] - a[1]) * share, a[2] + (b[2] - a[2]) * share];
 }
 
+/** Allows for rounding, so that longitudes 180 and -180 are the same, as are all longitudes of a pole. */
 export function samePoint(a: Vector, b: Vector): boolean {
-  return a[0] === b[0] && a[1] === b[1] && a[2] === b[2];
+  return chord(a, b) < 1e-14;
 }

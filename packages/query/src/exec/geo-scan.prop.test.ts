@@ -4,7 +4,7 @@ import { TestDatabase } from '../testing/test-database.ts';
 
 /** Geo queries return the same rows with and without a geo index. */
 const places = 120;
-const queriesPerSeed = 25;
+const queriesPerSeed = 40;
 
 test.each([1, 2, 3])('a geo index does not change results (seed %i)', async (seed) => {
   const prng = new Prng(seed);
@@ -87,6 +87,11 @@ function randomQuery(prng: Prng): string {
     `FILTER GEO_DISTANCE(${centre}, p.location) <= ${metres} RETURN p._key`,
     `FILTER ${metres} > ST_DISTANCE(p.location, ${centre}) AND p.n == 1 RETURN p._key`,
     `FILTER ST_DWITHIN(p.location, ${centre}, ${metres}) RETURN p._key`,
+    `FILTER ST_DWITHIN(${area}, p.location, ${metres}) RETURN p._key`,
+    `FILTER ST_WITHIN(p.location, ST_MAKEENVELOPE(${x}, ${y}, ${longitude}, 85)) RETURN p._key`,
+    `LET d = ST_DISTANCE(${prng.pick([centre, area])}, p.location) SORT d LIMIT ${8 * limit} RETURN { d }`,
+    `LET d = ST_DISTANCE(${centre}, p.location) FILTER d < ${metres} SORT d LIMIT ${8 * limit} RETURN { d }`,
+    `FILTER ST_DWITHIN(${centre}, p.location, ${metres}) LET d = GEO_DISTANCE(${centre}, p.location) SORT d LIMIT ${limit} RETURN { d }`,
     `FILTER GEO_CONTAINS(${area}, p.location) RETURN p._key`,
     `FILTER GEO_INTERSECTS(p.location, ${area}) RETURN p._key`,
     `FILTER DISTANCE(p.latitude, p.longitude, ${latitude}, ${longitude}) < ${metres} RETURN p._key`,

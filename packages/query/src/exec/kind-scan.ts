@@ -6,6 +6,7 @@ import {
   type ScanRequest,
 } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
+import { settle } from '../runtime/steps.ts';
 import type { Row, Run } from './operator.ts';
 import { fullScan, type Source } from './scan.ts';
 import { searchHits } from './search-scan.ts';
@@ -60,6 +61,7 @@ function sourceOf(
       const records = await transaction.getMany(collection, uuids);
       return records.filter((record) => record !== undefined);
     },
+    compute: async (steps) => run.evaluate((context) => settle(steps(context), context)),
     async *search(request) {
       for await (const hits of searchHits(deps, { ...request, ringRanges }, run))
         yield hits.map(({ record }) => record);

@@ -1,17 +1,19 @@
 import { isArray, objectFrom, type Value } from '@themisdb/base';
 import {
   area,
+  centroidDistance,
   contains,
+  covers,
   distance,
+  envelopeOf,
   equals,
   intersects,
   isCompound,
   isInside,
-  isMostOfEarth,
+  isWithinDistance,
   NotAShape,
   pointShape,
   polygonOf,
-  positionCount,
   shapeInSteps,
   shapeOf,
   type Ellipsoid,
@@ -20,7 +22,7 @@ import {
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
-import { alias, define, finite, warned, wrongType } from './define.ts';
+import { alias, define, finite, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
@@ -54,23 +56,6 @@ function* outcomeOf(steps: Steps<GeoShape>): Steps<GeoShape | NotAShape> {
   }
 }
 
-function shapeArgument(name: string, value: Value, context: Context): GeoShape {
-  const shape = shapeIn(value, context);
-  context.work(shape.polygons.length);
-  if (isMostOfEarth(shape)) {
-    const what =
-      'a polygon covers more than half of the earth; if that is not meant, write its ring counterclockwise.';
-    warned(context, name, 'AQL_INVALID_ARGUMENT', what);
-  }
-  return shape;
-}
-
-/** Accounts for the work of visiting all positions of a shape. */
-function walked(shape: GeoShape, context: Context): GeoShape {
-  context.work(50 * positionCount(shape));
-  return shape;
-}
-
 /** A function of two shapes. */
 function relation(
   signature: string,
@@ -80,7 +65,7 @@ function relation(
   const name = signature.slice(0, signature.indexOf('('));
   return define(signature, summary, ([a, b, ...more], context) =>
     withShapes(name, context, () =>
-      relate(shapeArgument(name, a!, context), shapeArgument(name, b!, context), more, context),
+      relate(shapeIn(a!, context), shapeIn(b!, context), more, context),
     ),
   );
 }
@@ -106,13 +91,13 @@ function maker(type: GeoShape['type'], parameter: string, summary: string): AqlF
 const geoDistance = relation(
   'GEO_DISTANCE(a, b, ellipsoid?) → number',
   'The distance in metres between the centroids of two shapes, on a sphere or on "wgs84".',
-  (a, b, [ellipsoid]) => finite(distance(a, b, ellipsoidOf(ellipsoid))),
+  (a, b, [ellipsoid]) => finite(centroidDistance(a, b, ellipsoidOf(ellipsoid))),
 );
 const geoContains = relation(
   'GEO_CONTAINS(area, shape) → bool',
-  'Whether a polygon completely contains another shape.',
+  'Whether a polygon completely contains another shape. Its border counts as inside.',
   (a, b, _, context) => {
-    if (a.polygons.length > 0) return settle(contains(a, b, context), context);
+    if (a.polygons.length > 0) return settle(covers(a, b, context), context);
     throw new NotAShape('only a Polygon or MultiPolygon can contain something');
   },
 );
@@ -123,8 +108,8 @@ const geoIntersects = relation(
 );
 const geoEquals = relation(
   'GEO_EQUALS(a, b) → bool',
-  'Whether two shapes are equal.',
-  (a, b, _, context) => equals(walked(a, context), b),
+  'Whether two shapes have the same type and positions.',
+  (a, b, _, context) => equals(a, b, context),
 );
 const geoArea = define(
   'GEO_AREA(shape, ellipsoid?) → number',
@@ -133,7 +118,7 @@ const geoArea = define(
     withShapes('GEO_AREA', context, () =>
       finite(
         settle(
-          area(shapeArgument('GEO_AREA', shape!, context), ellipsoidOf(ellipsoid), context),
+          area(shapeIn(shape!, context), ellipsoidOf(ellipsoid), context),
           context,
         ),
       ),
@@ -169,7 +154,7 @@ export const geoFunctions: readonly AqlFunction[] = [
   relation(
     'GEO_IN_RANGE(a, b, low, high, includeLow?, includeHigh?) → bool',
     'Whether the distance between two shapes is within a range, in metres.',
-    (a, b, bounds) => isInRange(distance(a, b), bounds),
+    (a, b, bounds) => isInRange(centroidDistance(a, b), bounds),
   ),
   define(
     'DISTANCE(latitude1, longitude1, latitude2, longitude2) → number',
@@ -180,7 +165,7 @@ export const geoFunctions: readonly AqlFunction[] = [
           if (typeof value === 'number') return value;
           throw new NotAShape('latitudes and longitudes must be numbers');
         }) as [number, number, number, number];
-        return distance(pointShape(lon1, lat1), pointShape(lon2, lat2));
+        return centroidDistance(pointShape(lon1, lat1), pointShape(lon2, lat2));
       }),
   ),
   define(
@@ -194,7 +179,7 @@ export const geoFunctions: readonly AqlFunction[] = [
           isArray(pair) && !isLongitudeFirst ? pair.toReversed() : pair;
         const point = shapeOf(ordered(isPair ? second : [second!, third]) as readonly Value[]);
         return isInside(
-          settleShape(polygonOf(isArray(polygon) ? polygon.map(ordered) : null, context), context),
+          settleShape(polygonOf(polygon!, isLongitudeFirst, context), context),
           point.points[0]!,
           context,
         );
@@ -218,20 +203,52 @@ export const geoFunctions: readonly AqlFunction[] = [
   ),
   maker('MultiPolygon', 'polygons', 'A GeoJSON MultiPolygon, from arrays of rings.'),
   alias('PROXIMITY', geoDistance),
-  alias('ST_DISTANCE', geoDistance),
-  alias('ST_CONTAINS', geoContains),
   relation(
-    'ST_WITHIN(shape, area) → bool',
-    'Whether a shape is completely inside a polygon: GEO_CONTAINS() with its arguments swapped.',
-    (a, b, _, context) => settle(contains(b, a, context), context),
+    'ST_DISTANCE(a, b, ellipsoid?) → number',
+    'The distance in metres between the nearest points of two shapes, on a sphere or on "wgs84". It is 0 if they intersect.',
+    (a, b, [name], context) => {
+      const ellipsoid = ellipsoidOf(name);
+      if (a.type === 'Point' && b.type === 'Point') return centroidDistance(a, b, ellipsoid);
+      return settle(distance(a, b, ellipsoid, context), context);
+    },
   ),
   relation(
     'ST_DWITHIN(a, b, metres) → bool',
-    'Whether two shapes are within the given distance of each other.',
-    (a, b, [metres]) => isInRange(distance(a, b), [0, metres!]),
+    'Whether the nearest points of two shapes are no further apart than that, on a sphere.',
+    (a, b, [metres], context) => {
+      if (typeof metres !== 'number') throw new NotAShape('the distance must be a number of metres');
+      if (a.type === 'Point' && b.type === 'Point') return centroidDistance(a, b) <= metres;
+      return settle(isWithinDistance(a, b, metres, context), context);
+    },
+  ),
+  relation(
+    'ST_COVERS(a, b) → bool',
+    'Whether no point of `b` is outside of `a`.',
+    (a, b, _, context) => settle(covers(a, b, context), context),
+  ),
+  relation('ST_COVEREDBY(a, b) → bool', 'ST_COVERS() with its arguments swapped.', (a, b, _, context) =>
+    settle(covers(b, a, context), context),
+  ),
+  relation(
+    'ST_CONTAINS(a, b) → bool',
+    'Whether `a` covers `b`, and `b` does not lie only on the boundary of `a`.',
+    (a, b, _, context) => settle(contains(a, b, context), context),
+  ),
+  relation('ST_WITHIN(a, b) → bool', 'ST_CONTAINS() with its arguments swapped.', (a, b, _, context) =>
+    settle(contains(b, a, context), context),
+  ),
+  relation(
+    'ST_EQUALS(a, b) → bool',
+    'Whether two shapes cover each other, however they are written.',
+    (a, b, _, context) =>
+      settle(covers(a, b, context), context) && settle(covers(b, a, context), context),
+  ),
+  define(
+    'ST_MAKEENVELOPE(west, south, east, north) → object',
+    'The area between two meridians and two parallels, such as the view of a map. It crosses the antimeridian if `west` is greater than `east`.',
+    (bounds, context) => withShapes('ST_MAKEENVELOPE', context, () => envelopeOf(bounds, context)),
   ),
   alias('ST_INTERSECTS', geoIntersects),
-  alias('ST_EQUALS', geoEquals),
   alias('ST_AREA', geoArea),
   alias('ST_POINT', geoPoint),
 ];

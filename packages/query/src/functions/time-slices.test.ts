@@ -59,7 +59,8 @@ const argumentLists: readonly (readonly Value[])[] = [
   ['LEVENSHTEIN_DISTANCE', text, text],
   ['UNIQUE', [numbers]],
 ];
-const polygonLists = [[circle], [objectFrom({ type: 'Polygon', coordinates: [circle] })]];
+const disc = objectFrom({ type: 'Polygon', coordinates: [circle] });
+const polygonLists = [[circle], [disc], [disc, disc], [disc, [0, 0]], [disc, zigzag(3)]];
 const fillers: readonly Value[] = [2, 'x', true, 1, 1, 1];
 
 const session = new Session();
@@ -126,7 +127,7 @@ const names = [...functionTable.keys()].filter((name) => !/^(FAIL|ASSERT)$/.test
 
 test.each(names)('%s yields to the event loop', async (name) => {
   const { argumentsMin, argumentsMax } = functionTable.get(name)!;
-  const lists = /^GEO_|POLYGON/.test(name) ? [...argumentLists, ...polygonLists] : argumentLists;
+  const lists = /^GEO_|^ST_|POLYGON/.test(name) ? [...argumentLists, ...polygonLists] : argumentLists;
   const calls = lists.map((list) => {
     const count = Math.max(argumentsMin, Math.min(list.length, argumentsMax));
     return [...list.slice(0, count), ...fillers].slice(0, count);

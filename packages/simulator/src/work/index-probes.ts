@@ -1,10 +1,9 @@
 import { objectFrom, type Prng, type Value } from '@themisdb/base';
 import {
   bm25,
-  centroid,
+  centroidDistance,
   cosine,
   countsOf,
-  distance,
   runToCompletion,
   rangesAround,
   scoreText,
@@ -92,7 +91,7 @@ const metres = 50_000;
 
 function near(records: readonly StoredRecord[], centre: Value): Hit[] {
   return records
-    .map((record) => ({ record, score: -distance(shapeOf(valueIn(record)), shapeOf(centre)) }))
+    .map((record) => ({ record, score: -centroidDistance(shapeOf(valueIn(record)), shapeOf(centre)) }))
     .filter(({ score }) => -score <= metres);
 }
 
@@ -103,7 +102,7 @@ export const places: IndexProbe = {
   drawQuery: numbers(2),
   scan: near,
   async search({ t, collection, index }, centre) {
-    const ranges = rangesAround(centroid(shapeOf(centre)), metres).map(async ({ from, to }) => {
+    const ranges = rangesAround(shapeOf(centre).centroid, metres).map(async ({ from, to }) => {
       const [lower, upper] = [
         { value: from, inclusive: true },
         { value: to, inclusive: true },

@@ -78,6 +78,11 @@ export function timestampOf(envelope: Uint8Array, at = 0): Timestamp {
   return getU64(envelope, at + 6);
 }
 
+/** The stored checksum of the envelope that starts at `at`. */
+export function checksumOf(envelope: Uint8Array, at: number): number {
+  return getU32(envelope, at + 2);
+}
+
 const hexDigits = '0123456789abcdef';
 const revisionCodes = Array.from({ length: 16 }, () => 0);
 

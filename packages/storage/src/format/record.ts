@@ -3,9 +3,10 @@ import { formatUrn, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo } from '../contract/catalog.ts';
 import type { AttributeReader, StoredRecord, Timestamp } from '../contract/transaction.ts';
 import { decodeMapInto } from './codec/decode.ts';
-import { PathReader, type DerivedName } from './codec/path-reader.ts';
-import { checkEnvelope, envelopeBytes, revisionOf, timestampOf } from './envelope.ts';
+import { PathReader, valueOfPath, type DerivedName } from './codec/path-reader.ts';
+import { checkEnvelope, checksumOf, envelopeBytes, revisionOf, timestampOf } from './envelope.ts';
 import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
+import { cacheDocument, cachedBytesMin, cachedDocument, holdsPositions, type RecordIdentity } from './shape-cache.ts';
 import { formatTimestamp } from './timestamp.ts';
 
 const readers = new WeakMap<AttributePath, PathReader>();
@@ -119,6 +120,45 @@ export class CommittedRecord extends EncodedRecord {
     this.bodyStart = start + envelopeBytes;
     this.#end = end;
     this.#checked = isChecked;
+  }
+
+  override document(): ValueObject {
+    if (this.#end - this.bodyStart < cachedBytesMin) return super.document();
+    const cached = this.#cached();
+    if (cached !== undefined) return cached;
+    const document = super.document();
+    if (holdsPositions(document)) cacheDocument(this.#checksum(), this.#identity(), document);
+    return document;
+  }
+
+  override readPaths(reader: AttributeReader, target: Value[], offset = 0): void {
+    if (this.#end - this.bodyStart < cachedBytesMin) super.readPaths(reader, target, offset);
+    else this.#readLarge(reader, target, offset);
+  }
+
+  #readLarge(reader: AttributeReader, target: Value[], offset: number): void {
+    const { paths } = reader;
+    let document = this.#cached();
+    if (document === undefined) {
+      super.readPaths(reader, target, offset);
+      if (!paths.some((_, i) => holdsPositions(target[offset + i]))) return;
+      document = this.document();
+    }
+    for (const [i, path] of paths.entries()) target[offset + i] = valueOfPath(document, path);
+  }
+
+  #cached(): ValueObject | undefined {
+    return cachedDocument(this.#checksum(), () => this.#identity());
+  }
+
+  #checksum(): number {
+    return checksumOf(this.#source, this.bodyStart - envelopeBytes);
+  }
+
+  #identity(): RecordIdentity {
+    const { collection, uuid, bodyStart } = this;
+    const revision = revisionOf(this.#source, bodyStart - envelopeBytes);
+    return { collection, uuid, revision, bytes: this.#end - bodyStart };
   }
 
   get recordKey(): Uint8Array {

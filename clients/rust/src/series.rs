@@ -77,6 +77,11 @@ impl SeriesRead<SeriesColumns> {
     pub fn every(self, size: impl Into<Value>) -> Self {
         self.option("every", size)
     }
+
+    /// Sets the time zone of the buckets, such as `Europe/Berlin`. Defaults to UTC.
+    pub fn timezone(self, name: &str) -> Self {
+        self.option("timezone", name)
+    }
 }
 
 impl<T: DeserializeOwned + 'static> IntoFuture for SeriesRead<T> {

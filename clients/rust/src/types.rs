@@ -164,18 +164,26 @@ impl From<ImportResponse> for ImportResult {
 }
 
 /// The outcome of a time series write. `refused` lists the input positions of points that are older than
-/// the retention period.
+/// the retention period, and `merged` those of points that replaced another point in the same millisecond.
 #[derive(Debug)]
 #[allow(missing_docs)]
 pub struct SeriesPutResult {
     pub written: u64,
     pub refused: Vec<(usize, Error)>,
+    pub merged: Vec<usize>,
 }
 
 #[derive(Deserialize)]
 pub(crate) struct SeriesPutResponse {
     written: u64,
     refused: Vec<RefusedPoint>,
+    #[serde(default)]
+    merged: Vec<MergedPoint>,
+}
+
+#[derive(Deserialize)]
+struct MergedPoint {
+    point: usize,
 }
 
 #[derive(Deserialize)]
@@ -185,8 +193,9 @@ struct RefusedPoint {
 }
 
 impl From<SeriesPutResponse> for SeriesPutResult {
-    fn from(SeriesPutResponse { written, refused }: SeriesPutResponse) -> Self {
+    fn from(SeriesPutResponse { written, refused, merged }: SeriesPutResponse) -> Self {
         let refused = refused.into_iter().map(|each| (each.point, Error::of_body(each.error, 400)));
-        Self { written, refused: refused.collect() }
+        let merged = merged.into_iter().map(|each| each.point).collect();
+        Self { written, refused: refused.collect(), merged }
     }
 }

@@ -26,7 +26,7 @@ export { searchOptionsOf } from './vector/search-options.ts';
 export { vectorIndex } from './vector/vector-index.ts';
 export { mustVector } from './vector/vector-value.ts';
 export { analyseValue, type AnalysedValue } from './text/analysed-value.ts';
-export { runToCompletion, unmetered, type Meter } from './contract/meter.ts';
+export { runToCompletion, unmetered, type Meter, type Steps } from './contract/meter.ts';
 export type { Analyzer, Token } from './text/analyzer.ts';
 export { analyzerNames, analyzerOf, defaultTextAnalyzer } from './text/analyzers.ts';
 export { marked, matchRangesOf } from './text/highlight.ts';
@@ -43,6 +43,9 @@ export {
   type AggregateColumns,
   type AggregateRequest,
   type Fill,
+  type Neighbours,
 } from './timeseries/aggregate.ts';
-export { bucketSizeOf, bucketStart, type BucketSize } from './timeseries/buckets.ts';
+export type { Point } from './timeseries/counters.ts';
+export { bucketSizeOf, bucketStart, nextBucket, type BucketSize } from './timeseries/buckets.ts';
+export { mustZone, toLocal, toUtc, zoneNames, zoneUnits, type Zone } from './timeseries/zone.ts';
 export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timeseries/functions.ts';

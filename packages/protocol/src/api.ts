@@ -568,6 +568,11 @@ export interface SeriesPutResponse {
     readonly point: number;
     readonly error: ErrorBody;
   }[];
+  /**
+   * Points that replaced another point in the same millisecond: an earlier one of the request, or a
+   * stored one if their time was rounded. They do not count as `written`. Absent if there are none.
+   */
+  readonly merged?: readonly { readonly series?: number; readonly point: number }[];
 }
 
 /** Selects the points that a request applies to. */
@@ -600,6 +605,8 @@ export interface SeriesQueryResponse {
 export interface SeriesAggregateRequest extends SeriesPlaceBody {
   /** The size of a bucket: an ISO 8601 duration, or milliseconds. Default: one bucket for all. */
   readonly every?: string | number;
+  /** The IANA time zone of the buckets, and of a `from` or `to` without an offset. Default: UTC. */
+  readonly timezone?: string;
   /** avg, min, max, sum, count, first, last, stddev, increase, rate, median, or p and a number, as in p99. */
   readonly functions: readonly string[];
   /** The tags by which series are grouped. Default: one group per series. */

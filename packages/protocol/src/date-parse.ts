@@ -40,6 +40,17 @@ export function tryParseDate(text: string): number | undefined {
   return instant >= instantMin && instant <= instantMax ? instant : undefined;
 }
 
+/** Whether a text is a date with neither `Z` nor an offset. */
+export function isLocalDate(text: string): boolean {
+  const match = dateText.exec(text);
+  return match !== null && match[8] === undefined && !/z/i.test(text);
+}
+
+/** Whether a date has a fraction of a millisecond, which `tryParseDate` drops. */
+export function hasSubMilliseconds(text: string): boolean {
+  return /\.\d{3}0*[1-9]/.test(text);
+}
+
 export interface IsoDuration {
   readonly months: number;
   readonly days: number;

@@ -18,8 +18,13 @@ TagFilter: TypeAlias = Mapping[str, str | float | bool | Sequence[str | float | 
 
 
 def times_in_json(times: Times) -> object:
-    """Converts NumPy and pandas datetime arrays to milliseconds since the Unix epoch."""
+    """Converts NumPy and pandas datetime arrays to epoch milliseconds, or to text if finer."""
     if getattr(getattr(times, "dtype", None), "kind", None) != "M":
         return times
     numpy: Any = import_module("numpy")
-    return numpy.asarray(times, dtype="datetime64[ms]").astype("int64").tolist()
+    millis = numpy.asarray(times, dtype="datetime64[ms]")
+    fine = numpy.asarray(times, dtype="datetime64[us]")
+    if (fine > millis).any():
+        # The server rounds these itself, and reports the points that fall together.
+        return numpy.datetime_as_string(fine, timezone="UTC").tolist()
+    return millis.astype("int64").tolist()

@@ -132,12 +132,18 @@ class RefusedPoint(TypedDict):
     error: ErrorBody
 
 
+class MergedPoint(TypedDict):
+    point: int
+
+
 class SeriesPutResult(TypedDict):
     """The outcome of a time series write."""
 
     written: int
     #: The points that are older than the collection's retention period.
     refused: list[RefusedPoint]
+    #: The points that replaced another point in the same millisecond, if any.
+    merged: NotRequired[list[MergedPoint]]
 
 
 class Path(TypedDict):

@@ -346,7 +346,8 @@ export class Importer implements NdjsonSink {
     const outcomes: Outcome[] = [];
     for (let i = 0; i < batch.lines.length; i++) {
       const result = results[i];
-      if (result === undefined || !('error' in result)) outcomes.push('created');
+      if (result === undefined || !('error' in result))
+        outcomes.push(result !== undefined && 'isMerged' in result ? 'updated' : 'created');
       else if (onDuplicate === 'error' || !hasCode(result.error, 'KEY_EXISTS'))
         outcomes.push(result);
       else if (onDuplicate === 'ignore') outcomes.push('ignored');

@@ -1,12 +1,16 @@
-import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { hasCode, isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import {
   bucketSizeOf,
   isSeriesFunction,
+  mustZone,
   seriesFunctions,
+  toUtc,
   type AggregateRequest,
   type SeriesFunction,
+  type Zone,
 } from '@themisdb/models';
 import {
+  isLocalDate,
   themisError,
   type SeriesAggregateRequest,
   type SeriesPlaceBody,
@@ -105,16 +109,19 @@ function mustBePoint(
 }
 
 /** @throws INVALID_POINT for an invalid time, or INVALID_FIELD if the range ends before it begins. */
-export function rangeOf({ from, to }: SeriesPlaceBody): PointRange {
-  const first = from === undefined ? undefined : pointTime(from);
-  const end = to === undefined ? undefined : pointTime(to);
+export function rangeOf({ from, to }: SeriesPlaceBody, zone?: Zone): PointRange {
+  const [first, end] = [from, to].map((given) => {
+    if (given === undefined) return undefined;
+    const isLocal = zone !== undefined && typeof given === 'string' && isLocalDate(given);
+    return isLocal ? toUtc(pointTime(given), zone) : pointTime(given);
+  });
   if (first !== undefined && end !== undefined && end < first)
     throw invalid('to', `the range ends (${to}) before it begins (${from})`);
   // The request's end is exclusive, but the end of a `PointRange` is inclusive.
   return { from: first, to: end === undefined ? undefined : end - 1 };
 }
 
-/** @throws INVALID_FIELD for an unknown function or an invalid bucket size. */
+/** @throws INVALID_FIELD for an unknown function or time zone, or an invalid bucket size. */
 export function aggregateOf(request: SeriesAggregateRequest): Omit<AggregateRequest, 'bucketsMax'> {
   const { every, functions, fill = 'none' } = request;
   const unknown = functions.find((name) => !isSeriesFunction(name));
@@ -129,14 +136,24 @@ export function aggregateOf(request: SeriesAggregateRequest): Omit<AggregateRequ
       'every',
       `${JSON.stringify(every)} is not a valid bucket size; use an ISO 8601 duration such as "PT5M", "P1D" or "P1M"`,
     );
-  const { from, to } = rangeOf(request);
+  const zone = request.timezone === undefined ? undefined : zoneOf(request.timezone);
+  const { from, to } = rangeOf(request, zone);
   return {
     size,
+    zone,
     functions: functions as readonly SeriesFunction[],
     fill,
     from,
     to: to === undefined ? undefined : to + 1,
   };
+}
+
+function zoneOf(name: string): Zone {
+  try {
+    return mustZone(name);
+  } catch (error) {
+    throw hasCode(error, 'AQL_INVALID_ARGUMENT') ? invalid('timezone', error.message) : error;
+  }
 }
 
 function invalid(field: string, why: string): Error {

@@ -1,5 +1,5 @@
 import { hasCode } from '@themisdb/base';
-import { SeriesAggregate, TooManyBuckets } from '@themisdb/models';
+import { TooManyBuckets } from '@themisdb/models';
 import {
   errorToBody,
   themisError,
@@ -10,9 +10,10 @@ import {
   type SeriesQueryResponse,
   type SeriesQueryRequest,
 } from '@themisdb/protocol';
-import type { CollectionInfo, PointRange, PointTotals, Transaction } from '@themisdb/storage';
+import type { CollectionInfo, PointRange, Transaction } from '@themisdb/storage';
 import { mustCollection } from '../lookup/must-collection.ts';
 import type { Session, Written } from '../session/session.ts';
+import { aggregateGroup } from './aggregate-group.ts';
 import { findSeries, type FoundSeries, type Tags } from './find-series.ts';
 import { TimeSlicer } from './time-slicer.ts';
 import { aggregateOf, rangeOf, writesOf, type PointPosition, type Writes } from './requests.ts';
@@ -38,7 +39,7 @@ export class TimeSeries {
     const writes = await writesOf(request, this.#slicer());
     return this.#session.write(async (transaction) => {
       const collection = this.#collection(transaction, request.collection);
-      const { written, tooOld } = await transaction
+      const { written, tooOld, merged } = await transaction
         .putPoints(collection, writes.series)
         .catch((cause: unknown) => {
           throw withRequestPosition(cause, writes);
@@ -52,7 +53,8 @@ export class TimeSeries {
         ...writes.position(series, point),
         error,
       }));
-      return () => ({ written, refused });
+      const positions = merged.map(({ series, point }) => writes.position(series, point));
+      return () => ({ written, refused, ...(merged.length > 0 && { merged: positions }) });
     });
   }
 
@@ -80,8 +82,6 @@ export class TimeSeries {
   /** Aggregates the matching series into time buckets. @throws LIMIT_EXCEEDED above a million values. */
   aggregate(request: SeriesAggregateRequest): Promise<SeriesAggregateResponse> {
     const wanted = aggregateOf(request);
-    const range = rangeOf(request);
-    const needsPrevious = wanted.functions.some((name) => name === 'rate' || name === 'increase');
     return this.#session.read(async (transaction) => {
       const reader = this.#reader(transaction, request.collection);
       const series: SeriesAggregateResponse['series'][number][] = [];
@@ -91,16 +91,7 @@ export class TimeSeries {
           await findSeries(reader, request.tags),
           request.by,
         )) {
-          const aggregate = new SeriesAggregate({ ...wanted, bucketsMax });
-          for (const member of members) {
-            aggregate.beginSeries(
-              needsPrevious ? await valueBefore(reader, member, range) : undefined,
-            );
-            const suffices = (totals: PointTotals): boolean => aggregate.suffices(totals);
-            for await (const piece of reader.readTotals(member, range, suffices))
-              aggregate.add(piece);
-          }
-          const { times, columns } = aggregate.result();
+          const { times, columns } = await aggregateGroup(reader, members, { ...wanted, bucketsMax });
           bucketsMax -= times.length;
           if (times.length > 0) series.push({ tags, times, columns });
         }
@@ -194,21 +185,6 @@ async function readPoints(
     values: values.slice(start, start + limit),
     has_more,
   };
-}
-
-/**
- * Returns the last value before the range, which `rate` and `increase` compare with the first value in
- * it.
- */
-async function valueBefore(
-  reader: SeriesReader,
-  series: FoundSeries,
-  { from }: PointRange,
-): Promise<number | undefined> {
-  if (from === undefined) return undefined;
-  for await (const { values } of reader.read(series, { to: from - 1, reverse: true }))
-    return values[values.length - 1];
-  return undefined;
 }
 
 function resultTooLarge(what: 'points' | 'buckets'): Error {

@@ -1,7 +1,10 @@
 import type { Env } from '@themisdb/base';
+import type { Meter, Steps } from '@themisdb/models';
 import type { Caller } from '../access/caller.ts';
 
 const sliceMs = 8;
+/** The work between two looks at the clock: about a millisecond. */
+const stepUnits = 50_000;
 
 /**
  * Splits a long loop into time slices: it yields to the event loop between them, and throws once the
@@ -16,6 +19,17 @@ export class TimeSlicer {
     this.#env = env;
     this.#caller = caller;
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
+  }
+
+  /** Runs a long computation in time slices. */
+  async run<T>(begin: (meter: Meter) => Steps<T>): Promise<T> {
+    let left = stepUnits;
+    const steps = begin({ work: (units) => (left -= units) <= 0, charge: () => undefined });
+    for (let next = steps.next(); ; next = steps.next()) {
+      await this.step();
+      if (next.done === true) return next.value;
+      left = stepUnits;
+    }
   }
 
   /** Call this after each batch of about a thousand points. */

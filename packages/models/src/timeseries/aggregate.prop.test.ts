@@ -8,14 +8,15 @@ import {
   type PointTotals,
 } from '@themisdb/storage';
 import { expect, test } from 'vitest';
+import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { SeriesAggregate, type AggregateRequest } from './aggregate.ts';
 import type { SeriesFunction } from './functions.ts';
 
-// Compares aggregates of random series with a naive implementation.
+// Compares aggregates of random series with a naive implementation. The tests of `/ts/aggregate` do so for counters.
 
 const minute = 60_000;
 const start = Date.UTC(2026, 0, 5);
-const functions = ['avg', 'sum', 'count', 'min', 'max', 'first', 'last', 'p75', 'rate'] as const;
+const functions = ['avg', 'sum', 'count', 'min', 'max', 'first', 'last', 'p75'] as const;
 
 type Series = readonly (readonly [time: number, value: number])[];
 
@@ -28,8 +29,9 @@ function aggregate(series: readonly Series[], request: Partial<AggregateRequest>
     // Add the points in two batches, as if they came from two chunks.
     const half = points.length >> 1;
     for (const piece of [points.slice(0, half), points.slice(half)]) all.add(columnsOf(piece));
+    all.endSeries();
   }
-  return all.result();
+  return runToCompletion(all.result(unmetered));
 }
 
 function columnsOf(points: Series): Points {
@@ -60,14 +62,6 @@ test.each([1, 2, 3, 4])('buckets of several series are right, seed %i', (seed) =
     const sum = values.reduce((a, b) => a + b, 0);
     const place = (sorted.length - 1) * 0.75;
     const [low, high] = [sorted[Math.floor(place)]!, sorted[Math.ceil(place)]!];
-    const steps = series.flatMap((each) =>
-      each.flatMap(([at, value], n) => {
-        const before = each[n - 1]?.[1];
-        if (before === undefined || bucketOf(at) !== time) return [];
-        return [value >= before ? value - before : value];
-      }),
-    );
-    const rise = steps.reduce((a, b) => a + b, 0);
     const row = Object.fromEntries(functions.map((name) => [name, columns[name]![i]]));
     expect(row).toMatchObject({
       sum: expect.closeTo(sum, 8),
@@ -76,7 +70,6 @@ test.each([1, 2, 3, 4])('buckets of several series are right, seed %i', (seed) =
       min: sorted[0],
       max: sorted.at(-1),
       p75: expect.closeTo(low + (high - low) * (place % 1), 8),
-      rate: steps.length === 0 ? null : expect.closeTo(rise / 300, 8),
     });
     const ends = points.toSorted(([a], [b]) => a - b);
     if (series.length === 1)
@@ -109,20 +102,22 @@ test.each([1, 2, 3])('precomputed totals give the same buckets, seed %i', (seed)
     const range = { size, from: start, to: start + 200 * minute };
     const all = new SeriesAggregate({ ...request, ...range });
     for (const points of series) {
-      all.beginSeries(3);
+      all.beginSeries({ time: start - minute, value: 3 });
       const parts = addedUp(columnsOf(points), 5 * minute);
       expect(parts.every((part) => all.suffices(part))).toBe(true);
       all.add(parts.slice(0, 4));
       all.add(
         columnsOf(points.slice(parts.slice(0, 4).reduce((sum, { count }) => sum + count, 0))),
       );
+      all.endSeries();
     }
     const plain = new SeriesAggregate({ ...request, ...range });
     for (const points of series) {
-      plain.beginSeries(3);
+      plain.beginSeries({ time: start - minute, value: 3 });
       plain.add(columnsOf(points));
+      plain.endSeries();
     }
-    expect(all.result()).toEqual(plain.result());
+    expect(runToCompletion(all.result(unmetered))).toEqual(runToCompletion(plain.result(unmetered)));
   }
 });
 

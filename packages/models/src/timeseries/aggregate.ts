@@ -8,8 +8,11 @@ import {
   type PointsOrTotals,
   type PointTotals,
 } from '@themisdb/storage';
+import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
 import { bucketStart, nextBucket, type BucketSize } from './buckets.ts';
+import { Counters, riseBetween, type Point, type Span } from './counters.ts';
 import { percentile, percentileOf, type SeriesFunction } from './functions.ts';
+import type { Zone } from './zone.ts';
 
 /** How buckets without points are filled; `none` leaves them out. */
 export type Fill = 'none' | 'null' | 'previous' | 'linear' | number;
@@ -17,6 +20,8 @@ export type Fill = 'none' | 'null' | 'previous' | 'linear' | number;
 export interface AggregateRequest {
   /** If undefined, all points go into one bucket, which starts at `from` or at the first point. */
   readonly size: BucketSize | undefined;
+  /** The time zone whose clock the buckets follow. Default: UTC. */
+  readonly zone?: Zone | undefined;
   readonly functions: readonly SeriesFunction[];
   readonly fill: Fill;
   /** The requested time range, if bounded. `to` is exclusive. */
@@ -32,15 +37,17 @@ export interface AggregateColumns {
   readonly columns: Readonly<Record<string, readonly (number | null)[]>>;
 }
 
+/** What lies on both sides of the requested range, outside of it. */
+export interface Neighbours<T> {
+  readonly before?: T | undefined;
+  readonly after?: T | undefined;
+}
+
 /** Thrown when filling gaps would give more buckets than allowed. */
 export class TooManyBuckets extends Error {}
 
-interface Bucket {
-  readonly start: number;
-  readonly end: number;
+interface Bucket extends Span {
   readonly totals: PointTotals;
-  /** Whether any point of the bucket had a predecessor to compare with. */
-  hasIncrease: boolean;
   /** Tracked only if a requested function needs it. */
   readonly spread: Spread | undefined;
   readonly values: number[] | undefined;
@@ -55,26 +62,37 @@ interface Spread {
 
 /**
  * Aggregates a group of series into time buckets. Add the series one after another, each in time order.
- *
- * `increase` sums the differences between consecutive points of a series. A decrease is treated as a
- * counter reset, so the new value itself is added. Each difference belongs to the bucket of its later
- * point. `rate` is the increase per second over the whole bucket.
+ * `Counters` defines `increase` and `rate`.
  */
 export class SeriesAggregate {
   readonly #request: AggregateRequest;
   readonly #buckets = new Map<number, Bucket>();
   readonly #keepsValues: boolean;
   readonly #keepsSpread: boolean;
-  readonly #needsIncrease: boolean;
+  readonly #counters: Counters | undefined;
   #current: Bucket | undefined;
-  #previous: number | undefined;
+  #lastSpan: Span = { start: 0, end: 0 };
+  /** The points of the current series in one bucket. They count as one rise, however they were read. */
+  #run: { readonly bucket: Bucket; last: Point; amount: number; steps: number } | undefined;
 
   constructor(request: AggregateRequest) {
     this.#request = request;
-    const { functions } = request;
+    const { functions, from = -Infinity, to = Infinity } = request;
     this.#keepsValues = functions.some((name) => percentileOf(name) !== undefined);
     this.#keepsSpread = functions.includes('stddev');
-    this.#needsIncrease = functions.includes('increase') || functions.includes('rate');
+    if (functions.some(isOfCounters))
+      this.#counters = new Counters({ start: from, end: to }, (time) => this.#spanAt(time));
+  }
+
+  /** Whether the result depends on the points next to the range. */
+  get needsNeighbours(): boolean {
+    return this.#counters !== undefined || this.fillsFromNeighbours;
+  }
+
+  /** Whether the result depends on the buckets next to the range. */
+  get fillsFromNeighbours(): boolean {
+    const { size, fill } = this.#request;
+    return size !== undefined && (fill === 'previous' || fill === 'linear');
   }
 
   /**
@@ -83,14 +101,14 @@ export class SeriesAggregate {
    */
   suffices({ firstTime, lastTime, increase }: PointTotals): boolean {
     if (this.#keepsValues || this.#keepsSpread) return false;
-    if (this.#needsIncrease && Number.isNaN(increase)) return false;
-    const { size } = this.#request;
-    return size === undefined || lastTime < nextBucket(bucketStart(firstTime, size), size);
+    if (this.#counters !== undefined && Number.isNaN(increase)) return false;
+    return lastTime < this.#spanAt(firstTime).end;
   }
 
-  /** Starts the next series. `previous` is its last value before the range, if known. */
-  beginSeries(previous?: number): void {
-    this.#previous = previous;
+  /** Starts the next series. `before` is its last point before the range, if any. */
+  beginSeries(before?: Point): void {
+    this.#counters?.beginSeries();
+    if (before !== undefined) this.#counters?.addPoint(before);
   }
 
   add(piece: PointsOrTotals): void {
@@ -98,18 +116,27 @@ export class SeriesAggregate {
     else for (const totals of piece) this.#addTotals(totals);
   }
 
+  /** Ends the current series. `after` is its first point after the range, if any. */
+  endSeries(after?: Point): void {
+    this.#endRun();
+    if (after !== undefined) this.#counters?.addPoint(after);
+  }
+
   #addPoints(points: Points): void {
     const { times, values } = points;
+    const pointAt = (i: number): Point => ({ time: times[i]!, value: values[i]! });
     for (let from = 0; from < times.length;) {
       const bucket = this.#bucketOf(times[from]!);
       const to = positionOf(points, bucket.end);
       addPoints(bucket.totals, points, from, to);
-      if (this.#needsIncrease) this.#addRise(bucket, values, [from, to]);
+      if (this.#counters !== undefined) {
+        const rise = riseOver(values, [from, to], undefined);
+        this.#addRun(bucket, [pointAt(from), pointAt(to - 1)], rise, to - from);
+      }
       for (let i = from; i < to; i++) {
         if (bucket.spread !== undefined) addToSpread(bucket.spread, values[i]!);
         bucket.values?.push(values[i]!);
       }
-      this.#previous = values[to - 1];
       from = to;
     }
   }
@@ -117,75 +144,133 @@ export class SeriesAggregate {
   #addTotals(totals: PointTotals): void {
     const bucket = this.#bucketOf(totals.firstTime);
     addTotals(bucket.totals, totals);
-    if (this.#needsIncrease) this.#addRise(bucket, Float64Array.of(totals.first), [0, 1]);
-    if (totals.count > 1) bucket.hasIncrease = true;
-    this.#previous = totals.last;
+    if (this.#counters === undefined) return;
+    const first = { time: totals.firstTime, value: totals.first };
+    const last = { time: totals.lastTime, value: totals.last };
+    this.#addRun(bucket, [first, last], totals.increase, totals.count);
   }
 
-  #addRise(bucket: Bucket, values: Float64Array, range: readonly [number, number]): void {
-    const { totals } = bucket;
-    totals.increase = riseOver(values, range, this.#previous, totals.increase);
-    if (this.#previous !== undefined || range[1] - range[0] > 1) bucket.hasIncrease = true;
+  #addRun(bucket: Bucket, [first, last]: readonly [Point, Point], amount: number, count: number): void {
+    const run = this.#run;
+    if (run?.bucket === bucket) {
+      run.amount += riseBetween(run.last.value, first.value) + amount;
+      run.steps += count;
+      run.last = last;
+      return;
+    }
+    this.#endRun();
+    this.#counters!.addPoint(first);
+    this.#run = { bucket, last, amount, steps: count - 1 };
+  }
+
+  #endRun(): void {
+    const run = this.#run;
+    if (run !== undefined) this.#counters!.addRun(run.last, run.amount, run.steps);
+    this.#run = undefined;
+  }
+
+  #spanAt(time: number): Span {
+    const { size, zone, from = -Infinity, to = Infinity } = this.#request;
+    if (size === undefined) return { start: from, end: to };
+    if (time < this.#lastSpan.start || time >= this.#lastSpan.end) {
+      const start = bucketStart(time, size, zone);
+      this.#lastSpan = { start, end: nextBucket(start, size, zone) };
+    }
+    return this.#lastSpan;
   }
 
   #bucketOf(time: number): Bucket {
     const current = this.#current;
     if (current !== undefined && time >= current.start && time < current.end) return current;
-    const { size, from, to } = this.#request;
-    const start = size === undefined ? (from ?? -Infinity) : bucketStart(time, size);
-    let bucket = this.#buckets.get(start);
+    const span = this.#spanAt(time);
+    let bucket = this.#buckets.get(span.start);
     if (bucket === undefined) {
       if (this.#buckets.size >= this.#request.bucketsMax) throw new TooManyBuckets();
-      const end = size === undefined ? (to ?? Infinity) : nextBucket(start, size);
-      bucket = this.#emptyBucket(start, end);
-      this.#buckets.set(start, bucket);
+      bucket = this.#emptyBucket(span);
+      this.#buckets.set(span.start, bucket);
     }
     this.#current = bucket;
     return bucket;
   }
 
-  /** @throws TooManyBuckets if filling the gaps would exceed `bucketsMax`. */
-  result(): AggregateColumns {
+  /**
+   * @param around The nearest buckets with points outside of the range, for `fillsFromNeighbours`.
+   * @throws TooManyBuckets if filling the gaps would exceed `bucketsMax`.
+   */
+  *result(meter: Meter, around: Neighbours<AggregateColumns> = {}): Steps<AggregateColumns> {
     const found = [...this.#buckets.values()].sort((a, b) => a.start - b.start);
     const { functions, fill } = this.#request;
-    const rows = fill === 'none' ? found : this.#withGaps(found);
+    const rows = fill === 'none' ? found : yield* this.#withGaps(found, meter);
+    const times = rows.map(startShown);
+    const counted = yield* this.#counted(rows, meter);
     const columns: Record<string, readonly (number | null)[]> = {};
     for (const name of functions) {
-      const values = rows.map((row) => (row.totals.count === 0 ? null : valueOf(row, name)));
-      columns[name] = name === 'count' ? values.map((n) => n ?? 0) : filled(values, rows, fill);
+      const valueAt = (row: Bucket, i: number): number | null => {
+        if (isOfCounters(name)) return counted[i]?.[name] ?? null;
+        return row.totals.count === 0 && name !== 'count' ? null : valueOf(row, name);
+      };
+      const values = yield* mapInSteps(rows, valueAt, 10, meter);
+      const [before, after] = [around.before, around.after].map((each) => cellOf(each, name));
+      // A counter that keeps its previous value does not increase.
+      const how = name === 'increase' && fill === 'previous' ? 'flat' : fill;
+      columns[name] = filled(times, values, how, { before, after });
     }
-    return { times: rows.map(startShown), columns };
+    return { times, columns };
+  }
+
+  /**
+   * Evaluates the counters. A bucket without points has a share of the rise only if gaps are filled from
+   * their neighbours. Otherwise its share goes to the next bucket with points, so that none is lost.
+   */
+  *#counted(
+    rows: readonly Bucket[],
+    meter: Meter,
+  ): Steps<readonly ({ readonly rate: number; readonly increase: number } | undefined)[]> {
+    if (this.#counters === undefined) return [];
+    const evaluate = this.#counters.finish();
+    return yield* mapInSteps(
+      rows,
+      (row) => {
+        const found = row.totals.count > 0 || this.fillsFromNeighbours ? evaluate(row) : undefined;
+        return found && { rate: found.rate, increase: found.increase + found.skipped };
+      },
+      20,
+      meter,
+    );
   }
 
   /**
    * Adds empty buckets for the gaps in the range. An open range starts or ends at a bucket that has
    * points.
    */
-  #withGaps(found: readonly Bucket[]): readonly Bucket[] {
-    const { size, from, to, bucketsMax } = this.#request;
-    const start = size && from !== undefined ? bucketStart(from, size) : found[0]?.start;
-    const end = size && to !== undefined ? to : found.at(-1)?.end;
-    if (size === undefined || start === undefined || end === undefined) return found;
-    const least = 'millis' in size ? (end - start) / size.millis : 0;
+  *#withGaps(found: readonly Bucket[], meter: Meter): Steps<readonly Bucket[]> {
+    const { size, from = found[0]?.start, to = found.at(-1)?.end, bucketsMax } = this.#request;
+    if (size === undefined || from === undefined || to === undefined) return found;
+    const least = 'millis' in size ? (to - from) / size.millis : 0;
     if (least > bucketsMax) throw new TooManyBuckets();
     const rows: Bucket[] = [];
-    for (let at = start; at < end; at = nextBucket(at, size)) {
+    for (let at = from; at < to; at = rows.at(-1)!.end) {
       if (rows.length >= bucketsMax) throw new TooManyBuckets();
-      rows.push(this.#buckets.get(at) ?? this.#emptyBucket(at, nextBucket(at, size)));
+      const span = this.#spanAt(at);
+      rows.push(this.#buckets.get(span.start) ?? this.#emptyBucket(span));
+      if (meter.work(50)) yield;
     }
     return rows;
   }
 
-  #emptyBucket(start: number, end: number): Bucket {
+  #emptyBucket({ start, end }: Span): Bucket {
     return {
       start,
       end,
       totals: emptyTotals(),
-      hasIncrease: false,
       spread: this.#keepsSpread ? { count: 0, mean: 0, squares: 0 } : undefined,
       values: this.#keepsValues ? [] : undefined,
     };
   }
+}
+
+function isOfCounters(name: SeriesFunction): name is 'increase' | 'rate' {
+  return name === 'increase' || name === 'rate';
 }
 
 function startShown({ start, totals }: Bucket): number {
@@ -198,7 +283,7 @@ function addToSpread(spread: Spread, value: number): void {
   spread.squares += distance * (value - spread.mean);
 }
 
-function valueOf(bucket: Bucket, name: SeriesFunction): number | null {
+function valueOf(bucket: Bucket, name: Exclude<SeriesFunction, 'increase' | 'rate'>): number {
   const { totals } = bucket;
   switch (name) {
     case 'avg':
@@ -213,10 +298,6 @@ function valueOf(bucket: Bucket, name: SeriesFunction): number | null {
       return totals[name];
     case 'stddev':
       return Math.sqrt(bucket.spread!.squares / totals.count);
-    case 'increase':
-      return bucket.hasIncrease ? totals.increase : null;
-    case 'rate':
-      return bucket.hasIncrease ? totals.increase / secondsOf(bucket) : null;
     default: {
       const sorted = bucket.values!.sort((a, b) => a - b);
       return percentile(sorted, percentileOf(name)!);
@@ -229,43 +310,33 @@ function totalOf({ sum, lost }: PointTotals): number {
   return Number.isFinite(sum) ? sum + lost : sum;
 }
 
-/** The duration of a bucket in seconds. Without a bucket size, it spans the first to the last point. */
-function secondsOf({ start, end, totals }: Bucket): number {
-  const from = Number.isFinite(start) ? start : totals.firstTime;
-  const to = Number.isFinite(end) ? end : totals.lastTime;
-  return Math.max(1, to - from) / 1000;
+/** The value of a function in the only bucket of a result. */
+function cellOf(result: AggregateColumns | undefined, name: string): Point | undefined {
+  const value = result?.columns[name]?.[0] ?? null;
+  return value === null ? undefined : { time: result!.times[0]!, value };
 }
 
+/** Replaces nulls. `flat` puts 0 wherever `previous` would put a value. */
 function filled(
+  times: readonly number[],
   values: readonly (number | null)[],
-  rows: readonly Bucket[],
-  fill: Fill,
+  fill: Fill | 'flat',
+  around: Neighbours<Point>,
 ): readonly (number | null)[] {
   if (fill === 'none' || fill === 'null') return values;
   if (typeof fill === 'number') return values.map((value) => value ?? fill);
-  const out = [...values];
-  let before: number | undefined;
-  for (let i = 0; i < out.length; i++) {
-    if (values[i] === null) continue;
-    if (before !== undefined) fillBetween(out, rows, before, i, fill);
-    before = i;
-  }
-  if (before !== undefined && fill === 'previous') out.fill(values[before]!, before);
-  return out;
-}
-
-function fillBetween(
-  out: (number | null)[],
-  rows: readonly Bucket[],
-  before: number,
-  after: number,
-  fill: 'previous' | 'linear',
-): void {
-  const [low, high] = [out[before]!, out[after]!];
-  const start = rows[before]!.start;
-  const length = rows[after]!.start - start;
-  for (let i = before + 1; i < after; i++) {
-    const share = fill === 'linear' ? (rows[i]!.start - start) / length : 0;
-    out[i] = low + (high - low) * share;
-  }
+  let { before } = around;
+  let next = 0;
+  return values.map((value, i) => {
+    const time = times[i]!;
+    if (value !== null) before = { time, value };
+    if (value !== null || before === undefined) return value;
+    if (fill !== 'linear') return fill === 'flat' ? 0 : before.value;
+    next = Math.max(next, i);
+    while (values[next] === null) next++;
+    const after = next < values.length ? { time: times[next]!, value: values[next]! } : around.after;
+    if (after === undefined) return null;
+    const share = (time - before.time) / Math.max(1, after.time - before.time);
+    return before.value + (after.value - before.value) * share;
+  });
 }

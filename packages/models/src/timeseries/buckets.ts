@@ -5,9 +5,14 @@ import {
   tryParseDuration,
   type IsoDuration,
 } from '@themisdb/protocol';
+import { toLocal, toUtc, type Zone } from './zone.ts';
 
 /** Buckets of a fixed length are counted from a Monday at midnight, so that weeks begin on Mondays. */
 const monday: number = daysFromCivil({ year: 2000, month: 1, day: 3 }) * millisPerDay;
+
+/** No date is later than this year, so no bucket needs to be longer. */
+const yearsMax = 10_000;
+const millisMax = yearsMax * 366 * millisPerDay;
 
 /** The size of a time bucket, in whole months or in milliseconds. */
 export type BucketSize = { readonly months: number } | { readonly millis: number };
@@ -17,10 +22,12 @@ export type BucketSize = { readonly months: number } | { readonly millis: number
  * size.
  */
 export function bucketSizeOf(given: string | number): BucketSize | undefined {
-  if (typeof given === 'number') return given >= 1 ? { millis: Math.trunc(given) } : undefined;
+  if (typeof given === 'number')
+    return given >= 1 && given <= millisMax ? { millis: Math.trunc(given) } : undefined;
   const duration = tryParseDuration(given);
   if (duration === undefined) return undefined;
   const millis = lengthOf(duration);
+  if (millis > millisMax || duration.months > 12 * yearsMax) return undefined;
   if (duration.months > 0) return millis === 0 ? { months: duration.months } : undefined;
   return millis > 0 ? { millis } : undefined;
 }
@@ -29,14 +36,58 @@ function lengthOf({ days, millis }: IsoDuration): number {
   return days * millisPerDay + millis;
 }
 
-/** The start of the bucket that a time is in. */
-export function bucketStart(time: number, size: BucketSize): number {
+/**
+ * The start of the bucket that a time is in. In a time zone, buckets follow the local clock: a day can
+ * have 23 or 25 hours, and an hour that is repeated makes two buckets.
+ */
+export function bucketStart(time: number, size: BucketSize, zone?: Zone): number {
+  if (zone === undefined) return localStart(time, size);
+  const local = localStart(toLocal(time, zone), size);
+  if (spansDays(size)) {
+    // A transition at the edge of a bucket can put a time before or after its bucket by the clock.
+    const [start, next] = [toUtc(local, zone), toUtc(localNext(local, size), zone)];
+    if (start > time) return toUtc(localStart(local - 1, size), zone);
+    return next <= time ? next : start;
+  }
+  const offset = zone.offset(time);
+  if (zone.offset(local - offset) === offset) return local - offset;
+  const change = transitionIn(local - offset, time, zone);
+  const continues = localStart(toLocal(change - 1, zone), size) === local;
+  return continues ? bucketStart(change - 1, size, zone) : change;
+}
+
+/** The start of the bucket after the one that starts at `start`. */
+export function nextBucket(start: number, size: BucketSize, zone?: Zone): number {
+  if (zone === undefined) return localNext(start, size);
+  const local = localNext(localStart(toLocal(start, zone), size), size);
+  if (spansDays(size)) return toUtc(local, zone);
+  const offset = zone.offset(start);
+  if (zone.offset(local - offset) === offset) return local - offset;
+  const change = transitionIn(start, local - offset, zone);
+  return bucketStart(change, size, zone) === change ? change : nextBucket(change, size, zone);
+}
+
+function spansDays(size: BucketSize): boolean {
+  return 'months' in size || size.millis >= millisPerDay;
+}
+
+/** The first instant after `from` that has the offset of `to`. */
+function transitionIn(from: number, to: number, zone: Zone): number {
+  let [low, high] = [from, to];
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2);
+    if (zone.offset(middle) === zone.offset(to)) high = middle;
+    else low = middle;
+  }
+  return high;
+}
+
+function localStart(time: number, size: BucketSize): number {
   if ('millis' in size) return Math.floor((time - monday) / size.millis) * size.millis + monday;
   return startOfMonth(Math.floor(monthOf(time) / size.months) * size.months);
 }
 
-/** The start of the bucket after the one that starts at `start`. */
-export function nextBucket(start: number, size: BucketSize): number {
+function localNext(start: number, size: BucketSize): number {
   return 'millis' in size ? start + size.millis : startOfMonth(monthOf(start) + size.months);
 }
 

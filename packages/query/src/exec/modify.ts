@@ -1,4 +1,5 @@
 import { hasCode, isNumber, isThemisError, type Value, type ValueObject } from '@themisdb/base';
+import { tryFormatIso } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, WriteOptions, WriteResult } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
@@ -43,7 +44,7 @@ async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches 
 
 /** The outcome of one row's write. `skipped` means that no write was needed. */
 export type Outcome =
-  | Pick<WriteResult, 'before' | 'after'>
+  | Pick<WriteResult, 'before' | 'after' | 'isMerged'>
   | { readonly skipped: true; readonly before: StoredRecord | undefined };
 
 async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
@@ -208,6 +209,13 @@ export function finishRow(
   const skipped = 'skipped' in outcome;
   if (skipped) run.counters.writesIgnored++;
   else run.counters.writesExecuted++;
+  if (!skipped && outcome.isMerged === true) {
+    const time = tryFormatIso(outcome.after!.read({ steps: ['time'] }) as number);
+    run.context.warn(
+      'INVALID_POINT',
+      `The point at ${time} replaced another point of its series in the same millisecond. Times are kept in whole milliseconds: tell such points apart with a tag.`,
+    );
+  }
   const after = skipped ? outcome.before : outcome.after;
   if (registers.old !== undefined) row[registers.old] = documentIn(outcome.before);
   if (registers.new !== undefined) row[registers.new] = documentIn(after);

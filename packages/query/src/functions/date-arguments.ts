@@ -2,7 +2,7 @@ import { isNumber, type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import { instantMax, instantMin, tryFormatIso, tryParseDate } from '@themisdb/protocol';
-import { mustZone, toLocal, zoneUnits, type Zone } from './date-zone.ts';
+import { mustZone, toLocal, zoneUnits, type Zone } from '@themisdb/models';
 import { warned, wrongType } from './define.ts';
 
 type Context = EvaluationContext;

@@ -16,7 +16,7 @@ import {
   millisPerSecond,
   tryParseDuration,
 } from '@themisdb/protocol';
-import { mustZone, toLocal, toUtc, type Zone } from './date-zone.ts';
+import { mustZone, toLocal, toUtc, type Zone } from '@themisdb/models';
 import { define, finite, wrongType } from './define.ts';
 import { timeBucket } from './time-bucket.ts';
 

@@ -14,7 +14,7 @@ import {
   tryFormatIso,
   tryParseDate,
 } from '@themisdb/protocol';
-import { mustZone, toLocal, toUtc } from './date-zone.ts';
+import { mustZone, toLocal, toUtc } from '@themisdb/models';
 
 const seed = 20_240_229;
 

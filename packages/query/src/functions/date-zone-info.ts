@@ -1,5 +1,5 @@
 import { millisPerDay } from '@themisdb/protocol';
-import type { Zone } from './date-zone.ts';
+import type { Zone } from '@themisdb/models';
 
 /** The version of the time zone database, such as "2025b", or null if the JavaScript engine does not expose it. */
 export const timeZoneDatabase: string | null =

@@ -21,7 +21,7 @@ import {
   tryFormatIso,
   tryParseDate,
 } from '@themisdb/protocol';
-import { toLocal, toUtc, zoneNames, type Zone } from './date-zone.ts';
+import { toLocal, toUtc, zoneNames, type Zone } from '@themisdb/models';
 import { abbreviationOf, isSummerTime, timeZoneDatabase } from './date-zone-info.ts';
 import { define, define1, perRun, wrongType } from './define.ts';
 

@@ -3,7 +3,6 @@ import { bucketSizeOf, bucketStart, type BucketSize } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import type { AqlFunction } from './contract.ts';
 import { instantOf, zoneOf } from './date-arguments.ts';
-import { toLocal, toUtc } from './date-zone.ts';
 import { define, warned } from './define.ts';
 
 const name = 'TIME_BUCKET';
@@ -29,8 +28,7 @@ function bucket([time, given, zoneValue]: readonly Value[], context: EvaluationC
   if (instant === null || zone === null) return null;
   const size = sizeOf(given!);
   if (size === undefined) return warned(context, name, 'AQL_INVALID_ARGUMENT_TYPE', hint);
-  if (zone === undefined) return bucketStart(instant, size);
-  return toUtc(bucketStart(toLocal(instant, zone), size), zone, instant);
+  return bucketStart(instant, size, zone);
 }
 
 export const timeBucket: AqlFunction = define(

@@ -157,6 +157,8 @@ export interface WriteResult {
   /** The document before and after, with system attributes; absent where there is none. */
   readonly before?: StoredRecord | undefined;
   readonly after?: StoredRecord | undefined;
+  /** Set for a point that replaced another one, as in `SeriesWritten.merged`. */
+  readonly isMerged?: boolean;
 }
 
 /**

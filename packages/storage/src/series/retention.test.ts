@@ -42,7 +42,7 @@ test('points expire after the retention period, and their space is reclaimed lat
     const late = { tags: doc({ host: 'a' }), times: [start - 2 * day], values: [1] };
     await write(store, async (t) => {
       const tooOld = [{ series: 0, point: 0 }];
-      expect(await t.putPoints(cpu, [late])).toEqual({ written: 0, tooOld });
+      expect(await t.putPoints(cpu, [late])).toEqual({ written: 0, tooOld, merged: [] });
     });
 
     await env.timers.sleep(day);

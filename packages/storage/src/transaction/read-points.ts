@@ -30,6 +30,16 @@ export function readPoints(
   return readPieces(state, collection, uuid, range) as AsyncIterableIterator<Points>;
 }
 
+/** Like `readPoints`, but leaves the read set alone, so that the read causes no conflict. */
+export function peekPoints(
+  state: TransactionState,
+  collection: CollectionInfo,
+  uuid: Uuid,
+  range: PointRange,
+): AsyncIterableIterator<Points> {
+  return readPieces(state, collection, uuid, { ...range, isPeek: true }) as AsyncIterableIterator<Points>;
+}
+
 /** See `Transaction.readTotals`. */
 export function readTotals(
   state: TransactionState,
@@ -49,7 +59,7 @@ async function* readPieces(
   state: TransactionState,
   collection: CollectionInfo,
   uuid: Uuid,
-  { from: wanted = -Infinity, to = Infinity, reverse = false }: PointRange,
+  { from: wanted = -Infinity, to = Infinity, reverse = false, isPeek = false }: PointRange & { readonly isPeek?: boolean },
   suffices?: (totals: PointTotals) => boolean,
 ): AsyncIterableIterator<PointsOrTotals> {
   state.mustBeOpen();
@@ -61,7 +71,7 @@ async function* readPieces(
   if (from > to) return;
   const recordKey = state.recordKey(collection, uuid);
   const own = state.points?.read(keyText(recordKey));
-  const fresh = own?.isCleared === true ? noPoints : await readFresh(state, recordKey, from, to);
+  const fresh = own?.isCleared === true ? noPoints : await readFresh(state, recordKey, { from, to, isPeek });
   let rest = between(merge(fresh, own?.points ?? noPoints), from, to);
   if (own?.isCleared !== true) {
     for await (const block of chunksOf(state, recordKey, { from, to, reverse })) {
@@ -113,13 +123,12 @@ function totalsOf(
 async function readFresh(
   state: TransactionState,
   recordKey: Uint8Array,
-  from: number,
-  to: number,
+  { from, to, isPeek }: { readonly from: number; readonly to: number; readonly isPeek: boolean },
 ): Promise<Points> {
   const gte = freshKey(recordKey, dayOf(from));
   const lt =
     to === Infinity ? rangeOf(seriesPrefix(recordKey)).lt : freshKey(recordKey, dayOf(to) + 1);
-  state.reads?.addRange({ gte: keyText(gte), lt: keyText(lt) });
+  if (!isPeek) state.reads?.addRange({ gte: keyText(gte), lt: keyText(lt) });
   const { engine, shard } = state.context;
   const found: Points[] = [];
   let points = 0;

@@ -1,8 +1,8 @@
 import { hasCode, isNumber, isObject, type Value, type ValueObject } from '@themisdb/base';
-import { themisError, tryFormatIso, type Uuid } from '@themisdb/protocol';
+import { hasSubMilliseconds, themisError, tryFormatIso, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { Points, SeriesWrite, SeriesWritten } from '../contract/series.ts';
+import type { PointRange, Points, SeriesWrite, SeriesWritten } from '../contract/series.ts';
 import type { WriteResult } from '../contract/transaction.ts';
 import { keyText } from '../format/keys.ts';
 import { readRecords } from './reader.ts';
@@ -12,7 +12,7 @@ import { inOrder, pointsOf, seriesKeyOf, tagsOf, timeOf, valueOf } from '../seri
 import { Pause } from '../series/pause.ts';
 import { PendingPoints } from '../series/pending-points.ts';
 import { PointRecord } from '../series/point-record.ts';
-import { readPoints } from './read-points.ts';
+import { peekPoints, readPoints } from './read-points.ts';
 import { oldestKept } from '../series/retention.ts';
 
 type Failed = { readonly error: unknown };
@@ -48,12 +48,16 @@ export async function putPoints(
   const tooOld: { readonly series: number; readonly point: number }[] = [];
   const targets: Target[] = [];
   const writes: Points[][] = [];
+  const sources = new Map<Uuid, { readonly series: number[]; mayMerge: boolean }>();
   let written = 0;
   for (const [series, write] of given.entries()) {
     const pieces: Points[] = [];
+    let mayMerge = write.times.some(isRounded);
     for (const [from, to] of slicesOf(write)) {
       const points = inSeries(series, () => pointsOf(write, from, to));
       const kept = between(points, oldest, Infinity);
+      const last = pieces.at(-1)?.times.at(-1) ?? -Infinity;
+      mayMerge ||= points.times.length < to - from || kept.times[0]! <= last;
       if (kept.times.length < points.times.length)
         for (let point = from; point < to; point++)
           if (timeOf(write.times[point]!) < oldest) tooOld.push({ series, point });
@@ -63,19 +67,66 @@ export async function putPoints(
     written += write.times.length;
     if (pieces.length === 0) continue;
     const tags = inSeries(series, () => tagsOf(write.tags));
-    targets.push(targetOf(collection, tags));
+    const target = targetOf(collection, tags);
+    const source = sources.get(target.uuid);
+    if (source === undefined) sources.set(target.uuid, { series: [series], mayMerge });
+    else {
+      source.series.push(series);
+      source.mayMerge = true;
+    }
+    targets.push(target);
     writes.push(pieces);
   }
   state.mustFit(pointBytes * written, targets.length);
   await ensureSeries(state, collection, targets, create);
+  const merged: { readonly series: number; readonly point: number }[] = [];
+  for (const [uuid, { series: all, mayMerge }] of sources) {
+    if (!mayMerge) continue;
+    const merges = new Merges(state, collection, uuid);
+    for (const series of all)
+      for (const point of await merges.among(given[series]!.times, pause)) merged.push({ series, point });
+  }
   targets.forEach((target, i) => {
     for (const points of writes[i]!) buffer(state, collection, target, points);
   });
-  return { written: written - tooOld.length, tooOld };
+  return { written: written - tooOld.length - merged.length, tooOld, merged };
+}
+
+function isRounded(time: Value): boolean {
+  return typeof time === 'string' && hasSubMilliseconds(time);
+}
+
+/** Finds the points of one write to a series that fall into the millisecond of another point. */
+class Merges {
+  readonly #seen = new Set<number>();
+  readonly #oldest: number;
+  readonly #read: (range: PointRange) => AsyncIterable<Points>;
+
+  constructor(state: TransactionState, collection: CollectionInfo, uuid: Uuid) {
+    this.#oldest = oldestKept(collection, state.nowMs);
+    this.#read = (range) => peekPoints(state, collection, uuid, range);
+  }
+
+  /** Returns positions in `given`, whose times must be valid. Stored points are read only for rounded times. */
+  async among(given: readonly Value[], pause: Pause): Promise<number[]> {
+    const merged: number[] = [];
+    for (const [from, to] of slicesOf({ times: given })) {
+      const rounded = Float64Array.from(given.slice(from, to).filter(isRounded), timeOf).sort();
+      const stored = new Set((await pointsAt(this.#read, rounded)).times);
+      for (let point = from; point < to; point++) {
+        const time = timeOf(given[point]!);
+        if (time < this.#oldest) continue;
+        if (this.#seen.has(time) || (stored.has(time) && isRounded(given[point]!))) merged.push(point);
+        this.#seen.add(time);
+      }
+      await pause.after(to - from);
+    }
+    return merged;
+  }
 }
 
 /** Positions of points that are checked without a pause; an empty series has one slice. */
-function* slicesOf({ times }: SeriesWrite): Generator<readonly [from: number, to: number]> {
+function* slicesOf({ times }: Pick<SeriesWrite, 'times'>): Generator<readonly [from: number, to: number]> {
   for (let from = 0; from === 0 || from < times.length; from += pointsAtOnce)
     yield [from, Math.min(times.length, from + pointsAtOnce)];
 }
@@ -100,12 +151,14 @@ export async function insertPoints(
 ): Promise<Outcome[]> {
   const groups = new Groups(collection);
   const oldest = oldestKept(collection, state.nowMs);
-  const results = documents.map((document): Outcome => {
+  const rows = new Map<Target, number[]>();
+  const results = documents.map((document, row): Outcome => {
     try {
       const time = timeOf(document['time'] ?? null);
       const value = valueOf(document['value'] ?? null);
       if (time < oldest) throw tooOldError(collection, time, oldest);
       const target = groups.add(tagsOf(document, columns), time, value);
+      if (rows.get(target)?.push(row) === undefined) rows.set(target, [row]);
       return resultOf(state, target, { after: [time, value] });
     } catch (error) {
       return { error };
@@ -113,7 +166,15 @@ export async function insertPoints(
   });
   state.mustFit(pointBytes * documents.length, groups.targets.length);
   await ensureSeries(state, collection, groups.targets, create);
-  groups.forEach((target, points) => buffer(state, collection, target, points));
+  const pause = new Pause(state.context.env.timers);
+  for (const { target, points } of groups.all()) {
+    const own = rows.get(target)!;
+    const times = own.map((row) => documents[row]!['time']!);
+    if (points.times.length < own.length || times.some(isRounded))
+      for (const at of await new Merges(state, collection, target.uuid).among(times, pause))
+        results[own[at]!] = { ...(results[own[at]!] as WriteResult), isMerged: true };
+    buffer(state, collection, target, points);
+  }
   return results;
 }
 
@@ -136,7 +197,7 @@ export async function removePoints(
   state.mustFit(pointBytes * documents.length, groups.targets.length);
   const found = new Map<Target, Points>();
   for (const { target, points } of groups.all()) {
-    const there = await pointsAt(state, collection, target, points.times);
+    const there = await pointsAt((range) => readPoints(state, collection, target.uuid, range), points.times);
     found.set(target, there);
     if (there.times.length === 0) continue;
     const values = new Float64Array(there.times.length).fill(NaN);
@@ -167,20 +228,17 @@ export function removeSeries(
 
 /** Returns those of the given times at which the series has a point, in ascending order. */
 async function pointsAt(
-  state: TransactionState,
-  collection: CollectionInfo,
-  { uuid }: Target,
+  read: (range: PointRange) => AsyncIterable<Points>,
   wanted: Float64Array,
 ): Promise<Points> {
   const times: number[] = [];
   const values: number[] = [];
-  const range = { from: wanted[0]!, to: wanted[wanted.length - 1]! };
-  for await (const piece of readPoints(state, collection, uuid, range)) {
-    let at = 0;
-    for (const time of wanted) {
-      while (at < piece.times.length && piece.times[at]! < time) at++;
-      if (piece.times[at] !== time) continue;
-      times.push(time);
+  let next = 0;
+  for await (const piece of wanted.length === 0 ? [] : read({ from: wanted[0]!, to: wanted.at(-1)! })) {
+    for (; wanted[next]! <= piece.times.at(-1)!; next++) {
+      const at = positionOf(piece, wanted[next]!);
+      if (piece.times[at] !== wanted[next]) continue;
+      times.push(wanted[next]!);
       values.push(piece.values[at]!);
     }
   }
@@ -217,10 +275,6 @@ class Groups {
       target,
       points: inOrder({ times: Float64Array.from(times), values: Float64Array.from(values) }),
     }));
-  }
-
-  forEach(visit: (target: Target, points: Points) => void): void {
-    for (const { target, points } of this.all()) visit(target, points);
   }
 }
 

@@ -471,8 +471,8 @@ class AsyncScope:
                 the series.
 
         Returns:
-            The number of points written, and the points rejected as older than the retention
-            period.
+            The number of points written, the points rejected as older than the retention
+            period, and those that replaced another point in the same millisecond.
         """
         series = {"tags": tags or {}, "times": times_in_json(times), "values": values}
         body = {"collection": collection, "series": [series]}
@@ -521,6 +521,7 @@ class AsyncScope:
         end: Time | None = None,
         by: Sequence[str] | None = None,
         fill: Literal["none", "null", "previous", "linear"] | float | None = None,
+        timezone: str | None = None,
     ) -> list[SeriesColumns]:
         """Aggregates time series into time buckets, with one result column for each function.
 
@@ -535,6 +536,7 @@ class AsyncScope:
             end: The end of the time range, exclusive.
             by: The tags to group by. By default, each series is aggregated separately.
             fill: How to fill empty buckets. By default, they are omitted.
+            timezone: The time zone of the buckets, such as `Europe/Berlin`. Defaults to UTC.
         """
         body = {
             "collection": collection,
@@ -545,6 +547,7 @@ class AsyncScope:
             "to": end,
             "by": by,
             "fill": fill,
+            "timezone": timezone,
         }
         return (await self._session.read("POST", "/ts/aggregate", _given(body)))["series"]
 

@@ -472,8 +472,8 @@ class Scope:
                 the series.
 
         Returns:
-            The number of points written, and the points rejected as older than the retention
-            period.
+            The number of points written, the points rejected as older than the retention
+            period, and those that replaced another point in the same millisecond.
         """
         series = {"tags": tags or {}, "times": times_in_json(times), "values": values}
         body = {"collection": collection, "series": [series]}
@@ -522,6 +522,7 @@ class Scope:
         end: Time | None = None,
         by: Sequence[str] | None = None,
         fill: Literal["none", "null", "previous", "linear"] | float | None = None,
+        timezone: str | None = None,
     ) -> list[SeriesColumns]:
         """Aggregates time series into time buckets, with one result column for each function.
 
@@ -536,6 +537,7 @@ class Scope:
             end: The end of the time range, exclusive.
             by: The tags to group by. By default, each series is aggregated separately.
             fill: How to fill empty buckets. By default, they are omitted.
+            timezone: The time zone of the buckets, such as `Europe/Berlin`. Defaults to UTC.
         """
         body = {
             "collection": collection,
@@ -546,6 +548,7 @@ class Scope:
             "to": end,
             "by": by,
             "fill": fill,
+            "timezone": timezone,
         }
         return (self._session.read("POST", "/ts/aggregate", _given(body)))["series"]
 

@@ -76,6 +76,10 @@ const aggregateRequest = z
       description:
         'Bucket size: an ISO 8601 duration such as "PT5M", or milliseconds. Default: a single bucket.',
     }),
+    timezone: z.string().optional().meta({
+      description:
+        'The time zone of the buckets, such as "Europe/Berlin", and of a `from` or `to` without an offset. Default: UTC.',
+    }),
     functions: z.array(z.string()).min(1).max(20).meta({
       description:
         'avg, min, max, sum, count, first, last, stddev, increase, rate (per second), median, p99 and other percentiles.',
@@ -102,6 +106,9 @@ const putResponse = z
         error: z.object({ code: z.string(), message: z.string() }),
       }),
     ),
+    merged: z.array(z.object({ series: z.int().optional(), point: z.int() })).optional().meta({
+      description: 'The points that replaced another one in the same millisecond, if any.',
+    }),
   })
   .meta({ id: 'SeriesPutResponse' });
 const queryResponse = z
@@ -133,7 +140,7 @@ export const seriesRoutes: readonly Route[] = [
     permission: 'entity:write',
     summary: 'Write points of time series.',
     description:
-      'All points are written atomically, and missing series are created. A point replaces an existing point with the same time. Points older than the retention period are skipped and listed in `refused`.',
+      'All points are written atomically, and missing series are created. A point replaces an existing point with the same time. Times are rounded down to milliseconds. A point that replaces another point of the request, or a stored point because its time was rounded, is listed in `merged` and not counted as `written`. Points older than the retention period are skipped and listed in `refused`.',
     headers: ['X-Themis-Transaction', 'Idempotency-Key'],
     body: { schema: putRequest },
     responses: { 200: { description: 'On disk.', schema: putResponse } },
@@ -166,7 +173,7 @@ export const seriesRoutes: readonly Route[] = [
     permission: 'entity:read',
     summary: 'Aggregate time series into time buckets.',
     description:
-      'Aggregates are computed from the raw points, so late points are included immediately. `rate` is the per-second increase of a counter, and accounts for counter resets.',
+      'Aggregates are computed from the raw points, so late points are included immediately. `increase` and `rate` (per second) take a counter to rise evenly between its points, and a decrease for a reset. They and the fills `previous` and `linear` also use the points next to the range. With other fills, the increase in a bucket without points counts towards the next bucket with points.',
     headers: ['X-Themis-Transaction'],
     body: { schema: aggregateRequest },
     responses: {

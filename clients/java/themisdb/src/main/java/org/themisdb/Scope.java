@@ -452,7 +452,8 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * @param functions {@code avg}, {@code min}, {@code max}, {@code sum}, {@code count}, {@code
    *   first}, {@code last}, {@code stddev}, {@code increase}, {@code rate}, {@code median}, or a
    *   percentile such as {@code p99}.
-   * @param options Additional fields of {@code POST /ts/aggregate}: {@code by} and {@code fill}.
+   * @param options Additional fields of {@code POST /ts/aggregate}: {@code by}, {@code fill} and
+   *     {@code timezone}.
    */
   public List<SeriesColumns> tsAggregate(
       String collection,

@@ -6,9 +6,10 @@ import java.util.List;
 
 /**
  * The outcome of a time series write. {@code refused} lists the input positions of points that are
- * older than the retention period.
+ * older than the retention period, and {@code merged} those of points that replaced another point
+ * in the same millisecond.
  */
-public record SeriesPutResult(long written, List<Refused> refused) {
+public record SeriesPutResult(long written, List<Refused> refused, List<Integer> merged) {
 
   /** A rejected point, identified by its zero-based position in the input. */
   public record Refused(int point, ThemisException error) {}
@@ -19,6 +20,8 @@ public record SeriesPutResult(long written, List<Refused> refused) {
       JsonNode error = each.path("error");
       refused.add(new Refused(each.path("point").asInt(), ThemisException.of(error, 400, error)));
     }
-    return new SeriesPutResult(response.path("written").asLong(), refused);
+    List<Integer> merged = new ArrayList<>();
+    for (JsonNode each : response.path("merged")) merged.add(each.path("point").asInt());
+    return new SeriesPutResult(response.path("written").asLong(), refused, merged);
   }
 }

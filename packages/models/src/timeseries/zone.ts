@@ -17,6 +17,8 @@ export class Zone {
   readonly #formatter: Intl.DateTimeFormat | undefined;
   /** Cached offsets at the start of each span, keyed by span number. */
   readonly #offsets = new Map<number, number>();
+  /** The instants of the transitions found so far, keyed by span number. */
+  readonly #changes = new Map<number, number>();
 
   /** Without a formatter the zone is UTC. */
   constructor(name: string, formatter: Intl.DateTimeFormat | undefined) {
@@ -26,9 +28,15 @@ export class Zone {
 
   /** Milliseconds that local time is ahead of UTC at an instant. */
   offset(instant: number): number {
-    const span = Math.floor(instant / spanMs);
-    const offset = this.#offsetAtStart(span);
-    return offset === this.#offsetAtStart(span + 1) ? offset : this.#read(instant);
+    const span = Math.floor(Math.max(-dateMax, Math.min(dateMax, instant)) / spanMs);
+    const [before, after] = [this.#offsetAtStart(span), this.#offsetAtStart(span + 1)];
+    if (before === after) return before;
+    let change = this.#changes.get(span);
+    if (change === undefined) {
+      change = this.#changeBetween(span * spanMs, (span + 1) * spanMs, before);
+      this.#changes.set(span, change);
+    }
+    return instant < change ? before : after;
   }
 
   /**
@@ -70,7 +78,7 @@ export class Zone {
     let offset = this.#offsets.get(span);
     if (offset === undefined) {
       offset = this.#read(span * spanMs);
-      if (this.#offsets.size >= spansMax) this.#offsets.clear();
+      if (this.#offsets.size >= spansMax) for (const map of [this.#offsets, this.#changes]) map.clear();
       this.#offsets.set(span, offset);
     }
     return offset;
@@ -82,8 +90,10 @@ export class Zone {
   }
 }
 
-// Offsets are cached per span, because the formatter is slow. No offset changes and changes back within one span.
+// Offsets are cached per span, because the formatter is slow. No offset changes twice within one span.
 const spanMs = 10 * millisPerDay;
+/** The formatter refuses instants not far beyond this. */
+const dateMax = 8e15;
 const spansMax = 20_000;
 const spansSearched = 3_700;
 

@@ -1,0 +1,171 @@
+/** A stretch of time in milliseconds. `end` is exclusive. */
+export interface Span {
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface Point {
+  readonly time: number;
+  readonly value: number;
+}
+
+/** How much a counter rose between two of its points, which are `steps` apart. */
+interface Rise extends Span {
+  readonly amount: number;
+  readonly steps: number;
+}
+
+/** A series is still running if it is at most this many of its intervals behind, as in Prometheus. */
+const intervalsMax = 1.1;
+
+/**
+ * Computes `increase` and `rate` for a group of counters. A counter is taken to rise evenly between two
+ * of its points, and a decrease is a reset to 0. Each bucket gets the share of the rise that falls into
+ * it, so the results do not depend on where the buckets and the range are cut.
+ *
+ * The rate divides by the part of the bucket that lies between the first and the last point of the group.
+ * Its series are not sampled at the same instant, so for the rate, each running series is extended to
+ * those two points.
+ */
+export class Counters {
+  readonly #range: Span;
+  readonly #measured: Shares;
+  readonly #extended: Shares;
+  /** The first and the last rise of each series that has two points. */
+  readonly #ends: { readonly first: Rise; last: Rise }[] = [];
+  #previous: Point | undefined;
+  #isNew = true;
+
+  constructor(range: Span, bucketAt: (time: number) => Span) {
+    this.#range = range;
+    this.#measured = new Shares(range, bucketAt);
+    this.#extended = new Shares(range, bucketAt);
+  }
+
+  beginSeries(): void {
+    this.#previous = undefined;
+    this.#isNew = true;
+  }
+
+  /** Adds the next point of the current series. */
+  addPoint(point: Point): void {
+    const previous = this.#previous;
+    if (previous === undefined) this.#previous = point;
+    else this.addRun(point, riseBetween(previous.value, point.value), 1);
+  }
+
+  /** Adds further points within the bucket of the latest one: their last, their rise and their number. */
+  addRun(last: Point, amount: number, steps: number): void {
+    if (steps === 0) return;
+    const rise = { start: this.#previous!.time, end: last.time, amount, steps };
+    this.#previous = last;
+    this.#measured.add(rise);
+    if (this.#isNew) this.#ends.push({ first: rise, last: rise });
+    else this.#ends.at(-1)!.last = rise;
+    this.#isNew = false;
+  }
+
+  /**
+   * Ends the input, and returns a function that evaluates buckets, which must come in time order. It
+   * returns undefined for a bucket outside of the points. `skipped` is the increase since the end of the
+   * bucket before.
+   */
+  finish(): (bucket: Span) => { rate: number; increase: number; skipped: number } | undefined {
+    const start = this.#ends.reduce((min, { first }) => Math.min(min, first.start), Infinity);
+    const end = this.#ends.reduce((max, { last }) => Math.max(max, last.end), -Infinity);
+    let finalRate = 0;
+    for (const { first, last } of this.#ends) {
+      this.#extend(first, { start, end: first.start });
+      if (this.#extend(last, { start: last.end, end })) finalRate += perSecond(last);
+    }
+    const [measured, extended] = [this.#measured.reader(), this.#extended.reader()];
+    return (bucket) => {
+      const { inside, skipped } = measured(bucket);
+      const added = extended(bucket).inside;
+      const from = Math.max(bucket.start, this.#range.start, start);
+      const to = Math.min(bucket.end, this.#range.end);
+      if (from >= to || from > end) return undefined;
+      // A bucket that begins with the last point has no time of its own to divide by.
+      const rate = from === end ? finalRate : (1000 * (inside + added)) / (Math.min(to, end) - from);
+      return { rate, increase: inside, skipped };
+    };
+  }
+
+  /** Continues a rise over an adjacent span, unless that is too long. */
+  #extend(rise: Rise, { start, end }: Span): boolean {
+    if (end - start > (intervalsMax * (rise.end - rise.start)) / rise.steps) return false;
+    this.#extended.add({ start, end, amount: (perSecond(rise) * (end - start)) / 1000, steps: 1 });
+    return true;
+  }
+}
+
+/** How much a counter rose from one value to the next. */
+export function riseBetween(previous: number, next: number): number {
+  return next >= previous ? next - previous : next;
+}
+
+function perSecond({ start, end, amount }: Rise): number {
+  return (1000 * amount) / (end - start);
+}
+
+/** Divides rises among buckets, in constant time for each rise however many buckets it spans. */
+class Shares {
+  readonly #range: Span;
+  readonly #bucketAt: (time: number) => Span;
+  /**
+   * By the start of a bucket: the amounts of the rises that begin or end in it, and the change in the
+   * number and the total rate of the rises that pass through whole buckets.
+   */
+  readonly #entries = new Map<number, { amount: number; passing: number; rate: number }>();
+
+  constructor(range: Span, bucketAt: (time: number) => Span) {
+    this.#range = range;
+    this.#bucketAt = bucketAt;
+  }
+
+  add(rise: Rise): void {
+    const [from, to] = [Math.max(rise.start, this.#range.start), Math.min(rise.end, this.#range.end)];
+    if (from >= to) return;
+    const length = rise.end - rise.start;
+    const share = (millis: number): number =>
+      millis === length ? rise.amount : (rise.amount * millis) / length;
+    const first = this.#bucketAt(from);
+    this.#entry(first.start).amount += share(Math.min(to, first.end) - from);
+    if (to <= first.end) return;
+    const last = this.#bucketAt(to - 1);
+    this.#entry(last.start).amount += share(to - last.start);
+    if (last.start === first.end) return;
+    for (const [at, sign] of [[first.end, 1], [last.start, -1]] as const) {
+      const entry = this.#entry(at);
+      entry.passing += sign;
+      entry.rate += sign * perSecond(rise);
+    }
+  }
+
+  #entry(start: number): { amount: number; passing: number; rate: number } {
+    let entry = this.#entries.get(start);
+    if (entry === undefined) this.#entries.set(start, (entry = { amount: 0, passing: 0, rate: 0 }));
+    return entry;
+  }
+
+  /** Returns a function that sums the shares in a bucket, and those since the bucket of its last call. */
+  reader(): (bucket: Span) => { readonly inside: number; readonly skipped: number } {
+    const starts = Float64Array.from(this.#entries.keys()).sort();
+    let [next, now, passing, rate] = [0, -Infinity, 0, 0];
+    const sumUntil = (end: number): number => {
+      let sum = 0;
+      for (;;) {
+        const start = Math.min(starts[next] ?? Infinity, end);
+        if (passing > 0) sum += (rate * (start - now)) / 1000;
+        now = start;
+        if (start === end) return sum;
+        const entry = this.#entries.get(starts[next++]!)!;
+        sum += entry.amount;
+        passing += entry.passing;
+        // Dropping the rounding error here keeps a flat counter at exactly 0.
+        rate = passing === 0 ? 0 : Math.max(0, rate + entry.rate);
+      }
+    };
+    return ({ start, end }) => ({ skipped: sumUntil(start), inside: sumUntil(end) });
+  }
+}

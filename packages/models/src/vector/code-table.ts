@@ -8,6 +8,9 @@ export interface Code {
   readonly scale: number;
   /** The squared norm of the quantized vector. */
   readonly square: number;
+  /** The vector itself, and the origin from which it was encoded. */
+  readonly vector: readonly number[];
+  readonly origin: readonly number[] | undefined;
 }
 
 /** A query vector that is ready for comparison. */
@@ -18,6 +21,10 @@ export interface Target {
 }
 
 const greatest = 127;
+/** The origin is final once the table has this many vectors. */
+const originSamples = 127;
+/** Errors are bounded at this many standard deviations. */
+const deviations = 5;
 
 /**
  * An append-only table of quantized vectors. Their scores are approximate and serve to find candidates;
@@ -31,31 +38,33 @@ export class CodeTable {
   readonly #metric: Metric;
   /** A multiple of 16, as the kernel requires. */
   readonly #rowBytes: number;
+  /** Bounds the squared length of an error, in variances of one component. */
+  readonly #errorSquares: number;
   #arena: Arena | undefined;
   readonly #blocks: number[] = [];
   #addresses = new Uint32Array(64);
-  #scales = new Float32Array(64);
-  #squares = new Float32Array(64);
-  #largestScale = 0;
-  #largestSquare = 0;
+  #scales = new Float64Array(64);
+  #squares = new Float64Array(64);
   /**
-   * For l2, which is translation invariant: the first vector, subtracted from all vectors to keep the
-   * components small.
+   * For l2, which is translation invariant: the median of the first vectors, which no outlier can move
+   * far. It is subtracted from all vectors to keep the components small.
    */
   #origin: readonly number[] | undefined;
+  /** The first vectors, until the origin is final. */
+  #samples: (readonly number[])[] = [];
 
   constructor(dimension: number, metric: Metric) {
     this.#dimension = dimension;
     this.#metric = metric;
     this.#rowBytes = Math.ceil(dimension / 16) * 16;
+    this.#errorSquares = (Math.sqrt(dimension) + deviations) ** 2;
   }
 
   get bytes(): number {
-    return this.#blocks.length * blockBytes + this.#addresses.length * 12;
+    return this.#blocks.length * blockBytes + this.#addresses.length * 20;
   }
 
   add(vector: readonly number[]): void {
-    if (!this.#metric.isSimilarity) this.#origin ??= vector;
     this.#arena ??= this.#openArena();
     const perBlock = Math.floor(blockBytes / this.#rowBytes);
     if (this.count === this.#blocks.length * perBlock) {
@@ -65,15 +74,30 @@ export class CodeTable {
       this.#blocks.push(block);
     }
     if (this.count === this.#addresses.length) this.#grow();
+    this.#addresses[this.count] = this.#blocks.at(-1)! + (this.count % perBlock) * this.#rowBytes;
+    this.#store(this.count++, vector);
+    if (!this.#metric.isSimilarity && this.count <= originSamples) this.#addSample(vector);
+  }
+
+  #store(position: number, vector: readonly number[]): void {
     const { numbers, scale, square } = this.encode(vector);
-    const address = this.#blocks.at(-1)! + (this.count % perBlock) * this.#rowBytes;
-    this.#arena.bytes.set(numbers, address);
-    this.#addresses[this.count] = address;
-    this.#scales[this.count] = scale;
-    this.#squares[this.count] = square;
-    this.#largestScale = Math.max(this.#largestScale, scale);
-    this.#largestSquare = Math.max(this.#largestSquare, square);
-    this.count++;
+    this.#arena!.bytes.set(numbers, this.#addresses[position]);
+    this.#scales[position] = scale;
+    this.#squares[position] = square;
+  }
+
+  /** Moves the origin at 1, 3, 7, … vectors, and encodes them again. */
+  #addSample(vector: readonly number[]): void {
+    const samples = this.#samples;
+    const count = samples.push(vector);
+    if ((count & (count + 1)) !== 0) return;
+    const column = new Float64Array(count);
+    this.#origin = vector.map((_, i) => {
+      for (let n = 0; n < count; n++) column[n] = samples[n]![i]!;
+      return column.sort()[count >> 1]!;
+    });
+    samples.forEach((each, position) => this.#store(position, each));
+    if (count === originSamples) this.#samples = [];
   }
 
   /**
@@ -92,7 +116,7 @@ export class CodeTable {
     const moved = origin === undefined ? vector : vector.map((each, i) => each - origin[i]!);
     let largest = 0;
     for (const each of moved) largest = Math.max(largest, Math.abs(each));
-    if (largest === 0) return { numbers, scale: 0, square: 0 };
+    if (largest === 0) return { numbers, scale: 0, square: 0, vector, origin };
     let squares = 0;
     for (let i = 0; i < moved.length; i++) {
       const code = Math.round((moved[i]! / largest) * greatest);
@@ -101,14 +125,15 @@ export class CodeTable {
     }
     // For cosine, vectors are normalized to length 1.
     const scale = this.#metric.name === 'cosine' ? 1 / Math.sqrt(squares) : largest / greatest;
-    return { numbers, scale, square: squares * scale * scale };
+    return { numbers, scale, square: squares * scale * scale, vector, origin };
   }
 
   /**
    * Loads a query vector into the shared scratch space. Load it again after every yield, because another
    * search may overwrite it.
    */
-  load({ numbers, scale, square }: Code): Target {
+  load(code: Code): Target {
+    const { numbers, scale, square } = code.origin === this.#origin ? code : this.encode(code.vector);
     return { address: this.#arena?.setTarget(numbers) ?? 0, scale, square };
   }
 
@@ -160,23 +185,41 @@ export class CodeTable {
   }
 
   /**
-   * Bounds the quantization error of scores against a target. Each component has a random error of up to
-   * half a step, so the total is about normally distributed; the bound is five standard deviations.
+   * Turns the score of a stored vector into an upper bound of its exact score. Each component has a random
+   * error of up to half a step, so the total is about normally distributed. The bound depends only on the
+   * two vectors, so that a coarse code does not make the others look uncertain.
    */
-  errorOf({ scale, square }: Code): number {
-    const variance = (scale ** 2 * this.#largestSquare + this.#largestScale ** 2 * square) / 12;
-    return 5 * Math.sqrt(variance) * (this.#metric.isSimilarity ? 1 : 2);
+  upperBound({ scale, square }: Target, position: number, score: number): number {
+    const own = this.#scales[position]!;
+    if (this.#metric.isSimilarity) {
+      const variance = (scale * scale * this.#squares[position]! + own * own * square) / 12;
+      return score + deviations * Math.sqrt(variance);
+    }
+    // With the error e of a difference d, the score is -(|d|² + 2 d·e + |e|²). Solve this for |d|.
+    const variance = (scale * scale + own * own) / 12;
+    const rest = -score - this.#errorSquares * variance;
+    // More than any exact score, so that all copies of the target are read before their tie is broken.
+    if (rest <= 0) return Number.MIN_VALUE;
+    const margin = deviations * Math.sqrt(variance);
+    return -((Math.sqrt(margin * margin + rest) - margin) ** 2);
+  }
+
+  /** What the exact score behind an upper bound probably reaches: a little less than its estimate. */
+  likelyScore(code: Code, position: number, bound: number): number {
+    const scores = new Float64Array(1);
+    this.compare(this.load(code), Int32Array.of(position), 1, scores);
+    return scores[0]! - (bound - scores[0]!) / 4;
   }
 
   #grow(): void {
     const length = this.#addresses.length * 2;
     this.#addresses = longer(this.#addresses, new Uint32Array(length));
-    this.#scales = longer(this.#scales, new Float32Array(length));
-    this.#squares = longer(this.#squares, new Float32Array(length));
+    this.#scales = longer(this.#scales, new Float64Array(length));
+    this.#squares = longer(this.#squares, new Float64Array(length));
   }
 }
 
-function longer<T extends Uint32Array | Float32Array>(old: T, next: T): T {
+function longer<T extends Uint32Array | Float64Array>(old: T, next: T): T {
   next.set(old);
   return next;
 }

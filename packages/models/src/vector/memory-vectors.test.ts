@@ -105,7 +105,7 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
       // Scores are estimates: a reader continues until no later hit can be among the ten.
       for (const list of searching.hits()) {
         hits.push(...list);
-        if (hits.length >= 10 && hits.at(-1)!.score < hits[9]!.score - searching.error!) break;
+        if (hits.length >= 10 && hits.at(-1)!.score < hits[9]!.likely!) break;
       }
       expect(hits.filter(({ slot }) => !members.has(slot))).toEqual([]);
       expect(hits.filter(({ slot }) => far.indexOf(slot) < 10).length).toBeGreaterThanOrEqual(9);

@@ -99,7 +99,7 @@ export class MemoryVectors implements InMemoryIndex {
     const code = this.#codes.encode(target);
     const { measure, name } = this.#metric;
     return {
-      error: this.#codes.errorOf(code),
+      isApproximate: true,
       hits: () => this.#hits(code, { wanted, recall }, visible),
       score: (record) => {
         const stored = this.#vectorIn(record);
@@ -132,7 +132,11 @@ export class MemoryVectors implements InMemoryIndex {
   ): Generator<readonly SlotHit[], void> {
     const isVisible = (position: number): boolean => visible.has(this.#slots[position]!);
     const toHits = (found: readonly ScoredVector[]): SlotHit[] =>
-      found.map(({ position, score }) => ({ slot: this.#slots[position]!, score }));
+      found.map(({ position, score }, i) => ({
+        slot: this.#slots[position]!,
+        score,
+        ...(i === wanted - 1 && { likely: this.#codes.likelyScore(code, position, score) }),
+      }));
     // Fetch extra results, because the last ones are held back until no better one can follow.
     const first = wanted + 10 + (wanted >> 1);
     const given = new Set<number>();
@@ -149,15 +153,16 @@ export class MemoryVectors implements InMemoryIndex {
       // recall would be poor.
       const visits =
         few === undefined ? count : Math.min(count / 2, (visitsPerWidth * width * linked) / count);
+      const target = this.#codes.load(code);
       const found = this.#graph.search(
-        this.#codes.load(code),
+        target,
         width,
         isWanted,
         Math.min(visits, visitsMax),
       );
       if (found.length === 0) break;
       const near = new Ranking();
-      for (const { position, score } of found) near.add(position, score);
+      for (const { position, score } of found) near.add(position, this.#codes.upperBound(target, position, score));
       const unlinked = { from: this.#graph.linked, isWanted };
       for (const _ of this.#compareAll(code, near, unlinked)) yield [];
       // Past this many results, linked vectors that the search missed may be nearer than the unlinked ones.
@@ -180,7 +185,7 @@ export class MemoryVectors implements InMemoryIndex {
   /** Finds the nearest vectors by brute force, as the ground truth for `RecallTable`. */
   *#nearestTo(code: Code, count: number): Generator<void, ReadonlySet<number>> {
     const ranking = new Ranking();
-    yield* this.#compareAll(code, ranking, {});
+    yield* this.#compareAll(code, ranking, { isRaw: true });
     const [best = []] = ranking.lists(count);
     return new Set(best.map((found) => found.position));
   }
@@ -212,9 +217,11 @@ export class MemoryVectors implements InMemoryIndex {
       readonly positions?: Int32Array | undefined;
       readonly from?: number;
       readonly isWanted?: (position: number) => boolean;
+      /** Ranks by the estimated scores, not by their upper bounds. */
+      readonly isRaw?: boolean;
     },
   ): Generator<void, void> {
-    const { positions, from = 0, isWanted } = which;
+    const { positions, from = 0, isWanted, isRaw = false } = which;
     const end = positions?.length ?? this.#codes.count;
     const slice = Math.ceil(sliceNumbers / code.numbers.length);
     let paused = from;
@@ -224,8 +231,12 @@ export class MemoryVectors implements InMemoryIndex {
         const position = positions === undefined ? at : positions[at]!;
         if (isWanted?.(position) !== false) batch[count++] = position;
       }
-      this.#codes.compare(this.#codes.load(code), batch, count, scores);
-      for (let i = 0; i < count; i++) ranking.add(batch[i]!, scores[i]!);
+      const target = this.#codes.load(code);
+      this.#codes.compare(target, batch, count, scores);
+      for (let i = 0; i < count; i++) {
+        const position = batch[i]!;
+        ranking.add(position, isRaw ? scores[i]! : this.#codes.upperBound(target, position, scores[i]!));
+      }
       if (at - paused < slice) continue;
       paused = at;
       yield;

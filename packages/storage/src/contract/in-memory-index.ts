@@ -52,10 +52,10 @@ export interface InMemoryIndex {
 /** One search over a transaction's snapshot. */
 export interface IndexSearch {
   /**
-   * If the scores from `hits` are estimates, their maximum error. Storage then rescores each hit with
-   * `score`, and emits it once no later hit can be better.
+   * Whether the scores from `hits` are only upper bounds. Storage then rescores each hit with `score`,
+   * and emits it once no later hit can be better.
    */
-  readonly error?: number;
+  readonly isApproximate?: boolean;
   /**
    * Yields all matching slots, best first, in batches of any size. Yield an empty batch every few
    * milliseconds, so that the caller can yield to the event loop. Slots added between batches are not
@@ -96,6 +96,8 @@ export interface SlotHit {
   readonly slot: number;
   /** Higher is better. */
   readonly score: number;
+  /** In an approximate search: what the exact score probably reaches. It only sizes the first read. */
+  readonly likely?: number;
 }
 
 /** One result of `Transaction.search`. */

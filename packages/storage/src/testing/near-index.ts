@@ -31,14 +31,14 @@ export const nearIndex: IndexKind = {
         numbers.push(record.read(paths[0]!));
       },
       search: ({ query }, visible) => {
-        // Searches for odd numbers use approximate scores, rounded to tens.
+        // Searches for odd numbers use approximate scores, rounded up to tens.
         const unit = Number(query) % 2 === 1 ? 10 : 1;
         return {
-          ...(unit > 1 && { error: unit / 2 }),
+          isApproximate: unit > 1,
           *hits() {
             const found = numbers.flatMap((value, slot) => {
               const its = visible.has(slot) ? score(value, query) : undefined;
-              return its === undefined ? [] : [{ slot, score: Math.round(its / unit) * unit }];
+              return its === undefined ? [] : [{ slot, score: Math.ceil(its / unit) * unit + 0 }];
             });
             found.sort((a, b) => b.score - a.score);
             for (let at = 0; at < found.length; at += 3) yield found.slice(at, at + 3);

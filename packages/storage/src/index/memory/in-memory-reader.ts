@@ -65,11 +65,10 @@ export class InMemoryReader implements IndexReader {
         return isChanged.has(uuid) ? [] : [{ uuid, score }];
       });
       const hits = await this.#withRecords(view, index, search, committed);
-      if (worst === undefined || (held.length === 0 && search.error === undefined)) yield hits;
+      if (worst === undefined || (held.length === 0 && search.isApproximate !== true)) yield hits;
       else {
         held = [...held, ...hits].sort(bestFirst);
-        const bound = worst.score + (search.error ?? 0);
-        const best = { uuid: generation.uuidOf(worst.slot), score: bound };
+        const best = { uuid: generation.uuidOf(worst.slot), score: worst.score };
         const waiting = held.filter((hit) => bestFirst(hit, best) > 0);
         const isReady = held.slice(0, held.length - waiting.length);
         held = waiting;
@@ -146,7 +145,7 @@ export class InMemoryReader implements IndexReader {
     return records.flatMap((envelope, i) => {
       assert(envelope !== undefined, 'every visible slot has a record');
       const record = new CommittedRecord(collection, keys[i]!, envelope);
-      return search.error === undefined ? { ...found[i]!, record } : hitOf(search, record);
+      return search.isApproximate === true ? hitOf(search, record) : { ...found[i]!, record };
     });
   }
 
@@ -164,7 +163,7 @@ function stillLoading({ name }: IndexInfo, { table, expected }: Generation): Err
 
 interface Portion {
   readonly slots: readonly SlotHit[];
-  /** No later hit has a better estimate. */
+  /** No later hit has a better score. */
   readonly worst: SlotHit | undefined;
 }
 
@@ -173,14 +172,9 @@ interface Portion {
  * for the top `wanted`.
  */
 function* portionsOf(search: IndexSearch, wanted: number | undefined): Generator<Portion, void> {
-  const { error } = search;
   for (const slots of search.hits()) {
-    const last = wanted === undefined ? undefined : slots[wanted - 1];
-    // The estimate of the last one is off as well, but rarely by much.
-    const cut =
-      last === undefined || error === undefined
-        ? -1
-        : slots.findIndex(({ score }) => score < last.score - 1.25 * error);
+    const likely = wanted === undefined ? undefined : slots[wanted - 1]?.likely;
+    const cut = likely === undefined ? -1 : slots.findIndex(({ score }) => score < likely);
     if (cut > 0) yield { slots: slots.slice(0, cut), worst: slots[cut] };
     yield { slots: cut > 0 ? slots.slice(cut) : slots, worst: slots.at(-1) };
   }

@@ -317,6 +317,8 @@ export interface ShortestPathRequest extends GraphVisitBody {
   readonly target: EntityReference;
   /** The attribute that holds the weight of an edge. By default, every edge has weight 1. */
   readonly weight?: string;
+  /** The weight of edges that have no number there. Without it they weigh 1, with a warning. */
+  readonly default_weight?: number;
   /** Maximum number of paths, in order of increasing weight; default 1. */
   readonly k?: number;
 }

@@ -19,4 +19,4 @@ export * from './signed-request.ts';
 export * from './urn.ts';
 export * from './uuid.ts';
 export { version } from './version.ts';
-export { chargeBody, memoryExhausted } from './memory-errors.ts';
+export { asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';

@@ -1,4 +1,4 @@
-import type { Lease } from '@themisdb/base';
+import type { Lease, ThemisError } from '@themisdb/base';
 import { themisError } from './errors.ts';
 
 /** The retryable error for a lease of the server's working memory that does not fit at present. */
@@ -23,5 +23,19 @@ export function chargeBody(memory: Lease, bytes: number): void {
   throw themisError('BODY_TOO_LARGE', {
     message: `the parsed body would take more than ${max} bytes of memory; send it in smaller parts, or give the server a larger heap (--max-old-space-size)`,
     details: { limit: 'memory', max },
+  });
+}
+
+/**
+ * The typed error for the engine's refusal to build a string of more than about 500 million characters,
+ * which any serialization of a large value can meet. Undefined for other errors.
+ */
+export function asStringTooLong(error: unknown): ThemisError | undefined {
+  if (!(error instanceof Error) || !/^(Invalid string length|Cannot create a string longer)/.test(error.message))
+    return undefined;
+  return themisError('LIMIT_EXCEEDED', {
+    message: 'a value is too large to be compared or written as text: use smaller values',
+    details: { limit: 'string' },
+    cause: error,
   });
 }

@@ -6,7 +6,7 @@ import {
   type ErrorKind,
   type TextPosition,
 } from '@themisdb/base';
-import { errorSpec, isErrorCode, themisError } from '@themisdb/protocol';
+import { asStringTooLong, errorSpec, isErrorCode, themisError } from '@themisdb/protocol';
 import { FrameFault } from './faults.ts';
 
 // An error that would be longer than this is sent without its details.
@@ -29,7 +29,7 @@ interface ErrorFields {
  */
 export function publicError(error: unknown): ThemisError {
   if (isThemisError(error)) return error;
-  return themisError('INTERNAL', {
+  return asStringTooLong(error) ?? themisError('INTERNAL', {
     message: 'the operation failed unexpectedly; see the log of the node that served it',
   });
 }

@@ -48,13 +48,17 @@ export function shortestPathQuery(
   namespace: string,
 ): GraphQuery {
   const { clause, params } = edgeSourceOf(request, catalog, namespace);
-  const { start, target, weight, k = 1 } = request;
+  const { start, target, weight, default_weight: otherwise, k = 1 } = request;
+  const given = Object.entries({ weightAttribute: weight, defaultWeight: otherwise }).filter(
+    (option): option is [string, string | number] => option[1] !== undefined,
+  );
+  const options = given.map(([name]) => `${name}: @${name}`).join(', ');
   const text = `FOR p IN ${clause('K_SHORTEST_PATHS @start TO @target')}
-  ${weight === undefined ? '' : 'OPTIONS { weightAttribute: @weight }'}
+  ${options === '' ? '' : `OPTIONS { ${options} }`}
   LIMIT @k
   RETURN { nodes: p.vertices[*]._urn, edges: p.edges[*]._urn, weight: p.weight }`;
   const ends = { start: idOfReference(start), target: idOfReference(target), k };
-  return { text, params: { ...params, ...ends, ...(weight === undefined ? {} : { weight }) } };
+  return { text, params: { ...params, ...ends, ...Object.fromEntries(given) } };
 }
 
 interface EdgeSource {

@@ -21,6 +21,7 @@ import { valueToExpression } from '../expression/index.ts';
 
 import { misplacedFuse } from './fusion/misplaced-fuse.ts';
 import { isAnalysis } from '../functions/graph-analyses.ts';
+import { findFunction } from '../functions/table.ts';
 import { withStoredVectorFirst } from '../plan/nearness.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { requireUndeclared, type BindSite } from './bind-site.ts';
@@ -423,14 +424,16 @@ function bindCall(node: FunctionCall, site: BindSite): Expression {
     case 'COLLECTIONS':
       return listCollections(node, site);
     case 'SCHEMA_GET':
-      return getSchema(node, site);
+      return getSchema(withCollectionQuoted(node, site), site);
+    case 'IS_SAME_COLLECTION':
+      return bindPlainCall(withCollectionQuoted(node, site), site);
     default:
       return site.bindTextCall(node, site) ?? bindPlainCall(node, site);
   }
 }
 
 function bindPlainCall(node: FunctionCall, site: BindSite): Expression {
-  if (isAnalysis(node)) {
+  if (isAnalysis(node) && findFunction(node.name) === undefined) {
     throw site.context.error(
       'AQL_INVALID_ARGUMENT',
       node.span,
@@ -456,12 +459,21 @@ function namedCollection(node: Expression, site: BindSite): CollectionInfo | und
   return scope.resolve(node.name) === undefined ? context.findCollection(node.name) : undefined;
 }
 
+/** Replaces a bare collection in the first argument with its name. */
+function withCollectionQuoted(node: FunctionCall, site: BindSite): FunctionCall {
+  const [first, ...rest] = node.arguments;
+  const collection = first && namedCollection(first, site);
+  if (collection === undefined) return node;
+  return { ...node, arguments: [valueToExpression(collection.name, first!.span), ...rest] };
+}
+
 function bindCount(node: FunctionCall, site: BindSite): Expression | undefined {
   const [argument] = node.arguments;
   if (node.arguments.length !== 1 || argument === undefined) return undefined;
   let collection = namedCollection(argument, site);
   if (collection === undefined && node.name === 'COLLECTION_COUNT') {
-    const name = argument.type === 'String' ? argument.value : undefined;
+    const fixed = bindFixed(argument, site);
+    const name = fixed.type === 'String' ? fixed.value : undefined;
     if (name === undefined) {
       throw site.context.notImplemented(argument.span, 'COLLECTION_COUNT() of a computed name');
     }

@@ -123,15 +123,12 @@ export function compileArrayComparison(node: ArrayComparison, compiler: Compiler
   const right = compiler.compile(node.right);
   const quantified = compileQuantifier(node.quantifier, compiler);
   const test = comparisonTest(node.operator);
-  const { kind } = node.quantifier;
   const searched = asSearch(node);
   const needsList = node.operator === 'IN' || node.operator === 'NOT IN';
   const run = (row: Row, context: EvaluationContext): boolean => {
     const values = left.run(row, context);
     const operand = right.run(row, context);
     if (!isArray(values) || (needsList && !isArray(operand))) return false;
-    // As in ArangoDB, and unlike in logic, ALL is false for an empty array here.
-    if (values.length === 0) return kind === 'NONE';
     if (searched !== undefined) return includesValue(values, operand, context) === searched.found;
     const needed = quantified(row, context, values.length);
     const compare = (value: Value): boolean => test(value, operand, context);

@@ -1,7 +1,7 @@
 import { isNumber, type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
-import { instantMax, instantMin, tryFormatIso, tryParseDate } from '@themisdb/protocol';
+import { instantMax, instantMin, tryFormatIso, tryParseDate, type ErrorCode } from '@themisdb/protocol';
 import { mustZone, toLocal, zoneUnits, type Zone } from '@themisdb/models';
 import { warned, wrongType } from './define.ts';
 
@@ -84,4 +84,16 @@ export function tryUnit(value: Value | undefined): Unit | undefined {
   const text = value.toLowerCase();
   if (Object.hasOwn(shortUnits, text)) return shortUnits[text];
   return units.find((unit) => text === unit || text === `${unit}s`);
+}
+
+/** Warns that a unit is not among those that a function allows. */
+export function invalidUnit(
+  value: Value | undefined,
+  allowed: readonly Unit[],
+  context: Context,
+  name: string,
+  code: ErrorCode = 'AQL_INVALID_DATE',
+): null {
+  const given = typeof value === 'string' ? JSON.stringify(value.slice(0, 40)) : 'the argument';
+  return warned(context, name, code, `${given} is not a unit of this function; use ${allowed.join(', ')}.`);
 }

@@ -2,7 +2,7 @@ import { isNumber, type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import type { AqlFunction } from './contract.ts';
-import { instantOf, invalidDate, isoOf, tryUnit, zoneOf, type Unit } from './date-arguments.ts';
+import { instantOf, invalidUnit, units, isoOf, tryUnit, zoneOf, type Unit } from './date-arguments.ts';
 import {
   addMonths,
   civilDate,
@@ -17,7 +17,7 @@ import {
   tryParseDuration,
 } from '@themisdb/protocol';
 import { mustZone, toLocal, toUtc, type Zone } from '@themisdb/models';
-import { define, finite, wrongType } from './define.ts';
+import { define, finite, warned, wrongType } from './define.ts';
 import { timeBucket } from './time-bucket.ts';
 
 type Context = EvaluationContext;
@@ -77,6 +77,8 @@ function adding(name: string, summary: string, sign: 1 | -1): AqlFunction {
   return define(signature, summary, (values, context) => {
     const [date, amount] = values;
     const byDuration = typeof amount === 'string' && values.length <= 3;
+    if (byDuration && tryUnit(values[2]) !== undefined)
+      return wrongType(context, name, 'the amount of a unit must be a number.');
     const instant = instantOf(date!, context, name);
     const zone = zoneOf(byDuration ? values[2] : values[3], context, name);
     if (instant === null || zone === null) return null;
@@ -84,7 +86,11 @@ function adding(name: string, summary: string, sign: 1 | -1): AqlFunction {
       return wrongType(context, name);
     }
     const duration = byDuration ? tryParseDuration(amount) : unitDuration(amount, values[2]);
-    if (duration === undefined) return invalidDate(context, name);
+    if (duration === undefined) {
+      if (!byDuration) return invalidUnit(values[2], units, context, name);
+      const what = `${JSON.stringify(amount.slice(0, 40))} is not an ISO 8601 duration such as "P1D"; or give a number and a unit.`;
+      return warned(context, name, 'AQL_INVALID_DATE', what);
+    }
     return isoOf(moved(instant, duration, sign, zone), context, name);
   });
 }
@@ -111,7 +117,7 @@ function difference(values: List, context: Context): Value {
     return wrongType(context, name);
   }
   const unit = tryUnit(unitValue);
-  if (unit === undefined) return invalidDate(context, name);
+  if (unit === undefined) return invalidUnit(unitValue, units, context, name);
   const [fromZone, toZone = fromZone] = zones.map(mustZone);
   const start = fromZone === undefined ? from : toLocal(from, fromZone);
   const end = toZone === undefined ? to : toLocal(to, toZone);
@@ -153,11 +159,12 @@ function compare(values: List, context: Context): Value {
   const right = left === null ? null : instantOf(second!, context, name);
   if (left === null || right === null) return null;
   const start = comparedUnits.indexOf(tryUnit(fromUnit) ?? 'week');
-  if (start < 0) return wrongType(context, name);
+  if (start < 0) return invalidUnit(fromUnit, comparedUnits, context, name, 'AQL_INVALID_ARGUMENT_TYPE');
   const endUnit = tryUnit(fourth);
   const end = endUnit === undefined ? start : comparedUnits.indexOf(endUnit);
   const zones = endUnit === undefined && fourth !== undefined ? [fourth, ...rest] : rest;
-  if (end < 0 || zones.length > 2) return wrongType(context, name);
+  if (end < 0) return invalidUnit(fourth, comparedUnits, context, name, 'AQL_INVALID_ARGUMENT_TYPE');
+  if (zones.length > 2) return wrongType(context, name);
   if (!zones.every((zone) => typeof zone === 'string')) return wrongType(context, name);
   const [leftZone, rightZone = leftZone] = zones.map(mustZone);
   const a = fields(leftZone === undefined ? left : toLocal(left, leftZone));
@@ -186,7 +193,7 @@ function truncate(values: List, context: Context): Value {
   return inZone(date!, zoneValue, name, context, (local) => {
     if (typeof unitValue !== 'string') return wrongType(context, name);
     const unit = tryUnit(unitValue);
-    return (unit && truncated(local, unit)) ?? invalidDate(context, name);
+    return (unit && truncated(local, unit)) ?? invalidUnit(unitValue, comparedUnits, context, name);
   });
 }
 
@@ -213,15 +220,9 @@ function round(values: List, context: Context): Value {
   return inZone(date!, zoneValue, name, context, (local) => {
     const unit = tryUnit(unitValue);
     const count = isNumber(amount) ? toInteger(amount) : 0;
-    if (
-      count <= 0 ||
-      unit === undefined ||
-      unit === 'week' ||
-      unit === 'month' ||
-      unit === 'year'
-    ) {
-      return wrongType(context, name);
-    }
+    if (count <= 0) return wrongType(context, name, 'the amount must be a number of at least 1.');
+    if (unit === undefined || unit === 'week' || unit === 'month' || unit === 'year')
+      return invalidUnit(unitValue, comparedUnits.slice(2), context, name, 'AQL_INVALID_ARGUMENT_TYPE');
     const step = count * unitMillis[unit];
     return Math.trunc(local / step) * step + 0;
   });

@@ -170,7 +170,7 @@ test.each(cases)('%s', (text, value, warning) => {
   expect(bothWays(text)).toEqual(both(value, warning));
 });
 
-test.each(['DATE_YEAR(0, "Mars/Olympus")', 'DATE_ADD(0, "1", "day")', 'DATE_YEAR(0, "+01:00")'])(
+test.each(['DATE_YEAR(0, "Mars/Olympus")', 'DATE_ADD(0, "P1D", "Mars")', 'DATE_YEAR(0, "+01:00")'])(
   '%s fails for the time zone',
   (text) => {
     expect(() => bothWays(text)).toThrow(expect.objectContaining({ code: 'AQL_INVALID_ARGUMENT' }));

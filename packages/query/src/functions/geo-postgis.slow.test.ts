@@ -153,7 +153,7 @@ describe.skipIf(postgis === undefined)('beside PostGIS', () => {
     await TestDatabase.with(async (database) => {
       const text = `FOR pair IN @shrunk LET a = pair[0] LET b = pair[1] RETURN [${calls}]`;
       for (const [i, found] of (await database.query(text, { shrunk }, strict)).entries())
-        expect(found, JSON.stringify(valid[i])).toEqual(rows[i]!.slice(1));
+        expect.soft(found, JSON.stringify(valid[i])).toEqual(rows[i]!.slice(1));
     });
     for (const i of names.keys()) expect(rows.filter((row) => row[i + 1]).length).toBeGreaterThan(3);
   });
@@ -163,8 +163,8 @@ function gridShape(prng: Prng): Geometry {
   const point = (): number[] => [prng.below(4), prng.below(4)];
   const points = (count: number): number[][] => Array.from({ length: count }, point);
   const ring = (open: number[][]): number[][] => [...open, open[0]!];
-  // The fifth corner avoids PostGIS's shortcut for rectangles, which errs where a hole touches one.
-  const frame = ring([[0, 0], [0, 1], [0, 3], [3, 3], [3, 0]]);
+  // GEOS errs where a hole touches its shell between two vertices, so the shell has one at each grid point.
+  const frame = ring('00 01 02 03 13 23 33 32 31 30 20 10'.split(' ').map((xy) => xy.split('').map(Number)));
   const [type, coordinates] = prng.pick<[string, unknown]>([
     ['Point', point()],
     ['MultiPoint', points(2)],

@@ -157,7 +157,9 @@ function matches(values: List, context: Context): Value {
 function translate(values: List, context: Context): Value {
   const [value, lookup, fallback] = values;
   if (!isObject(lookup)) return wrongType(context, 'TRANSLATE');
-  return lookup[toText(value!)] ?? (values.length > 2 ? fallback! : value!);
+  const found = lookup[toText(value!)];
+  if (found !== undefined) return found;
+  return values.length > 2 ? fallback! : value!;
 }
 
 /** For a duplicate key, the first value wins. */

@@ -6,7 +6,7 @@ import { settle, type Steps } from './steps.ts';
 
 const smallMax = 500;
 
-/** Whether a value contains at most a few hundred nested values. */
+/** Whether a value contains at most a few hundred nested values, and no long strings. */
 export function isSmall(value: Value): boolean {
   return roomLeft(value, smallMax) >= 0;
 }
@@ -17,7 +17,9 @@ function roomLeft(value: Value, room: number): number {
   const items = isArray(value) ? value : Object.values(value);
   let left = room - items.length;
   for (let i = 0; i < items.length && left >= 0; i++) {
-    if (isContainer(items[i]!)) left = roomLeft(items[i]!, left);
+    const item = items[i]!;
+    if (typeof item === 'string') left -= item.length >> 8;
+    else if (isContainer(item)) left = roomLeft(item, left);
   }
   return left;
 }

@@ -16,9 +16,15 @@ export function compileLike(pattern: string, ignoreCase: boolean): TextTest {
   return ignoreCase ? (text, context) => test(foldCase(text), context) : test;
 }
 
-/** Simple case folding, character by character. */
+/** Lower-case letters that share their capital with a more usual one, such as the final sigma. */
+const variants = [...'µſ\u0345ςϐϑϕϖϰϱϵᲀᲁᲂᲃᲄᲅᲆᲇᲈẛ\u1fbe'];
+const anyVariant = new RegExp(variants.join('|'));
+
+/** Simple case folding: each character becomes one character, whatever its neighbours are. */
 export function foldCase(text: string): string {
-  return text.toLowerCase();
+  const lower = text.replaceAll('İ', 'i').toLowerCase();
+  if (!anyVariant.test(lower)) return lower;
+  return variants.reduce((out, each) => out.replaceAll(each, each.toUpperCase().toLowerCase()), lower);
 }
 
 /** Patterns whose only wildcards are `%` at the ends. */

@@ -75,6 +75,9 @@ export function bindTraversalOptions(
       { option: 'uniqueVertices' },
     );
   }
+  const unused = ['weightAttribute', 'defaultWeight'].find((name) => options.has(name));
+  if (order !== 'weighted' && unused !== undefined)
+    context.warn('AQL_INVALID_OPTION', `Option ${unused} has no effect without order "weighted".`);
   const uniqueEdges = one('uniqueEdges', ['path', 'none'], 'path');
   return { ...graphOptions(options, node, context), order, uniqueVertices, uniqueEdges };
 }
@@ -94,7 +97,7 @@ function graphOptions(
   return {
     edgeCollections: namesOf(options.get('edgeCollections')),
     vertexCollections: namesOf(options.get('vertexCollections')),
-    weight: { attribute: typeof attribute === 'string' ? attribute : undefined, otherwise },
+    weight: { attribute: typeof attribute === 'string' ? attribute : undefined, otherwise, isDefaultGiven: options.has('defaultWeight') },
   };
 }
 

@@ -105,8 +105,18 @@ function bindGraph(clause: Clause, options: GraphOptions, site: BindSite): Graph
   for (const name of [...(vertexCollections ?? []), ...(edgeCollections ?? [])]) {
     context.mustCollection(name, clause.options!.span);
   }
-  const name = clause.graph.type === 'NamedGraph' ? mustGraph(clause.graph, site).name : undefined;
-  return { name, edges, vertexCollections, weight };
+  const graph = clause.graph.type === 'NamedGraph' ? mustGraph(clause.graph, site) : undefined;
+  const ends = graph?.edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);
+  const traversed = all.map(({ collection }) => collection.name);
+  const strays = [
+    ['edgeCollections', edgeCollections?.find((name) => !traversed.includes(name))],
+    ['vertexCollections', vertexCollections?.find((name) => !(ends?.includes(name) ?? !traversed.includes(name)))],
+  ];
+  for (const [option, name] of strays) {
+    if (name === undefined) continue;
+    context.warn('AQL_INVALID_OPTION', `Option ${option} names ${name}, which is not among the ${option!.replace('C', ' c')} of this graph.`);
+  }
+  return { name: graph?.name, edges, vertexCollections, weight };
 }
 
 function isAmong(name: string, names: readonly string[] | undefined): boolean {
@@ -196,6 +206,16 @@ function bindEdgeTypes(types: readonly Expression[], site: BindSite): StepTest[]
   const [first] = types;
   if (first === undefined) return [];
   const { span } = first;
+  for (const type of types) {
+    if (type.type !== 'BindParameter') continue;
+    if (typeof site.context.param(type.name, type.span, 'structural') !== 'object') continue;
+    throw site.context.error(
+      'AQL_BIND_TYPE',
+      type.span,
+      `Bind parameter @${type.name} must be one edge type; for a list, write FILTER p.edges[*].type ALL IN @${type.name}.`,
+      { parameter: type.name },
+    );
+  }
   const element = site.context.names.temporary();
   const condition: Expression = {
     type: 'Binary',
@@ -204,7 +224,7 @@ function bindEdgeTypes(types: readonly Expression[], site: BindSite): StepTest[]
     left: { type: 'Member', span, object: reference(element, span), name: 'type' },
     right: { type: 'Array', span, elements: types.map((type) => bindExpression(type, site)) },
   };
-  return [{ part: 'edge', at: 'every', element, condition }];
+  return [{ part: 'edge', at: 'every', isType: true, element, condition }];
 }
 
 /** A single number sets both bounds. The default depth is 1. */

@@ -129,7 +129,7 @@ export class Expander {
         nextStep(
           parent,
           edge,
-          this.#deps.isWeighted ? weightOf(edge, parent.vertex, weight) : weight.otherwise,
+          this.#deps.isWeighted ? weightOf(edge, parent.vertex, weight, this.#run) : weight.otherwise,
         ),
       ),
     );

@@ -66,11 +66,11 @@ function lowerKnown({ edges }: GraphPlan, lowering: LoweringTools): EdgeParts['k
 }
 
 function lowerTests(tests: readonly StepTest[], lowering: LoweringTools): StepTestCode[] {
-  return tests.map(({ part, at, needsOne = false, element, condition }) => {
+  return tests.map(({ part, at, isType = false, element, condition }) => {
     const register = lowering.layout.declare(element);
     const test = lowering.test([condition]);
     assert(test !== undefined, 'one condition makes a test');
-    return { part, at, needsOne, element: register, test };
+    return { part, at, isType, element: register, test };
   });
 }
 

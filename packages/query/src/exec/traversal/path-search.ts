@@ -61,6 +61,7 @@ async function* searchRows(input: Batches, deps: PathSearchDeps, run: Run, first
         yield* rowsOf({ ...ends, forward, backward }, outer, deps, run);
       }
     }
+    tests.end();
   } finally {
     await Promise.all([forward.neighbours.close(), backward.neighbours.close()]);
   }

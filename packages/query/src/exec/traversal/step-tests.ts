@@ -5,12 +5,15 @@ import { mapRows } from '../map-rows.ts';
 import type { Run } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import type { Origin, Step } from './step.ts';
+import { warnOnce } from './warn-once.ts';
+
+const typePath = { steps: ['type'] };
 
 /** A `StepTest` of the plan, compiled. */
 export interface StepTestCode {
   readonly part: 'edge' | 'vertex';
   readonly at: number | 'every' | 'last';
-  readonly needsOne: boolean;
+  readonly isType: boolean;
   /** Register in which the condition finds the edge or vertex. */
   readonly element: number;
   readonly test: Test;
@@ -21,6 +24,8 @@ export class StepTests {
   readonly #tests: readonly StepTestCode[];
   readonly #reader: EntityReader;
   readonly #run: Run;
+  /** Whether a TYPE clause has met an edge with a type. Undefined until it has met an edge. */
+  #hasMetType: boolean | undefined;
 
   constructor(tests: readonly StepTestCode[], reader: EntityReader, run: Run) {
     this.#tests = tests;
@@ -49,6 +54,16 @@ export class StepTests {
     return this.#keep(whole, ({ at }) => at === 'last');
   }
 
+  /** Called after the last search. Warns about a TYPE clause that could not have matched anything. */
+  end(): void {
+    if (this.#hasMetType !== false) return;
+    warnOnce(
+      this.#run,
+      'type',
+      'No edge was followed, because edges are selected by the attribute "type", and none of those met has it. To select an edge collection, name that collection.',
+    );
+  }
+
   /** Tests edges first, so that no vertex is read for a rejected edge. */
   async #keep(
     steps: readonly Step[],
@@ -62,6 +77,8 @@ export class StepTests {
       if (asked.length === 0) continue;
       if (part === 'edge') await this.#reader.edges(asked.map(({ edge }) => edge));
       else await this.#reader.vertices(asked);
+      if (tests.some(({ isType }) => isType))
+        this.#hasMetType ||= asked.some(({ edge }) => edge?.record?.read(typePath) !== null);
       kept = await this.#filter(kept, (step, context) => {
         const record = part === 'edge' ? step.edge?.record : step.record;
         return tests.every(
@@ -90,11 +107,12 @@ function holdsWithoutPart(
   step: Step,
   context: EvaluationContext,
 ): boolean {
-  return tests.every((test) => {
-    const last = placeOf(test, step);
-    if (typeof test.at !== 'number') return last >= 0 || !test.needsOne;
-    return test.at <= last || holds(test, step.origin, null, context);
-  });
+  return tests.every(
+    (test) =>
+      typeof test.at !== 'number' ||
+      test.at <= placeOf(test, step) ||
+      holds(test, step.origin, null, context),
+  );
 }
 
 function holds(

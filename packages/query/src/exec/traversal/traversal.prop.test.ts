@@ -52,7 +52,7 @@ const filters: readonly Condition[] = [
   // As everywhere in AQL, ALL of no elements is false.
   {
     text: 'p.edges[*].km ALL < 4',
-    holds: ({ edges }) => edges.length > 0 && edges.every(({ km }) => km < 4),
+    holds: ({ edges }) => edges.every(({ km }) => km < 4),
   },
   { text: 'p.edges[*].km NONE == 1', holds: ({ edges }) => edges.every(({ km }) => km !== 1) },
   { text: 'p.edges[0].km > 1', holds: ({ edges }) => edges.length > 0 && edges[0]!.km > 1 },

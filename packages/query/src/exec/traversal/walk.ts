@@ -47,6 +47,7 @@ async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): 
         yield* rowsOf(walk, deps, tests, reader, run);
       }
     }
+    tests.end();
   } finally {
     await neighbours.close();
   }

@@ -1,17 +1,30 @@
 import { isNumber } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { WeightPlan } from '../../plan/graph/graph-node.ts';
+import type { Run } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
+import { warnOnce } from './warn-once.ts';
 
 /**
- * Returns an edge's weight from its index entry or its record.
+ * Returns an edge's weight from its index entry or its record. A weight that is no number raises a warning,
+ * unless the query gives a default.
  *
  * @throws AQL_INVALID_ARGUMENT for a negative weight, because paths could then not be produced in order.
  */
-export function weightOf(edge: Edge, from: string, { attribute, otherwise }: WeightPlan): number {
+export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Run): number {
+  const { attribute, otherwise, isDefaultGiven } = plan;
   if (attribute === undefined) return otherwise;
   const value = edge.weight ?? edge.record?.read({ steps: [attribute] }) ?? null;
-  if (!isNumber(value)) return otherwise;
+  if (!isNumber(value)) {
+    if (isDefaultGiven) return otherwise;
+    const found = value === null ? `has no ${attribute}` : `has a ${attribute} that is not a number`;
+    warnOnce(
+      run,
+      `weight ${attribute}`,
+      `An edge of ${edge.collection.name} between ${from} and ${edge.target} ${found}, so it weighs ${otherwise}: correct such edges, or give a default weight.`,
+    );
+    return otherwise;
+  }
   if (value >= 0) return Number(value);
   throw themisError('AQL_INVALID_ARGUMENT', {
     message: `An edge of ${edge.collection.name} between ${from} and ${edge.target} has the ${attribute} ${value}: weights must not be negative.`,

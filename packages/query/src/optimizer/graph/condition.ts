@@ -53,18 +53,17 @@ function onEvery(filter: Expression, path: string, item: Item): StepTest | undef
         ? ofSatisfies(filter, path, item)
         : undefined;
   if (found === undefined) return undefined;
-  const { part, holds, isNone, needsOne } = found;
+  const { part, holds, isNone } = found;
   const condition: Expression = isNone
     ? { type: 'Unary', span: filter.span, operator: '!', operand: holds }
     : holds;
-  return { part, at: 'every', needsOne, element: item.name, condition };
+  return { part, at: 'every', element: item.name, condition };
 }
 
 interface Every {
   readonly part: StepTest['part'];
   readonly holds: Expression;
   readonly isNone: boolean;
-  readonly needsOne: boolean;
 }
 
 function ofComparison(node: ArrayComparison, path: string, item: Item): Every | undefined {
@@ -81,7 +80,7 @@ function ofComparison(node: ArrayComparison, path: string, item: Item): Every | 
   if (part === undefined || value === undefined) return undefined;
   const holds: Expression = { type: 'Binary', span, operator, left: value, right };
   const isNone = quantifier.kind === 'NONE';
-  return { part, holds, isNone, needsOne: !isNone };
+  return { part, holds, isNone };
 }
 
 function ofSatisfies(node: Satisfies, path: string, item: Item): Every | undefined {
@@ -91,7 +90,7 @@ function ofSatisfies(node: Satisfies, path: string, item: Item): Every | undefin
     return undefined;
   }
   const holds = substitute(condition, variable.name, item);
-  return { part, holds, isNone: quantifier === 'NONE', needsOne: false };
+  return { part, holds, isNone: quantifier === 'NONE' };
 }
 
 /** A chain of attributes of the element. */

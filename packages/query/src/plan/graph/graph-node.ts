@@ -36,6 +36,8 @@ export interface WeightPlan {
   readonly attribute: string | undefined;
   /** The weight of edges whose attribute is not a number; never negative. */
   readonly otherwise: number;
+  /** Whether the query gives `otherwise`, and so expects such edges. */
+  readonly isDefaultGiven: boolean;
 }
 
 /**
@@ -49,8 +51,8 @@ export interface StepTest {
    * position, as for the last edge of a path without edges.
    */
   readonly at: number | 'every' | 'last';
-  /** With `every`: a path without edges fails, as `[] ALL == 1` is false. */
-  readonly needsOne?: boolean;
+  /** Set for the test of a TYPE clause. */
+  readonly isType?: boolean;
   readonly element: string;
   readonly condition: Expression;
 }

@@ -1,5 +1,5 @@
 import { isThemisError, type ThemisError } from '@themisdb/base';
-import {
+import { asStringTooLong,
   errorSpec,
   errorToBody,
   isErrorCode,
@@ -22,7 +22,8 @@ export interface ProblemResponse {
  *
  * @param origin The origin at which the client reaches this server, for the documentation link.
  */
-export function problemOf(error: unknown, requestId: string, origin = ''): ProblemResponse {
+export function problemOf(thrown: unknown, requestId: string, origin = ''): ProblemResponse {
+  const error = asStringTooLong(thrown) ?? thrown;
   const known = isThemisError(error) && isErrorCode(error.code);
   const facts = known ? error : internal(requestId);
   const code = facts.code as ErrorCode;

@@ -92,6 +92,14 @@ describe('traversals', () => {
     expect(await ask({ ...ends, target: 'people/eve' })).toEqual([]);
   });
 
+  test('a weight that no edge has raises a warning, unless it has a default', async () => {
+    const ends = { start: 'people/ada', target: 'people/cem', graph: 'social' };
+    const ask = async (more: object) =>
+      (await server.send('POST', '/graph/shortest-path', { json: { ...ends, ...more } })).json;
+    expect((await ask({ weight: 'miles' })).warnings).toHaveLength(1);
+    expect(await ask({ weight: 'miles', default_weight: 4 })).toMatchObject({ paths: [{ weight: 4 }], warnings: [] });
+  });
+
   test('explain returns the generated query', async () => {
     const json = { start: 'people/ada', graph: 'social', explain: true };
     const { json: explained } = await server.send('POST', '/graph/traverse', { json });

@@ -50,3 +50,10 @@ def test_a_column_of_times_is_a_series(client: ThemisClient, zone: str | None) -
     assert list(pd.to_datetime(series["times"], unit="ms", utc=True)) == list(
         times.tz_localize("UTC") if zone is None else times
     )
+
+
+def test_times_within_one_millisecond_are_reported(client: ThemisClient) -> None:
+    client.create_collection("trades", model="timeseries")
+    times = pd.date_range("2026-12-01", periods=20, freq="100us", tz="Europe/Berlin")
+    result = client.ts_put("trades", times, numpy.arange(20.0))
+    assert (result["written"], len(result.get("merged", []))) == (2, 18)

@@ -7,7 +7,13 @@ export type * from './contract/index-planner.ts';
 export { collectionRules } from './rules/collection-rules.ts';
 export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
 export { envelopeOf } from './geo/envelope.ts';
-export { area, centroidDistance, distance, isWithinDistance, type Ellipsoid } from './geo/measure.ts';
+export {
+  area,
+  centroidDistance,
+  distance,
+  isWithinDistance,
+  type Ellipsoid,
+} from './geo/measure.ts';
 export { NotAShape } from './geo/not-a-shape.ts';
 export { contains, covers, equals, intersects, isInside } from './geo/relate.ts';
 export {

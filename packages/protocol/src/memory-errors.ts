@@ -31,7 +31,10 @@ export function chargeBody(memory: Lease, bytes: number): void {
  * which any serialization of a large value can meet. Undefined for other errors.
  */
 export function asStringTooLong(error: unknown): ThemisError | undefined {
-  if (!(error instanceof Error) || !/^(Invalid string length|Cannot create a string longer)/.test(error.message))
+  if (
+    !(error instanceof Error) ||
+    !/^(Invalid string length|Cannot create a string longer)/.test(error.message)
+  )
     return undefined;
   return themisError('LIMIT_EXCEEDED', {
     message: 'a value is too large to be compared or written as text: use smaller values',

@@ -50,7 +50,11 @@ export class PostgresProcess {
     return postgres;
   }
 
-  static async #open(bin: string, folder: string, settings: readonly string[]): Promise<PostgresProcess> {
+  static async #open(
+    bin: string,
+    folder: string,
+    settings: readonly string[],
+  ): Promise<PostgresProcess> {
     const [port] = await freePorts(1);
     const postgres = new PostgresProcess(bin, folder, port!, settings);
     await postgres.#initialize();

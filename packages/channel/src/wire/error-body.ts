@@ -29,9 +29,12 @@ interface ErrorFields {
  */
 export function publicError(error: unknown): ThemisError {
   if (isThemisError(error)) return error;
-  return asStringTooLong(error) ?? themisError('INTERNAL', {
-    message: 'the operation failed unexpectedly; see the log of the node that served it',
-  });
+  return (
+    asStringTooLong(error) ??
+    themisError('INTERNAL', {
+      message: 'the operation failed unexpectedly; see the log of the node that served it',
+    })
+  );
 }
 
 /** Encodes the error as JSON, without its cause and stack. */

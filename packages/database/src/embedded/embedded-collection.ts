@@ -81,7 +81,8 @@ export function makeCollection<T extends object>(session: Session, name: string)
 /** A document that the caller may change. Storage freezes the documents that its readers share. */
 function entityOf<T>(record: StoredRecord | undefined): Entity<T> | undefined {
   const document = record?.document();
-  return (Object.isFrozen(document) ? structuredClone(document) : document) as Entity<T> | undefined;
+  return (Object.isFrozen(document) ? structuredClone(document) : document) as
+    Entity<T> | undefined;
 }
 
 function writeOptions({

@@ -27,7 +27,9 @@ export async function aggregateGroup(
   const range = { from, to: to === undefined ? undefined : to - 1 };
   let [latest, earliest] = [-Infinity, Infinity];
   for (const member of members) {
-    const { before, after } = aggregate.needsNeighbours ? await pointsAround(reader, member, request) : {};
+    const { before, after } = aggregate.needsNeighbours
+      ? await pointsAround(reader, member, request)
+      : {};
     latest = Math.max(latest, before?.time ?? -Infinity);
     earliest = Math.min(earliest, after?.time ?? Infinity);
     aggregate.beginSeries(before);
@@ -35,7 +37,13 @@ export async function aggregateGroup(
     aggregate.endSeries(after);
   }
   const outside = (start: number, end: number): Promise<AggregateColumns> =>
-    aggregateGroup(reader, members, { ...request, fill: 'none', from: start, to: end, bucketsMax: 1 });
+    aggregateGroup(reader, members, {
+      ...request,
+      fill: 'none',
+      from: start,
+      to: end,
+      bucketsMax: 1,
+    });
   const around: { before?: AggregateColumns; after?: AggregateColumns } = {};
   if (aggregate.fillsFromNeighbours && latest > -Infinity) {
     const start = bucketStart(latest, size!, zone);

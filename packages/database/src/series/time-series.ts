@@ -91,7 +91,10 @@ export class TimeSeries {
           await findSeries(reader, request.tags),
           request.by,
         )) {
-          const { times, columns } = await aggregateGroup(reader, members, { ...wanted, bucketsMax });
+          const { times, columns } = await aggregateGroup(reader, members, {
+            ...wanted,
+            bucketsMax,
+          });
           bucketsMax -= times.length;
           if (times.length > 0) series.push({ tags, times, columns });
         }

@@ -55,7 +55,9 @@ test('the rim of a circle is within its ranges, anywhere on earth', () => {
     ];
     const centre = tryShape([x, y])!;
     const rim = tryShape([x + size * (prng.float() - 0.5), y + size * (prng.float() - 0.5)])!;
-    expect(isIn(numbersOf(rim), rangesAround(centre.centroid, centroidDistance(centre, rim)))).toBe(true);
+    expect(isIn(numbersOf(rim), rangesAround(centre.centroid, centroidDistance(centre, rim)))).toBe(
+      true,
+    );
   }
 });
 

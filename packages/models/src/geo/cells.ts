@@ -205,7 +205,12 @@ function* coverOf(
   const done: GridCell[] = [];
   for (let cell = open.shift(); cell !== undefined; cell = open.shift()) {
     const { face, level, i, j } = cell;
-    const quarters = corners.map(([x, y]) => ({ face, level: level + 1, i: 2 * i + x, j: 2 * j + y }));
+    const quarters = corners.map(([x, y]) => ({
+      face,
+      level: level + 1,
+      i: 2 * i + x,
+      j: 2 * j + y,
+    }));
     const parts = level < levelMax ? yield* touched(quarters) : undefined;
     if (parts !== undefined && done.length + open.length + parts.length <= cellsMax)
       open.push(...parts);

@@ -33,7 +33,8 @@ export function* polygonsOf(
     for (const [i, value] of listOf(each, 1).entries()) {
       mustNotBeWideBox(listOf(value, 4));
       const path = yield* pathOf(listOf(value, 4), meter);
-      if (!samePoint(path[0]!, path.at(-1)!)) throw new NotAShape('a ring must end where it begins');
+      if (!samePoint(path[0]!, path.at(-1)!))
+        throw new NotAShape('a ring must end where it begins');
       const side = sideOf(value as Positions);
       const ring = path.length < 4 ? undefined : yield* ringOf(path, side, meter);
       if (ring !== undefined) rings.push(ring);
@@ -43,7 +44,8 @@ export function* polygonsOf(
     const outer = rings.reduce((a, b) => (b.area > a.area ? b : a), rings[0]!);
     if (rings.length > 0) polygons.push({ outer, holes: rings.filter((ring) => ring !== outer) });
   }
-  if (polygons.length === 0) throw new NotAShape(`the ring at ${shown(collapsed[0]![0]!)} has no area`);
+  if (polygons.length === 0)
+    throw new NotAShape(`the ring at ${shown(collapsed[0]![0]!)} has no area`);
   const areaMin = negligibleShare * polygons.reduce((sum, { outer }) => sum + outer.area, 0);
   for (const polygon of polygons) yield* check(polygon, areaMin, meter);
   return { polygons, collapsed };
@@ -85,7 +87,8 @@ function mustNotBeWideBox(positions: readonly Value[]): void {
 function* check({ outer, holes }: GeoPolygon, areaMin: number, meter: Meter): Steps<void> {
   for (const ring of [outer, ...holes]) {
     const at = yield* selfCrossingOf(ring, areaMin, meter);
-    if (at !== undefined) throw new NotAShape(`a ring must not cross itself, as it does at ${shown(at)}`);
+    if (at !== undefined)
+      throw new NotAShape(`a ring must not cross itself, as it does at ${shown(at)}`);
   }
   const large = holes.filter(({ area }) => area > areaMin);
   for (const [i, hole] of large.entries()) {

@@ -52,10 +52,19 @@ export function* ringOf(
   const edges = yield* treeOfPath(vertices, meter);
   for (const edge of edgesIn(edges)) {
     const sides = sidesOf(edge, middle(edge.start, edge.end));
-    const [inner, both] = sides.filter((each) => encloses({ edges, enclosesOrigin }, wayFrom(each), meter));
+    const [inner, both] = sides.filter((each) =>
+      encloses({ edges, enclosesOrigin }, wayFrom(each), meter),
+    );
     if (inner !== undefined && both === undefined) {
       const area = enclosesOrigin ? 4 * Math.PI - Math.abs(sum) : Math.abs(sum);
-      return { vertices, edges, area, moment: scaled(moment, isReversed ? -1 : 1), enclosesOrigin, inner };
+      return {
+        vertices,
+        edges,
+        area,
+        moment: scaled(moment, isReversed ? -1 : 1),
+        enclosesOrigin,
+        inner,
+      };
     }
     if (meter.work(40)) yield;
   }

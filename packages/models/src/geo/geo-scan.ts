@@ -1,6 +1,12 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type { IndexEntry, IndexInfo, IndexRange, ScanRequest, StoredRecord } from '@themisdb/storage';
+import type {
+  IndexEntry,
+  IndexInfo,
+  IndexRange,
+  ScanRequest,
+  StoredRecord,
+} from '@themisdb/storage';
 import type { IndexSource } from '../contract/index-planner.ts';
 import {
   numberAt,

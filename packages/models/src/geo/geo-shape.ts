@@ -141,7 +141,11 @@ function geometriesOf(value: ValueObject, meter: Meter): readonly ValueObject[] 
   return found;
 }
 
-function* addParts({ type, coordinates = null }: ValueObject, parts: Parts, meter: Meter): Steps<void> {
+function* addParts(
+  { type, coordinates = null }: ValueObject,
+  parts: Parts,
+  meter: Meter,
+): Steps<void> {
   const members = (): readonly Value[] =>
     typeof type === 'string' && type.startsWith('Multi') ? listOf(coordinates, 1) : [coordinates];
   const addPath = (path: readonly Vector[]): void => {
@@ -151,7 +155,8 @@ function* addParts({ type, coordinates = null }: ValueObject, parts: Parts, mete
   switch (type) {
     case 'Point':
     case 'MultiPoint':
-      for (const point of yield* mapInSteps(members(), vectorOf, 30, meter)) parts.points.push(point);
+      for (const point of yield* mapInSteps(members(), vectorOf, 30, meter))
+        parts.points.push(point);
       return;
     case 'LineString':
     case 'MultiLineString':

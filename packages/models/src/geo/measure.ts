@@ -17,12 +17,21 @@ function metresBetween(from: Vector, to: Vector, ellipsoid: Ellipsoid): number {
 }
 
 /** Metres between the centroids of two shapes. */
-export function centroidDistance(a: GeoShape, b: GeoShape, ellipsoid: Ellipsoid = 'sphere'): number {
+export function centroidDistance(
+  a: GeoShape,
+  b: GeoShape,
+  ellipsoid: Ellipsoid = 'sphere',
+): number {
   return metresBetween(a.centroid, b.centroid, ellipsoid);
 }
 
 /** Metres between the nearest points of two shapes. As in PostGIS, those points are found on the sphere. */
-export function* distance(a: GeoShape, b: GeoShape, ellipsoid: Ellipsoid, meter: Meter): Steps<number> {
+export function* distance(
+  a: GeoShape,
+  b: GeoShape,
+  ellipsoid: Ellipsoid,
+  meter: Meter,
+): Steps<number> {
   if (a.type === 'Point' && b.type === 'Point') return centroidDistance(a, b, ellipsoid);
   if (yield* intersects(a, b, meter)) return 0;
   const { from, to } = (yield* narrowestGap(a.outline, b.outline, meter))!;
@@ -30,7 +39,12 @@ export function* distance(a: GeoShape, b: GeoShape, ellipsoid: Ellipsoid, meter:
 }
 
 /** Whether the `distance` on the sphere is at most `metres`, which takes less work than measuring it. */
-export function* isWithinDistance(a: GeoShape, b: GeoShape, metres: number, meter: Meter): Steps<boolean> {
+export function* isWithinDistance(
+  a: GeoShape,
+  b: GeoShape,
+  metres: number,
+  meter: Meter,
+): Steps<boolean> {
   if (metres < 0) return false;
   const limit = (metres / earthRadius) * (1 + 2 * Number.EPSILON);
   const gap = yield* narrowestGap(a.outline, b.outline, meter, limit);

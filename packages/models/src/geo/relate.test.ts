@@ -47,16 +47,16 @@ test('points are inside where S2 says so', () => {
     const ring = star(prng.between(5, 60), () => size * (0.3 + prng.float()), [x, y]);
     const area = shape('Polygon', [round % 2 === 0 ? ring : ring.toReversed()]);
     const loop = new s2.Loop(
-      (ring.slice(1) as [number, number][]).map((each) => s2.Point.fromCoords(...fromDegrees(...each))),
+      (ring.slice(1) as [number, number][]).map((each) =>
+        s2.Point.fromCoords(...fromDegrees(...each)),
+      ),
     );
     for (let i = 0; i < 50; i++) {
       const point = fromDegrees(
         x + size * (2 * prng.float() - 1),
         y + size * (2 * prng.float() - 1),
       );
-      const expected = loop.bruteForceContainsPoint(
-        s2.Point.fromCoords(...point),
-      );
+      const expected = loop.bruteForceContainsPoint(s2.Point.fromCoords(...point));
       expect(isInside(area, point, unmetered)).toBe(expected);
     }
   }
@@ -75,7 +75,13 @@ test('long borders are not compared edge by edge', () => {
 });
 
 test('a long ring that crosses itself is refused, and so is one that is too long', () => {
-  expect(() => shape('Polygon', [star(3000, () => 1).with(2000, [30, 30]).with(2001, [30, 20])])).toThrow('cross itself');
+  expect(() =>
+    shape('Polygon', [
+      star(3000, () => 1)
+        .with(2000, [30, 30])
+        .with(2001, [30, 20]),
+    ]),
+  ).toThrow('cross itself');
   expect(() => shape('Polygon', [star(100_000, () => 1)])).toThrow('100000 positions');
 });
 
@@ -97,7 +103,8 @@ test('a ring around most of the map encloses that, in either direction', () => {
   const south = Array.from({ length: 37 }, (_, i) => [10 * i - 180, -80]);
   const ring = [...south, ...south.map(([x]) => [-x!, 80]), south[0]!];
   for (const each of [ring, ring.toReversed()]) {
-    const isIn = (y: number): boolean => isInside(shape('Polygon', [each]), fromDegrees(13, y), unmetered);
+    const isIn = (y: number): boolean =>
+      isInside(shape('Polygon', [each]), fromDegrees(13, y), unmetered);
     expect([-89, 0, 52, 89].map(isIn)).toEqual([false, true, true, false]);
   }
 });

@@ -1,6 +1,16 @@
 import type { Meter, Steps } from '../contract/meter.ts';
 import { edgesIn, edgesNear, type ArcTree } from './arc-tree.ts';
-import { arcOf, crosses, crossingOf, isOn, meets, middle, sidesOf, tolerance, type Arc } from './arc.ts';
+import {
+  arcOf,
+  crosses,
+  crossingOf,
+  isOn,
+  meets,
+  middle,
+  sidesOf,
+  tolerance,
+  type Arc,
+} from './arc.ts';
 import { encloses, wayFrom, type GeoRing } from './geo-ring.ts';
 import type { GeoShape } from './geo-shape.ts';
 import { between, chord, normalized, samePoint, type Vector } from './vector.ts';
@@ -20,7 +30,8 @@ export function* covers(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> 
   for (const edge of edgesIn(a.outline, b.outline)) {
     if (meter.work(10)) yield;
     const isApart = edgesNear(b.outline, edge, meter).length === 0;
-    if (isApart && (edge.start === outsideB || !isInside(b, edge.start, meter))) outsideB = edge.end;
+    if (isApart && (edge.start === outsideB || !isInside(b, edge.start, meter)))
+      outsideB = edge.end;
     else if (yield* someSample([edge], [a.outline, b.outline], bordersGap, meter)) return false;
   }
   return true;
@@ -30,7 +41,12 @@ export function* covers(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> 
 export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
   if (!(yield* covers(a, b, meter))) return false;
   if (b.polygons.length > 0) return true;
-  return yield* someSample(edgesIn(b.outline), [a.outline], (at) => isInterior(a, at, meter), meter);
+  return yield* someSample(
+    edgesIn(b.outline),
+    [a.outline],
+    (at) => isInterior(a, at, meter),
+    meter,
+  );
 }
 
 /** Whether a point that a shape covers is not on its boundary. A seam between two parts is no boundary. */
@@ -47,7 +63,9 @@ function isInterior(shape: GeoShape, point: Vector, meter: Meter): boolean {
   if (arcs.slice(0, 16).some(isBorder)) return false;
   meter.work(shape.lines.length);
   const ends = shape.lines.flatMap((line) => [line[0]!, line.at(-1)!]);
-  return ends.filter((end) => samePoint(end, point)).length % 2 === 0 || isInside(shape, point, meter);
+  return (
+    ends.filter((end) => samePoint(end, point)).length % 2 === 0 || isInside(shape, point, meter)
+  );
 }
 
 /** Cuts edges where they meet the given outlines, and tests the middle of each piece. */
@@ -113,7 +131,11 @@ function* some<T>(items: Iterable<T>, test: (item: T) => boolean, meter: Meter):
 
 /** Whether two shapes have the same coordinates; rings may begin at different positions. */
 export function equals(a: GeoShape, b: GeoShape, meter: Meter): boolean {
-  const sameLists = <T>(x: readonly T[], y: readonly T[], same: (x: T, y: T) => boolean): boolean => {
+  const sameLists = <T>(
+    x: readonly T[],
+    y: readonly T[],
+    same: (x: T, y: T) => boolean,
+  ): boolean => {
     meter.work(x.length);
     return x.length === y.length && x.every((each, i) => same(each, y[i]!));
   };

@@ -117,7 +117,9 @@ test.each([1, 2, 3])('precomputed totals give the same buckets, seed %i', (seed)
       plain.add(columnsOf(points));
       plain.endSeries();
     }
-    expect(runToCompletion(all.result(unmetered))).toEqual(runToCompletion(plain.result(unmetered)));
+    expect(runToCompletion(all.result(unmetered))).toEqual(
+      runToCompletion(plain.result(unmetered)),
+    );
   }
 });
 

@@ -150,7 +150,12 @@ export class SeriesAggregate {
     this.#addRun(bucket, [first, last], totals.increase, totals.count);
   }
 
-  #addRun(bucket: Bucket, [first, last]: readonly [Point, Point], amount: number, count: number): void {
+  #addRun(
+    bucket: Bucket,
+    [first, last]: readonly [Point, Point],
+    amount: number,
+    count: number,
+  ): void {
     const run = this.#run;
     if (run?.bucket === bucket) {
       run.amount += riseBetween(run.last.value, first.value) + amount;
@@ -334,7 +339,8 @@ function filled(
     if (fill !== 'linear') return fill === 'flat' ? 0 : before.value;
     next = Math.max(next, i);
     while (values[next] === null) next++;
-    const after = next < values.length ? { time: times[next]!, value: values[next]! } : around.after;
+    const after =
+      next < values.length ? { time: times[next]!, value: values[next]! } : around.after;
     if (after === undefined) return null;
     const share = (time - before.time) / Math.max(1, after.time - before.time);
     return before.value + (after.value - before.value) * share;

@@ -86,7 +86,8 @@ export class Counters {
       const to = Math.min(bucket.end, this.#range.end);
       if (from >= to || from > end) return undefined;
       // A bucket that begins with the last point has no time of its own to divide by.
-      const rate = from === end ? finalRate : (1000 * (inside + added)) / (Math.min(to, end) - from);
+      const rate =
+        from === end ? finalRate : (1000 * (inside + added)) / (Math.min(to, end) - from);
       return { rate, increase: inside, skipped };
     };
   }
@@ -124,7 +125,10 @@ class Shares {
   }
 
   add(rise: Rise): void {
-    const [from, to] = [Math.max(rise.start, this.#range.start), Math.min(rise.end, this.#range.end)];
+    const [from, to] = [
+      Math.max(rise.start, this.#range.start),
+      Math.min(rise.end, this.#range.end),
+    ];
     if (from >= to) return;
     const length = rise.end - rise.start;
     const share = (millis: number): number =>
@@ -135,7 +139,10 @@ class Shares {
     const last = this.#bucketAt(to - 1);
     this.#entry(last.start).amount += share(to - last.start);
     if (last.start === first.end) return;
-    for (const [at, sign] of [[first.end, 1], [last.start, -1]] as const) {
+    for (const [at, sign] of [
+      [first.end, 1],
+      [last.start, -1],
+    ] as const) {
       const entry = this.#entry(at);
       entry.passing += sign;
       entry.rate += sign * perSecond(rise);

@@ -78,7 +78,8 @@ export class Zone {
     let offset = this.#offsets.get(span);
     if (offset === undefined) {
       offset = this.#read(span * spanMs);
-      if (this.#offsets.size >= spansMax) for (const map of [this.#offsets, this.#changes]) map.clear();
+      if (this.#offsets.size >= spansMax)
+        for (const map of [this.#offsets, this.#changes]) map.clear();
       this.#offsets.set(span, offset);
     }
     return offset;

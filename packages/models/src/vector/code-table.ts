@@ -133,7 +133,8 @@ export class CodeTable {
    * search may overwrite it.
    */
   load(code: Code): Target {
-    const { numbers, scale, square } = code.origin === this.#origin ? code : this.encode(code.vector);
+    const { numbers, scale, square } =
+      code.origin === this.#origin ? code : this.encode(code.vector);
     return { address: this.#arena?.setTarget(numbers) ?? 0, scale, square };
   }
 

@@ -154,15 +154,11 @@ export class MemoryVectors implements InMemoryIndex {
       const visits =
         few === undefined ? count : Math.min(count / 2, (visitsPerWidth * width * linked) / count);
       const target = this.#codes.load(code);
-      const found = this.#graph.search(
-        target,
-        width,
-        isWanted,
-        Math.min(visits, visitsMax),
-      );
+      const found = this.#graph.search(target, width, isWanted, Math.min(visits, visitsMax));
       if (found.length === 0) break;
       const near = new Ranking();
-      for (const { position, score } of found) near.add(position, this.#codes.upperBound(target, position, score));
+      for (const { position, score } of found)
+        near.add(position, this.#codes.upperBound(target, position, score));
       const unlinked = { from: this.#graph.linked, isWanted };
       for (const _ of this.#compareAll(code, near, unlinked)) yield [];
       // Past this many results, linked vectors that the search missed may be nearer than the unlinked ones.
@@ -235,7 +231,10 @@ export class MemoryVectors implements InMemoryIndex {
       this.#codes.compare(target, batch, count, scores);
       for (let i = 0; i < count; i++) {
         const position = batch[i]!;
-        ranking.add(position, isRaw ? scores[i]! : this.#codes.upperBound(target, position, scores[i]!));
+        ranking.add(
+          position,
+          isRaw ? scores[i]! : this.#codes.upperBound(target, position, scores[i]!),
+        );
       }
       if (at - paused < slice) continue;
       paused = at;

@@ -14,7 +14,11 @@ function disc(longitude: number): unknown {
 test.each([1, 3])('a version of a stored shape is prepared once (%i shards)', (shards) =>
   TestDatabase.with(
     async (database) => {
-      await database.load('land', [{ _key: 'a', shape: disc(10) }], [{ type: 'geo', fields: ['shape'] }]);
+      await database.load(
+        'land',
+        [{ _key: 'a', shape: disc(10) }],
+        [{ type: 'geo', fields: ['shape'] }],
+      );
       const queries = [
         'FOR l IN land FILTER GEO_CONTAINS(l.shape, [10, 50]) RETURN l._key',
         'FOR l IN land FILTER ST_DWITHIN(l.shape, [10, 56], 200000) RETURN KEEP(l, "_key")._key',

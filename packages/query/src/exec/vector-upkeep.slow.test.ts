@@ -13,26 +13,36 @@ const measures = {
 
 describe.each(['l2', 'cosine', 'innerProduct'] as const)('by %s', (metric) => {
   const prng = new Prng(3);
-  const noise = (): number[] => Array.from({ length: dimension }, () => prng.float() + prng.float() - 1);
+  const noise = (): number[] =>
+    Array.from({ length: dimension }, () => prng.float() + prng.float() - 1);
   const centres = Array.from({ length: 30 }, noise);
   const random = (): number[] => {
     const offset = noise();
     return prng.pick(centres).map((each, i) => each + offset[i]! / 2);
   };
   const index = { type: 'vector', fields: ['v'], params: { dimension, metric } } as never;
-  const dot = (a: number[], b: number[]): number => a.reduce((sum, each, i) => sum + each * b[i]!, 0);
+  const dot = (a: number[], b: number[]): number =>
+    a.reduce((sum, each, i) => sum + each * b[i]!, 0);
   const scoreOf = (a: number[], b: number[]): number =>
-    metric === 'l2' ? 2 * dot(a, b) - dot(a, a) : dot(a, b) / (metric === 'cosine' ? Math.hypot(...a) : 1);
+    metric === 'l2'
+      ? 2 * dot(a, b) - dot(a, a)
+      : dot(a, b) / (metric === 'cosine' ? Math.hypot(...a) : 1);
 
   /** The share of the ten nearest that searches find, and the documents that one search reads. */
   async function measure(database: TestDatabase): Promise<{ recall: number; reads: number }> {
     // The graph is built in the background.
     await database.env.timers.sleep(60_000);
-    const all = (await database.query('FOR d IN docs RETURN [d._key, d.v]')) as [string, number[]][];
+    const all = (await database.query('FOR d IN docs RETURN [d._key, d.v]')) as [
+      string,
+      number[],
+    ][];
     let [found, reads] = [0, 0];
     for (let i = 0; i < 30; i++) {
       const v = random();
-      const run = await database.start(`FOR d IN docs SORT ${measures[metric]} LIMIT 10 RETURN d._key`, { v });
+      const run = await database.start(
+        `FOR d IN docs SORT ${measures[metric]} LIMIT 10 RETURN d._key`,
+        { v },
+      );
       const keys = await run.all();
       const scored = all.map(([key, each]) => ({ key, score: scoreOf(each, v) }));
       const nearest = scored.sort((a, b) => b.score - a.score).slice(0, 10);
@@ -48,14 +58,20 @@ describe.each(['l2', 'cosine', 'innerProduct'] as const)('by %s', (metric) => {
     expect(reads, when).toBeLessThan(60);
   }
 
-  const write = (database: TestDatabase, vectors: readonly number[][], first = 0): Promise<unknown> =>
+  const write = (
+    database: TestDatabase,
+    vectors: readonly number[][],
+    first = 0,
+  ): Promise<unknown> =>
     database.query(
       `FOR i IN 0..LENGTH(@vectors) - 1
        INSERT { _key: TO_STRING(@first + i), v: @vectors[i] } INTO docs OPTIONS { overwriteMode: "replace" }`,
       { vectors, first },
     );
   const many = (count: number): number[][] => Array.from({ length: count }, random);
-  const outliers = [-9999, 3e38, 1e-30].map((each) => Array.from({ length: dimension }, () => each));
+  const outliers = [-9999, 3e38, 1e-30].map((each) =>
+    Array.from({ length: dimension }, () => each),
+  );
 
   test('outliers spoil nothing, even as the first vector or after their removal', () =>
     TestDatabase.with(async (database) => {

@@ -1,7 +1,13 @@
 import { isNumber, type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
-import { instantMax, instantMin, tryFormatIso, tryParseDate, type ErrorCode } from '@themisdb/protocol';
+import {
+  instantMax,
+  instantMin,
+  tryFormatIso,
+  tryParseDate,
+  type ErrorCode,
+} from '@themisdb/protocol';
 import { mustZone, toLocal, zoneUnits, type Zone } from '@themisdb/models';
 import { warned, wrongType } from './define.ts';
 
@@ -95,5 +101,10 @@ export function invalidUnit(
   code: ErrorCode = 'AQL_INVALID_DATE',
 ): null {
   const given = typeof value === 'string' ? JSON.stringify(value.slice(0, 40)) : 'the argument';
-  return warned(context, name, code, `${given} is not a unit of this function; use ${allowed.join(', ')}.`);
+  return warned(
+    context,
+    name,
+    code,
+    `${given} is not a unit of this function; use ${allowed.join(', ')}.`,
+  );
 }

@@ -2,7 +2,15 @@ import { isNumber, type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import type { AqlFunction } from './contract.ts';
-import { instantOf, invalidUnit, units, isoOf, tryUnit, zoneOf, type Unit } from './date-arguments.ts';
+import {
+  instantOf,
+  invalidUnit,
+  units,
+  isoOf,
+  tryUnit,
+  zoneOf,
+  type Unit,
+} from './date-arguments.ts';
 import {
   addMonths,
   civilDate,
@@ -159,11 +167,13 @@ function compare(values: List, context: Context): Value {
   const right = left === null ? null : instantOf(second!, context, name);
   if (left === null || right === null) return null;
   const start = comparedUnits.indexOf(tryUnit(fromUnit) ?? 'week');
-  if (start < 0) return invalidUnit(fromUnit, comparedUnits, context, name, 'AQL_INVALID_ARGUMENT_TYPE');
+  if (start < 0)
+    return invalidUnit(fromUnit, comparedUnits, context, name, 'AQL_INVALID_ARGUMENT_TYPE');
   const endUnit = tryUnit(fourth);
   const end = endUnit === undefined ? start : comparedUnits.indexOf(endUnit);
   const zones = endUnit === undefined && fourth !== undefined ? [fourth, ...rest] : rest;
-  if (end < 0) return invalidUnit(fourth, comparedUnits, context, name, 'AQL_INVALID_ARGUMENT_TYPE');
+  if (end < 0)
+    return invalidUnit(fourth, comparedUnits, context, name, 'AQL_INVALID_ARGUMENT_TYPE');
   if (zones.length > 2) return wrongType(context, name);
   if (!zones.every((zone) => typeof zone === 'string')) return wrongType(context, name);
   const [leftZone, rightZone = leftZone] = zones.map(mustZone);
@@ -222,7 +232,13 @@ function round(values: List, context: Context): Value {
     const count = isNumber(amount) ? toInteger(amount) : 0;
     if (count <= 0) return wrongType(context, name, 'the amount must be a number of at least 1.');
     if (unit === undefined || unit === 'week' || unit === 'month' || unit === 'year')
-      return invalidUnit(unitValue, comparedUnits.slice(2), context, name, 'AQL_INVALID_ARGUMENT_TYPE');
+      return invalidUnit(
+        unitValue,
+        comparedUnits.slice(2),
+        context,
+        name,
+        'AQL_INVALID_ARGUMENT_TYPE',
+      );
     const step = count * unitMillis[unit];
     return Math.trunc(local / step) * step + 0;
   });

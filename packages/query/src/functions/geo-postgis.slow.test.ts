@@ -54,16 +54,27 @@ test('every country is understood, with the defects that rounding has left', () 
     // Nothing is left of the Vatican.
     const countries = countriesAt('10m').filter(({ name }) => name !== 'Vatican');
     await database.load('countries', countries, geoIndex);
-    const places = [[13.4, 52.5], [0, -89], [-175, 66.5], [178, -17.8], [28.2, -29.5], [0, 90]];
+    const places = [
+      [13.4, 52.5],
+      [0, -89],
+      [-175, 66.5],
+      [178, -17.8],
+      [28.2, -29.5],
+      [0, 90],
+    ];
     const text = `FOR p IN @places
       RETURN (FOR c IN countries FILTER ST_CONTAINS(c.shape, p) RETURN c.name)`;
     expect(await database.query(text, { places }, strict)).toEqual([
-      ['Germany'], ['Antarctica'], ['Russia'], ['Fiji'], ['Lesotho'], [],
+      ['Germany'],
+      ['Antarctica'],
+      ['Russia'],
+      ['Fiji'],
+      ['Lesotho'],
+      [],
     ]);
     const [land] = await database.query('RETURN SUM(FOR c IN countries RETURN ST_AREA(c.shape))');
     expect((land as number) / 1e12).toBeCloseTo(146.5, 0);
-  }),
-);
+  }));
 
 describe.skipIf(postgis === undefined)('beside PostGIS', () => {
   const countries = countriesAt('110m');
@@ -125,7 +136,10 @@ describe.skipIf(postgis === undefined)('beside PostGIS', () => {
   });
 
   test('countries have the same areas', async () => {
-    const expected = await ask(`SELECT name, ST_Area(shape) FROM given JOIN countries ON name = value->>'name' ORDER BY n`, countries);
+    const expected = await ask(
+      `SELECT name, ST_Area(shape) FROM given JOIN countries ON name = value->>'name' ORDER BY n`,
+      countries,
+    );
     await TestDatabase.with(async (database) => {
       const text = 'FOR c IN @countries RETURN ST_AREA(c.shape, "wgs84")';
       for (const [i, area] of (await database.query(text, { countries }, strict)).entries()) {
@@ -155,7 +169,8 @@ describe.skipIf(postgis === undefined)('beside PostGIS', () => {
       for (const [i, found] of (await database.query(text, { shrunk }, strict)).entries())
         expect.soft(found, JSON.stringify(valid[i])).toEqual(rows[i]!.slice(1));
     });
-    for (const i of names.keys()) expect(rows.filter((row) => row[i + 1]).length).toBeGreaterThan(3);
+    for (const i of names.keys())
+      expect(rows.filter((row) => row[i + 1]).length).toBeGreaterThan(3);
   });
 });
 
@@ -164,7 +179,9 @@ function gridShape(prng: Prng): Geometry {
   const points = (count: number): number[][] => Array.from({ length: count }, point);
   const ring = (open: number[][]): number[][] => [...open, open[0]!];
   // GEOS errs where a hole touches its shell between two vertices, so the shell has one at each grid point.
-  const frame = ring('00 01 02 03 13 23 33 32 31 30 20 10'.split(' ').map((xy) => xy.split('').map(Number)));
+  const frame = ring(
+    '00 01 02 03 13 23 33 32 31 30 20 10'.split(' ').map((xy) => xy.split('').map(Number)),
+  );
   const [type, coordinates] = prng.pick<[string, unknown]>([
     ['Point', point()],
     ['MultiPoint', points(2)],

@@ -116,12 +116,7 @@ const geoArea = define(
   'The area of a polygon in square metres, on a sphere or on "wgs84".',
   ([shape, ellipsoid], context) =>
     withShapes('GEO_AREA', context, () =>
-      finite(
-        settle(
-          area(shapeIn(shape!, context), ellipsoidOf(ellipsoid), context),
-          context,
-        ),
-      ),
+      finite(settle(area(shapeIn(shape!, context), ellipsoidOf(ellipsoid), context), context)),
     ),
 );
 const geoPoint = define(
@@ -216,7 +211,8 @@ export const geoFunctions: readonly AqlFunction[] = [
     'ST_DWITHIN(a, b, metres) → bool',
     'Whether the nearest points of two shapes are no further apart than that, on a sphere.',
     (a, b, [metres], context) => {
-      if (typeof metres !== 'number') throw new NotAShape('the distance must be a number of metres');
+      if (typeof metres !== 'number')
+        throw new NotAShape('the distance must be a number of metres');
       if (a.type === 'Point' && b.type === 'Point') return centroidDistance(a, b) <= metres;
       return settle(isWithinDistance(a, b, metres, context), context);
     },
@@ -226,16 +222,20 @@ export const geoFunctions: readonly AqlFunction[] = [
     'Whether no point of `b` is outside of `a`.',
     (a, b, _, context) => settle(covers(a, b, context), context),
   ),
-  relation('ST_COVEREDBY(a, b) → bool', 'ST_COVERS() with its arguments swapped.', (a, b, _, context) =>
-    settle(covers(b, a, context), context),
+  relation(
+    'ST_COVEREDBY(a, b) → bool',
+    'ST_COVERS() with its arguments swapped.',
+    (a, b, _, context) => settle(covers(b, a, context), context),
   ),
   relation(
     'ST_CONTAINS(a, b) → bool',
     'Whether `a` covers `b`, and `b` does not lie only on the boundary of `a`.',
     (a, b, _, context) => settle(contains(a, b, context), context),
   ),
-  relation('ST_WITHIN(a, b) → bool', 'ST_CONTAINS() with its arguments swapped.', (a, b, _, context) =>
-    settle(contains(b, a, context), context),
+  relation(
+    'ST_WITHIN(a, b) → bool',
+    'ST_CONTAINS() with its arguments swapped.',
+    (a, b, _, context) => settle(contains(b, a, context), context),
   ),
   relation(
     'ST_EQUALS(a, b) → bool',

@@ -127,7 +127,9 @@ const names = [...functionTable.keys()].filter((name) => !/^(FAIL|ASSERT)$/.test
 
 test.each(names)('%s yields to the event loop', async (name) => {
   const { argumentsMin, argumentsMax } = functionTable.get(name)!;
-  const lists = /^GEO_|^ST_|POLYGON/.test(name) ? [...argumentLists, ...polygonLists] : argumentLists;
+  const lists = /^GEO_|^ST_|POLYGON/.test(name)
+    ? [...argumentLists, ...polygonLists]
+    : argumentLists;
   const calls = lists.map((list) => {
     const count = Math.max(argumentsMin, Math.min(list.length, argumentsMax));
     return [...list.slice(0, count), ...fillers].slice(0, count);

@@ -24,7 +24,10 @@ const anyVariant = new RegExp(variants.join('|'));
 export function foldCase(text: string): string {
   const lower = text.replaceAll('İ', 'i').toLowerCase();
   if (!anyVariant.test(lower)) return lower;
-  return variants.reduce((out, each) => out.replaceAll(each, each.toUpperCase().toLowerCase()), lower);
+  return variants.reduce(
+    (out, each) => out.replaceAll(each, each.toUpperCase().toLowerCase()),
+    lower,
+  );
 }
 
 /** Patterns whose only wildcards are `%` at the ends. */

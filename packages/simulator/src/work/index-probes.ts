@@ -91,7 +91,10 @@ const metres = 50_000;
 
 function near(records: readonly StoredRecord[], centre: Value): Hit[] {
   return records
-    .map((record) => ({ record, score: -centroidDistance(shapeOf(valueIn(record)), shapeOf(centre)) }))
+    .map((record) => ({
+      record,
+      score: -centroidDistance(shapeOf(valueIn(record)), shapeOf(centre)),
+    }))
     .filter(({ score }) => -score <= metres);
 }
 

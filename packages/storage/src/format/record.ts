@@ -6,7 +6,13 @@ import { decodeMapInto } from './codec/decode.ts';
 import { PathReader, valueOfPath, type DerivedName } from './codec/path-reader.ts';
 import { checkEnvelope, checksumOf, envelopeBytes, revisionOf, timestampOf } from './envelope.ts';
 import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
-import { cacheDocument, cachedBytesMin, cachedDocument, holdsPositions, type RecordIdentity } from './shape-cache.ts';
+import {
+  cacheDocument,
+  cachedBytesMin,
+  cachedDocument,
+  holdsPositions,
+  type RecordIdentity,
+} from './shape-cache.ts';
 import { formatTimestamp } from './timestamp.ts';
 
 const readers = new WeakMap<AttributePath, PathReader>();

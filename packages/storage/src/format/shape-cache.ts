@@ -39,7 +39,11 @@ export function cachedDocument(
 }
 
 /** Caches a document. It is frozen, because all readers share it. */
-export function cacheDocument(checksum: number, record: RecordIdentity, document: ValueObject): void {
+export function cacheDocument(
+  checksum: number,
+  record: RecordIdentity,
+  document: ValueObject,
+): void {
   freeze(document);
   documents.set(checksum, { name: nameOf(record), document }, { size: expansion * record.bytes });
 }

@@ -104,7 +104,9 @@ async function write(
   const first = start + prng.below(20) * 3_600_000;
   const times = Array.from({ length: count }, () => first + prng.below(4000) * 1000);
   const values = times.map(() => prng.below(1000) / 10);
-  const { written, merged } = await transaction.putPoints(cpu, [{ tags: doc({ host }), times, values }]);
+  const { written, merged } = await transaction.putPoints(cpu, [
+    { tags: doc({ host }), times, values },
+  ]);
   expect([written, merged.length]).toEqual([new Set(times).size, count - new Set(times).size]);
   times.forEach((time, i) => points.set(time, values[i]!));
   model.set(host, points);

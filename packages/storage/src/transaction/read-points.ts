@@ -37,7 +37,10 @@ export function peekPoints(
   uuid: Uuid,
   range: PointRange,
 ): AsyncIterableIterator<Points> {
-  return readPieces(state, collection, uuid, { ...range, isPeek: true }) as AsyncIterableIterator<Points>;
+  return readPieces(state, collection, uuid, {
+    ...range,
+    isPeek: true,
+  }) as AsyncIterableIterator<Points>;
 }
 
 /** See `Transaction.readTotals`. */
@@ -59,7 +62,12 @@ async function* readPieces(
   state: TransactionState,
   collection: CollectionInfo,
   uuid: Uuid,
-  { from: wanted = -Infinity, to = Infinity, reverse = false, isPeek = false }: PointRange & { readonly isPeek?: boolean },
+  {
+    from: wanted = -Infinity,
+    to = Infinity,
+    reverse = false,
+    isPeek = false,
+  }: PointRange & { readonly isPeek?: boolean },
   suffices?: (totals: PointTotals) => boolean,
 ): AsyncIterableIterator<PointsOrTotals> {
   state.mustBeOpen();
@@ -71,7 +79,8 @@ async function* readPieces(
   if (from > to) return;
   const recordKey = state.recordKey(collection, uuid);
   const own = state.points?.read(keyText(recordKey));
-  const fresh = own?.isCleared === true ? noPoints : await readFresh(state, recordKey, { from, to, isPeek });
+  const fresh =
+    own?.isCleared === true ? noPoints : await readFresh(state, recordKey, { from, to, isPeek });
   let rest = between(merge(fresh, own?.points ?? noPoints), from, to);
   if (own?.isCleared !== true) {
     for await (const block of chunksOf(state, recordKey, { from, to, reverse })) {

@@ -84,7 +84,8 @@ export async function putPoints(
     if (!mayMerge) continue;
     const merges = new Merges(state, collection, uuid);
     for (const series of all)
-      for (const point of await merges.among(given[series]!.times, pause)) merged.push({ series, point });
+      for (const point of await merges.among(given[series]!.times, pause))
+        merged.push({ series, point });
   }
   targets.forEach((target, i) => {
     for (const points of writes[i]!) buffer(state, collection, target, points);
@@ -116,7 +117,8 @@ class Merges {
       for (let point = from; point < to; point++) {
         const time = timeOf(given[point]!);
         if (time < this.#oldest) continue;
-        if (this.#seen.has(time) || (stored.has(time) && isRounded(given[point]!))) merged.push(point);
+        if (this.#seen.has(time) || (stored.has(time) && isRounded(given[point]!)))
+          merged.push(point);
         this.#seen.add(time);
       }
       await pause.after(to - from);
@@ -126,7 +128,9 @@ class Merges {
 }
 
 /** Positions of points that are checked without a pause; an empty series has one slice. */
-function* slicesOf({ times }: Pick<SeriesWrite, 'times'>): Generator<readonly [from: number, to: number]> {
+function* slicesOf({
+  times,
+}: Pick<SeriesWrite, 'times'>): Generator<readonly [from: number, to: number]> {
   for (let from = 0; from === 0 || from < times.length; from += pointsAtOnce)
     yield [from, Math.min(times.length, from + pointsAtOnce)];
 }
@@ -197,7 +201,10 @@ export async function removePoints(
   state.mustFit(pointBytes * documents.length, groups.targets.length);
   const found = new Map<Target, Points>();
   for (const { target, points } of groups.all()) {
-    const there = await pointsAt((range) => readPoints(state, collection, target.uuid, range), points.times);
+    const there = await pointsAt(
+      (range) => readPoints(state, collection, target.uuid, range),
+      points.times,
+    );
     found.set(target, there);
     if (there.times.length === 0) continue;
     const values = new Float64Array(there.times.length).fill(NaN);
@@ -234,7 +241,9 @@ async function pointsAt(
   const times: number[] = [];
   const values: number[] = [];
   let next = 0;
-  for await (const piece of wanted.length === 0 ? [] : read({ from: wanted[0]!, to: wanted.at(-1)! })) {
+  for await (const piece of wanted.length === 0
+    ? []
+    : read({ from: wanted[0]!, to: wanted.at(-1)! })) {
     for (; wanted[next]! <= piece.times.at(-1)!; next++) {
       const at = positionOf(piece, wanted[next]!);
       if (piece.times[at] !== wanted[next]) continue;

@@ -97,7 +97,11 @@ function graphOptions(
   return {
     edgeCollections: namesOf(options.get('edgeCollections')),
     vertexCollections: namesOf(options.get('vertexCollections')),
-    weight: { attribute: typeof attribute === 'string' ? attribute : undefined, otherwise, isDefaultGiven: options.has('defaultWeight') },
+    weight: {
+      attribute: typeof attribute === 'string' ? attribute : undefined,
+      otherwise,
+      isDefaultGiven: options.has('defaultWeight'),
+    },
   };
 }
 

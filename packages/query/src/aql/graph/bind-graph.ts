@@ -110,11 +110,17 @@ function bindGraph(clause: Clause, options: GraphOptions, site: BindSite): Graph
   const traversed = all.map(({ collection }) => collection.name);
   const strays = [
     ['edgeCollections', edgeCollections?.find((name) => !traversed.includes(name))],
-    ['vertexCollections', vertexCollections?.find((name) => !(ends?.includes(name) ?? !traversed.includes(name)))],
+    [
+      'vertexCollections',
+      vertexCollections?.find((name) => !(ends?.includes(name) ?? !traversed.includes(name))),
+    ],
   ];
   for (const [option, name] of strays) {
     if (name === undefined) continue;
-    context.warn('AQL_INVALID_OPTION', `Option ${option} names ${name}, which is not among the ${option!.replace('C', ' c')} of this graph.`);
+    context.warn(
+      'AQL_INVALID_OPTION',
+      `Option ${option} names ${name}, which is not among the ${option!.replace('C', ' c')} of this graph.`,
+    );
   }
   return { name: graph?.name, edges, vertexCollections, weight };
 }

@@ -129,7 +129,9 @@ export class Expander {
         nextStep(
           parent,
           edge,
-          this.#deps.isWeighted ? weightOf(edge, parent.vertex, weight, this.#run) : weight.otherwise,
+          this.#deps.isWeighted
+            ? weightOf(edge, parent.vertex, weight, this.#run)
+            : weight.otherwise,
         ),
       ),
     );

@@ -17,7 +17,8 @@ export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Run): 
   const value = edge.weight ?? edge.record?.read({ steps: [attribute] }) ?? null;
   if (!isNumber(value)) {
     if (isDefaultGiven) return otherwise;
-    const found = value === null ? `has no ${attribute}` : `has a ${attribute} that is not a number`;
+    const found =
+      value === null ? `has no ${attribute}` : `has a ${attribute} that is not a number`;
     warnOnce(
       run,
       `weight ${attribute}`,

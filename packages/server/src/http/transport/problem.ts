@@ -1,5 +1,6 @@
 import { isThemisError, type ThemisError } from '@themisdb/base';
-import { asStringTooLong,
+import {
+  asStringTooLong,
   errorSpec,
   errorToBody,
   isErrorCode,

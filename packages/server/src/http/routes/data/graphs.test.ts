@@ -97,7 +97,10 @@ describe('traversals', () => {
     const ask = async (more: object) =>
       (await server.send('POST', '/graph/shortest-path', { json: { ...ends, ...more } })).json;
     expect((await ask({ weight: 'miles' })).warnings).toHaveLength(1);
-    expect(await ask({ weight: 'miles', default_weight: 4 })).toMatchObject({ paths: [{ weight: 4 }], warnings: [] });
+    expect(await ask({ weight: 'miles', default_weight: 4 })).toMatchObject({
+      paths: [{ weight: 4 }],
+      warnings: [],
+    });
   });
 
   test('explain returns the generated query', async () => {

@@ -173,17 +173,27 @@ test('points that fall into one millisecond are reported, by every way of writin
     const series = columns.map((times) => ({ times, values: times.map((_, i) => i) }));
     return (await post('/ts/put', { collection: 'trades', series })).body;
   };
-  const merged = (series: number, ...points: number[]): unknown => points.map((point) => ({ series, point }));
-  expect(await put([at(100), at(200), at(900)])).toEqual({ written: 1, refused: [], merged: merged(0, 1, 2) });
+  const merged = (series: number, ...points: number[]): unknown =>
+    points.map((point) => ({ series, point }));
+  expect(await put([at(100), at(200), at(900)])).toEqual({
+    written: 1,
+    refused: [],
+    merged: merged(0, 1, 2),
+  });
   expect(await put([at(1100)])).toEqual({ written: 1, refused: [] });
   expect(await put([at(2000), at(1200)])).toMatchObject({ written: 1, merged: merged(0, 1) });
-  expect(await put([start, start + 1], [start + 1])).toMatchObject({ written: 2, merged: merged(1, 0) });
+  expect(await put([start, start + 1], [start + 1])).toMatchObject({
+    written: 2,
+    merged: merged(1, 0),
+  });
   const insert = async (times: string[]): Promise<{ message: string }[]> => {
     const query = `FOR time IN ${JSON.stringify(times)} INSERT { time, value: 1 } INTO trades`;
     return (await post('/query/aql', { query })).body.warnings;
   };
   expect(await insert([at(5100), at(6100)])).toEqual([]);
-  expect(await insert([at(5200)])).toMatchObject([{ message: expect.stringContaining('00:00:00.005Z replaced') }]);
+  expect(await insert([at(5200)])).toMatchObject([
+    { message: expect.stringContaining('00:00:00.005Z replaced') },
+  ]);
   expect(await insert([at(7100), at(7200)])).toHaveLength(1);
 });
 
@@ -206,10 +216,16 @@ test('steady counters have the same rate, however the range and the buckets are 
       fill: prng.pick(['none', 'null', 'previous', 'linear']),
       ...(isGrouped ? { by: [] } : { tags: { lag: 0 } }),
     };
-    const { body } = await post('/ts/aggregate', { collection: 'steady', functions: ['rate', 'count'], ...request });
+    const { body } = await post('/ts/aggregate', {
+      collection: 'steady',
+      functions: ['rate', 'count'],
+      ...request,
+    });
     const { rate, count } = body.series[0].columns as Record<string, (number | null)[]>;
     const known = rate!.filter((each, i) => each !== null || count![i] !== 0);
-    expect(known, JSON.stringify(request)).toEqual(known.map(() => expect.closeTo(isGrouped ? 3 : 1, 9)));
+    expect(known, JSON.stringify(request)).toEqual(
+      known.map(() => expect.closeTo(isGrouped ? 3 : 1, 9)),
+    );
   }
 });
 
@@ -218,13 +234,18 @@ const quarter = 15 * minute;
 
 /** The starts of the buckets in a stretch of time, found by reading the clock every quarter of an hour. */
 function plainStarts(from: number, to: number, hours: number, timeZone: string): number[] {
-  const clock = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'short' });
+  const clock = new Intl.DateTimeFormat('sv-SE', {
+    timeZone,
+    dateStyle: 'short',
+    timeStyle: 'short',
+  });
   const starts: number[] = [];
   let last = '';
   for (let time = from; time < to; time += quarter) {
     const [day, hour, minutes] = clock.format(time).split(/[ :]/);
     const label = `${day} ${Math.floor(Number(hour) / hours)}`;
-    if (label !== last || (hours < 24 && minutes === '00' && Number(hour) % hours === 0)) starts.push(time);
+    if (label !== last || (hours < 24 && minutes === '00' && Number(hour) % hours === 0))
+      starts.push(time);
     last = label;
   }
   return starts;
@@ -258,7 +279,10 @@ test.each([
     const gap = 1 + prng.below(prng.below(12) === 0 ? 9 * hour : hour);
     points.push([time + gap, (prng.below(10) === 0 ? 0 : value) + prng.below(100)]);
   }
-  await post('/ts/put', { collection: 'cpu', points: points.map(([time, value]) => ({ tags, time, value })) });
+  await post('/ts/put', {
+    collection: 'cpu',
+    points: points.map(([time, value]) => ({ tags, time, value })),
+  });
   const [firstTime, lastTime] = [points[0]![0], points.at(-1)![0]];
   for (const hours of [1, 2, 24]) {
     const starts = plainStarts(middle - 80 * hour, middle + 80 * hour, hours, timezone);
@@ -267,9 +291,15 @@ test.each([
       const to = middle + 4 * hour + prng.below(48 * hour);
       // Each bucket, cut into its parts before, in and after the range.
       const parts = starts.slice(0, -1).flatMap((time, i) => {
-        const cuts = [time, ...[from, to].filter((cut) => cut > time && cut < starts[i + 1]!), starts[i + 1]!];
+        const cuts = [
+          time,
+          ...[from, to].filter((cut) => cut > time && cut < starts[i + 1]!),
+          starts[i + 1]!,
+        ];
         return cuts.slice(1).map((end, n) => {
-          const values = points.filter(([at]) => at >= cuts[n]! && at < end).map(([, value]) => value);
+          const values = points
+            .filter(([at]) => at >= cuts[n]! && at < end)
+            .map(([, value]) => value);
           const avg = values.length === 0 ? null : values.reduce((a, b) => a + b) / values.length;
           return { time, begin: cuts[n]!, end, count: values.length, avg };
         });
@@ -282,7 +312,9 @@ test.each([
         const after = parts.slice(i).find((part) => part.count > 0);
         let value = avg ?? (fill === 'previous' ? (before?.avg ?? null) : null);
         if (avg === null && fill === 'linear' && before && after)
-          value = before.avg! + ((after.avg! - before.avg!) * (time - before.time)) / (after.time - before.time);
+          value =
+            before.avg! +
+            ((after.avg! - before.avg!) * (time - before.time)) / (after.time - before.time);
         const seconds = (Math.min(end, lastTime) - Math.max(begin, firstTime)) / 1000;
         if (seconds <= 0 || (count === 0 && !interpolates)) return [{ time, count, avg: value }];
         const increase = plainRise(points, end) - plainRise(points, counted);
@@ -291,7 +323,16 @@ test.each([
         return [{ time, count, avg: value, increase, rate }];
       });
       const functions = ['count', 'avg', 'increase', 'rate'];
-      const request = { collection: 'cpu', tags, from, to, every: hours * hour, timezone, fill, functions };
+      const request = {
+        collection: 'cpu',
+        tags,
+        from,
+        to,
+        every: hours * hour,
+        timezone,
+        fill,
+        functions,
+      };
       const [{ times, columns }] = (await post('/ts/aggregate', request)).body.series;
       expect(times, JSON.stringify(request)).toEqual(rows.map(({ time }) => time));
       for (const name of functions) {
@@ -299,7 +340,9 @@ test.each([
           const value = row[name] ?? null;
           // After the last point, `previous` repeats the rate, and the counter stays where it is.
           if (value === null && fill === 'previous' && row['time']! > lastTime)
-            return name === 'rate' ? columns.rate[times.findLastIndex((time: number) => time <= lastTime)] : 0;
+            return name === 'rate'
+              ? columns.rate[times.findLastIndex((time: number) => time <= lastTime)]
+              : 0;
           return value === null ? null : expect.closeTo(value, 8);
         });
         expect(columns[name], `${name} of ${JSON.stringify(request)}`).toEqual(expected);
@@ -309,12 +352,23 @@ test.each([
 });
 
 test('a time zone must exist, and applies to dates without an offset', async () => {
-  const request = { collection: 'cpu', tags: { host: 'a1' }, every: 'P1D', functions: ['count'], fill: 0 };
+  const request = {
+    collection: 'cpu',
+    tags: { host: 'a1' },
+    every: 'P1D',
+    functions: ['count'],
+    fill: 0,
+  };
   const range = { from: '2026-03-29', to: '2026-03-31' };
   const { body } = await post('/ts/aggregate', { ...request, ...range, timezone: 'Europe/Berlin' });
   expect(body.series[0].times).toEqual(['2026-03-28T23:00Z', '2026-03-29T22:00Z'].map(Date.parse));
   const unknown = await post('/ts/aggregate', { ...request, timezone: 'Berlin' });
-  expect(unknown.body.error).toMatchObject({ code: 'INVALID_FIELD', message: expect.stringMatching(/^timezone: /) });
+  expect(unknown.body.error).toMatchObject({
+    code: 'INVALID_FIELD',
+    message: expect.stringMatching(/^timezone: /),
+  });
   for (const every of [1e300, 'P99999999Y'])
-    expect((await post('/ts/aggregate', { ...request, every, timezone: 'Europe/Berlin' })).status).toBe(400);
+    expect(
+      (await post('/ts/aggregate', { ...request, every, timezone: 'Europe/Berlin' })).status,
+    ).toBe(400);
 });

@@ -106,9 +106,12 @@ const putResponse = z
         error: z.object({ code: z.string(), message: z.string() }),
       }),
     ),
-    merged: z.array(z.object({ series: z.int().optional(), point: z.int() })).optional().meta({
-      description: 'The points that replaced another one in the same millisecond, if any.',
-    }),
+    merged: z
+      .array(z.object({ series: z.int().optional(), point: z.int() }))
+      .optional()
+      .meta({
+        description: 'The points that replaced another one in the same millisecond, if any.',
+      }),
   })
   .meta({ id: 'SeriesPutResponse' });
 const queryResponse = z

@@ -50,7 +50,8 @@ const shortestPathRequest = z
         'The attribute that holds the weight of an edge. By default, every edge has weight 1.',
     }),
     default_weight: z.number().min(0).optional().meta({
-      description: 'The weight of edges that have no number there. Without it they weigh 1, with a warning.',
+      description:
+        'The weight of edges that have no number there. Without it they weigh 1, with a warning.',
     }),
     k: z
       .int()

@@ -12,8 +12,7 @@ import java.util.stream.StreamSupport;
 
 /**
  * The operations shared by clients and transactions. Entities are referenced by URN or {@code
- * collection/key}. Documents can be maps, Jackson trees, or any objects that Jackson can
- * serialize.
+ * collection/key}. Documents can be maps, Jackson trees, or any objects that Jackson can serialize.
  */
 public abstract sealed class Scope permits ThemisClient, Transaction {
   final Session session;
@@ -210,7 +209,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    *
    * @param query The AQL query.
    * @param params The bind parameters. Use the key {@code "@name"} for the collection parameter
-   *   {@code @@name}.
+   *     {@code @@name}.
    * @return A handle for reading the rows, which are fetched page by page.
    */
   public Cursor<JsonNode> query(String query, Map<String, ?> params) {
@@ -223,7 +222,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    *
    * @param query The AQL query.
    * @param params The bind parameters. Use the key {@code "@name"} for the collection parameter
-   *   {@code @@name}.
+   *     {@code @@name}.
    * @param options Page size, limits and other query options.
    * @return A handle for reading the rows, which are fetched page by page.
    */
@@ -236,7 +235,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    *
    * @param query The AQL query.
    * @param params The bind parameters. Use the key {@code "@name"} for the collection parameter
-   *   {@code @@name}.
+   *     {@code @@name}.
    */
   public JsonNode explain(String query, Map<String, ?> params) {
     ObjectNode body = Json.object().put("query", query);
@@ -322,7 +321,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * @param embedding The query vector, with the dimension of the index.
    * @param topK The maximum number of results.
    * @param options Additional fields of {@code POST /vector/search}: {@code collection}, {@code
-   *   field}, {@code recall} and {@code filter}.
+   *     field}, {@code recall} and {@code filter}.
    * @return The hits, nearest first.
    */
   public List<SearchHit> vectorSearch(double[] embedding, int topK, Map<String, ?> options) {
@@ -335,7 +334,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * Runs a full-text search.
    *
    * @param query Terms, phrases, prefixes and exclusions, as in {@code solar "flat roof" panel*
-   *   -wind}.
+   *     -wind}.
    * @return The hits, most relevant first.
    */
   public List<SearchHit> search(String query) {
@@ -346,9 +345,9 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * Runs a full-text search.
    *
    * @param query Terms, phrases, prefixes and exclusions, as in {@code solar "flat roof" panel*
-   *   -wind}.
+   *     -wind}.
    * @param options Additional fields of {@code POST /search/fulltext}: {@code collection}, {@code
-   *   fields}, {@code match}, {@code limit} and {@code filter}.
+   *     fields}, {@code match}, {@code limit} and {@code filter}.
    * @return The hits, most relevant first.
    */
   public List<SearchHit> search(String query, Map<String, ?> options) {
@@ -374,7 +373,7 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * @param embedding The query vector, with the dimension of the index.
    * @param topK The maximum number of results.
    * @param options Additional fields of {@code POST /search/hybrid}: {@code collection}, {@code
-   *   fields}, {@code field}, {@code filter}, {@code method} and {@code weights}.
+   *     fields}, {@code field}, {@code filter}, {@code method} and {@code weights}.
    * @return The hits, best first.
    */
   public List<SearchHit> hybridSearch(
@@ -390,11 +389,11 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    *
    * @param collection The time series collection.
    * @param tags The tags that identify the series, such as its city. The first point creates the
-   *   series.
+   *     series.
    * @param times Timestamps in milliseconds since the Unix epoch.
    * @param values One value for each timestamp.
    * @return The number of points written, and the points rejected as older than the retention
-   *   period.
+   *     period.
    */
   public SeriesPutResult tsPut(
       String collection, Map<String, ?> tags, long[] times, double[] values) {
@@ -435,8 +434,8 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * @param range The series and the time range to read.
    * @param every The bucket size, or null for a single bucket.
    * @param functions {@code avg}, {@code min}, {@code max}, {@code sum}, {@code count}, {@code
-   *   first}, {@code last}, {@code stddev}, {@code increase}, {@code rate}, {@code median}, or a
-   *   percentile such as {@code p99}.
+   *     first}, {@code last}, {@code stddev}, {@code increase}, {@code rate}, {@code median}, or a
+   *     percentile such as {@code p99}.
    */
   public List<SeriesColumns> tsAggregate(
       String collection, SeriesRange range, Duration every, List<String> functions) {
@@ -450,8 +449,8 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * @param range The series and the time range to read.
    * @param every The bucket size, or null for a single bucket.
    * @param functions {@code avg}, {@code min}, {@code max}, {@code sum}, {@code count}, {@code
-   *   first}, {@code last}, {@code stddev}, {@code increase}, {@code rate}, {@code median}, or a
-   *   percentile such as {@code p99}.
+   *     first}, {@code last}, {@code stddev}, {@code increase}, {@code rate}, {@code median}, or a
+   *     percentile such as {@code p99}.
    * @param options Additional fields of {@code POST /ts/aggregate}: {@code by}, {@code fill} and
    *     {@code timezone}.
    */

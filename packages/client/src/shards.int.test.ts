@@ -93,3 +93,29 @@ test('reads of one turn are grouped by shard, also after a move; idempotency rec
   await expect.poll(shardsOfRequests, patiently).toEqual(['shard-001', 'shard-003']);
   expect(await writeAll()).toEqual(written);
 });
+
+test('a tenant keeps its rows and its unique values when a move divides its ring range', async () => {
+  const insert = 'FOR n IN @numbers INSERT { _key: CONCAT("d:", n), tenant: "d", n } INTO orders';
+  const numbers = Array.from({ length: 20 }, (_, n) => n);
+  await client.query(insert, { numbers }).all();
+  const { token, shard_id: from } = await client.request<{ token: string; shard_id: string }>(
+    'GET',
+    '/v1/shard-for-key?key=d',
+  );
+  const to = from === 'shard-001' ? 'shard-003' : 'shard-001';
+  const half = { first: `${token.slice(0, 8)}8`, last: token.slice(0, 8) };
+  const json = { ...half, from, to };
+  // The request is refused until the previous move has ended.
+  await expect
+    .poll(() => client.request('POST', '/api/admin/rebalance', { json }), patiently)
+    .toBeDefined();
+  const countOwners = async (): Promise<number> =>
+    new Set(await Promise.all(numbers.map((n) => shardOf(`orders/d:${n}`)))).size;
+  await expect.poll(countOwners, patiently).toBe(2);
+  const scan = 'FOR o IN orders FILTER o.tenant == "d" SORT o.n RETURN o.n';
+  expect(await client.query(scan, {}, { shardKey: 'd', batchSize: 3 }).all()).toEqual(numbers);
+  for (const n of numbers)
+    await expect(client.put('orders/d:twin', { tenant: 'd', n })).rejects.toMatchObject({
+      code: 'UNIQUE_VIOLATION',
+    });
+});

@@ -78,6 +78,8 @@ function routesOf(
   const routes: Route[] = [];
   for (const attribute of [collection.shardKey!, '_key', '_from', '_to']) {
     if (!determinesPrefix(collection, attribute)) continue;
+    // The rows of a time series are points, which do not have the key of their series.
+    if (attribute === '_key' && collection.model === 'timeseries') continue;
     // The set grows while it is iterated, until it has everything that equals the attribute.
     const equals = new Set([JSON.stringify([variable, attribute])]);
     for (const known of equals)

@@ -150,7 +150,7 @@ export const words = {
       replace: 'wird verschoben von Knoten',
     },
     suggestions: 'Empfehlungen nach Last',
-    plan: 'Verschiebung planen',
+    plan: 'Auftrag planen',
     kind: 'Art',
     from: 'Von',
     to: 'Nach',

@@ -212,7 +212,7 @@ export class Restore implements NdjsonSink {
       store,
       env,
       collection,
-      gate: (transaction) => transaction,
+      authorize: (transaction) => transaction,
       onDuplicate: 'error',
       errorsMax: 1,
     });

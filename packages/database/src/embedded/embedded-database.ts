@@ -64,7 +64,7 @@ export function makeDatabase(open: OpenDatabase, namespace: string): Database {
 }
 
 function startQuery(
-  { database, namespace, joined: transaction, gate }: Session,
+  { database, namespace, joined: transaction, authorize }: Session,
   query: string | AqlText,
   params: Readonly<Record<string, unknown>> | undefined,
   options: QueryOptions | undefined,
@@ -76,7 +76,7 @@ function startQuery(
       namespace,
       options,
       transaction,
-      authorize: gate,
+      authorize,
     };
     return database.queries.execute(request);
   })();

@@ -26,7 +26,7 @@ function importerOn(commits: readonly (Error | undefined)[]): Importer {
     store,
     env: makeSimEnv(1),
     collection: {} as CollectionInfo,
-    gate: (transaction) => transaction,
+    authorize: (transaction) => transaction,
     onDuplicate: 'error',
     errorsMax: 0,
   });

@@ -45,7 +45,7 @@ export interface ImporterOptions {
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly collection: CollectionInfo;
   /** Wraps a transaction with the caller's permission checks. */
-  readonly gate: Session['gate'];
+  readonly authorize: Session['authorize'];
   readonly onDuplicate: OnDuplicate;
   /** The attribute whose value becomes the `_key`. */
   readonly keyFrom?: string | undefined;
@@ -100,7 +100,7 @@ export async function beginImport(
     env,
     collection,
     ledger,
-    gate: session.gate,
+    authorize: session.authorize,
   });
   await importer.skipCommitted();
   return importer;
@@ -340,8 +340,8 @@ export class Importer implements NdjsonSink {
   }
 
   async #write(withoutAuthorization: Transaction, batch: ImportBatch): Promise<CommittedBatch> {
-    const { onDuplicate, ledger, gate, collection } = this.#options;
-    const transaction = gate(withoutAuthorization);
+    const { onDuplicate, ledger, authorize, collection } = this.#options;
+    const transaction = authorize(withoutAuthorization);
     const results = await this.#insert(transaction, batch);
     const outcomes: Outcome[] = [];
     for (let i = 0; i < batch.lines.length; i++) {

@@ -36,7 +36,7 @@ export async function runQuery<Result>(
   form: ResultFormat<Result>,
 ): Promise<Written<Result>> {
   const { database, caller, namespace, joined } = session;
-  const { gate, visibleCatalog: see } = session;
+  const { authorize, visibleCatalog: see } = session;
   const { consistency, principal } = caller;
   const signal = caller.cancellation ?? caller.signal;
   const user = 'name' in principal ? principal.name : null;
@@ -47,7 +47,7 @@ export async function runQuery<Result>(
     holder: holderOf(principal),
     consistency,
     signal,
-    authorize: gate,
+    authorize,
     visibleCatalog: see,
   };
   if (joined !== undefined || caller.transactionId !== undefined) {

@@ -89,7 +89,7 @@ export class Session implements TransactionSource {
   /** Begins an authorized transaction.  @throws SHUTTING_DOWN */
   begin(options?: TransactionOptions): Transaction {
     this.database.mustBeOpen();
-    return this.gate(this.database.store.begin({ ...this.caller.consistency, ...options }));
+    return this.authorize(this.database.store.begin({ ...this.caller.consistency, ...options }));
   }
 
   acquirePriority: TransactionSource['acquirePriority'] = (conflicted, ...more) =>
@@ -99,7 +99,7 @@ export class Session implements TransactionSource {
    * Wraps a transaction so that it checks the principal's permissions and decrypts the records it reads.
    * Its memory is charged to the principal.
    */
-  gate = (transaction: Transaction): Transaction => {
+  authorize = (transaction: Transaction): Transaction => {
     const { caller, database } = this;
     const { isAllowed: authorizer, cipher } = database;
     const isUnrestricted = caller.principal.type === 'unrestricted';
@@ -137,7 +137,7 @@ export class Session implements TransactionSource {
     const { transactionId } = this.caller;
     if (transactionId !== undefined) {
       return this.database.transactions.use(this.caller, transactionId, (transaction) =>
-        work(this.gate(transaction)),
+        work(this.authorize(transaction)),
       );
     }
     for (let attempt = 1; ; attempt++) {
@@ -187,7 +187,7 @@ export class Session implements TransactionSource {
     if (transactionId !== undefined) {
       refuseIdempotencyKey(this.caller);
       return transactions.use(this.caller, transactionId, async (transaction) =>
-        uncommitted(transaction, await work(this.gate(transaction))),
+        uncommitted(transaction, await work(this.authorize(transaction))),
       );
     }
     const run = async (key: IdempotentWrite | undefined): Promise<Written<Result>> => {

@@ -37,10 +37,11 @@ export type { Analyzer, Token } from './text/analyzer.ts';
 export { analyzerNames, analyzerOf, defaultTextAnalyzer } from './text/analyzers.ts';
 export { marked, matchRangesOf } from './text/highlight.ts';
 export { MinHash } from './text/minhash.ts';
-export { isMatch, occurrencesOf } from './text/occurrences.ts';
-export { patternOf, type Pattern } from './text/pattern.ts';
+export { isMatchAcross, occurrencesOf } from './text/occurrences.ts';
+export { patternOf } from './text/pattern.ts';
+export { isFuzziness } from './text/search-words.ts';
 export { bm25, tfidf, type Scoring } from './text/score.ts';
-export { countsOf, scoreText } from './text/score-text.ts';
+export { countsOf, scoreTexts, type SearchedText } from './text/score-text.ts';
 export { textIndex } from './text/index/text-index.ts';
 export { likeParts, matchLikeParts, oneCharacter, type LikePart } from './text/wildcard.ts';
 export {

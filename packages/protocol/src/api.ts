@@ -344,8 +344,8 @@ export interface VectorSearchRequest {
   /** Number of results; default 10. */
   readonly k?: number;
   /**
-   * Conditions on attributes, such as `{"lang": "de", "year": {"gte": 2020}}`. Operators: eq, ne, gt,
-   * gte, lt, lte, in.
+   * Conditions on attributes, such as `{"tags": "red", "year": {"gte": 2020}}`. Operators: eq, ne, gt,
+   * gte, lt, lte, in, nin, all, exists. A condition on an array holds if it holds for an element.
    */
   readonly filter?: ValueObject;
   /**
@@ -381,22 +381,52 @@ export interface FulltextSearchRequest {
   readonly query: string;
   /** Optional if only one collection has text indexes. */
   readonly collection?: string;
-  /** The attributes to search; default: those with a text index. */
+  /** The attributes to search together, with optional boosts such as `title^3`; default: those with a text index. */
   readonly fields?: readonly string[];
-  /** Whether an attribute must have all words (default) or any of them. */
+  /** Whether an entity must have all words (default) or any of them. */
   readonly match?: 'all' | 'any';
+  /** The typing errors allowed per word. True allows one from four characters on, and two from eight. */
+  readonly fuzzy?: boolean | 0 | 1 | 2;
   /** Maximum number of results; default 10. */
   readonly limit?: number;
+  /** The number of results to skip; default 0. */
+  readonly offset?: number;
   /** Conditions on attributes, as in `VectorSearchRequest`. */
   readonly filter?: ValueObject;
-  /** Whether to highlight matches with `<em>` and `</em>`; default true. */
-  readonly highlight?: boolean;
+  /** Whether to count all matches; default false, unless there are facets. */
+  readonly total?: boolean;
+  /** Attributes by whose values to count the matches. */
+  readonly facets?: readonly string[];
+  /** Maximum number of values per facet; default 10. */
+  readonly facetLimit?: number;
+  /** Whether and how to highlight matches; default true, which gives escaped HTML with `<em>` and `</em>`. */
+  readonly highlight?: boolean | HighlightOptions;
+}
+
+export interface HighlightOptions {
+  /** `html` (default) escapes the text, `text` does not, and `positions` gives `{start, end}` in code points. */
+  readonly format?: 'html' | 'text' | 'positions';
+  /** Default `<em>`. */
+  readonly before?: string;
+  /** Default `</em>`. */
+  readonly after?: string;
+  /** The approximate length of an excerpt in characters; default 200. */
+  readonly length?: number;
 }
 
 export interface FulltextSearchResponse {
   /** Best first. */
   readonly results: readonly FulltextHitBody[];
+  /** The number of all matches, if `total` or `facets` was given. */
+  readonly total?: number;
+  /** For each of `facets`, its most frequent values among all matches. */
+  readonly facets?: Readonly<Record<string, readonly FacetCountBody[]>>;
   readonly warnings: readonly QueryWarningBody[];
+}
+
+export interface FacetCountBody {
+  readonly value: Value;
+  readonly count: number;
 }
 
 export interface FulltextHitBody {
@@ -415,12 +445,14 @@ export interface HybridSearchRequest {
   /** The embedding of the search text. */
   readonly embedding: readonly number[];
   readonly collection?: string;
-  /** The text attributes to search; default: those with a text index. */
+  /** The text attributes to search, as in `FulltextSearchRequest`. */
   readonly fields?: readonly string[];
   /** The vector attribute. Optional if only one vector index matches. */
   readonly field?: string;
-  /** Whether a text must have all words or any of them (default). */
+  /** Whether an entity must have all words or any of them (default). */
   readonly match?: 'all' | 'any';
+  /** As in `FulltextSearchRequest`. */
+  readonly fuzzy?: boolean | 0 | 1 | 2;
   /** Number of results; default 10. */
   readonly k?: number;
   /** As in `VectorSearchRequest`. */

@@ -1,14 +1,48 @@
-import { isObject, type Value, type ValueObject } from '@themisdb/base';
+import { isArray, isNumber, isObject, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import type { CollectionInfo, ColumnType } from '@themisdb/storage';
 
-const operators: Readonly<Record<string, string>> = {
-  eq: '==',
-  ne: '!=',
-  gt: '>',
-  gte: '>=',
-  lt: '<',
-  lte: '<=',
-  in: 'IN',
+/** Writes the AQL for "the attribute, or an element of it, satisfies the operator". */
+type Compare = (operator: string, operand: Value) => string;
+
+interface Operator {
+  readonly takes: readonly [what: string, accepts: (operand: Value) => boolean];
+  readonly text: (compare: Compare, operand: Value) => string;
+}
+
+const anything: Operator['takes'] = ['a value', () => true];
+const array: Operator['takes'] = ['an array', isArray];
+const allMax = 100;
+
+function range(operator: string): Operator {
+  return {
+    takes: ['a number or a string', (operand) => isNumber(operand) || typeof operand === 'string'],
+    text: (compare, operand) => compare(operator, operand),
+  };
+}
+
+const operators: Readonly<Record<string, Operator>> = {
+  eq: { takes: anything, text: (compare, operand) => compare('==', operand) },
+  ne: { takes: anything, text: (compare, operand) => `NOT (${compare('==', operand)})` },
+  gt: range('>'),
+  gte: range('>='),
+  lt: range('<'),
+  lte: range('<='),
+  in: { takes: array, text: (compare, operand) => compare('IN', operand) },
+  nin: { takes: array, text: (compare, operand) => `NOT (${compare('IN', operand)})` },
+  all: {
+    takes: [
+      `an array of 1 to ${allMax} values`,
+      (operand) => isArray(operand) && operand.length > 0 && operand.length <= allMax,
+    ],
+    text: (compare, operand) =>
+      (operand as readonly Value[]).map((each) => compare('==', each)).join(' AND '),
+  },
+  exists: {
+    takes: ['true or false', (operand) => typeof operand === 'boolean'],
+    text: (compare, operand) =>
+      operand === true ? compare('!=', null) : `NOT (${compare('!=', null)})`,
+  },
 };
 
 export interface FilterText {
@@ -18,32 +52,69 @@ export interface FilterText {
 }
 
 /**
- * Translates the filter of a search request, such as `{"lang": "de", "year": {"gte": 2020}}`, to AQL.
+ * Translates the filter of a search request, such as `{"tags": "red", "year": {"gte": 2020}}`, to AQL. It compares as
+ * MongoDB does: a condition on an array holds if it holds for an element, and a range has only values of its own type.
  * Names may be dotted paths. To compare with an object, write `{"eq": {…}}`.
  *
- * @throws INVALID_FIELD for an unknown operator.
+ * @throws INVALID_FIELD for an unknown operator or an operand of the wrong type.
  */
-export function filterText(filter: ValueObject = {}): FilterText {
+export function filterText(collection: CollectionInfo, filter: ValueObject = {}): FilterText {
   const lines: string[] = [];
   const params: Record<string, Value> = {};
+  let count = 0;
+  const param = (prefix: string, value: Value): string => {
+    params[`${prefix}${count}`] = value;
+    return `@${prefix}${count++}`;
+  };
   for (const [name, wanted] of Object.entries(filter)) {
-    const path = `path${lines.length}`;
-    for (const [operator, value] of conditionsOf(name, wanted)) {
-      const parameter = `value${lines.length}`;
-      params[path] = name.split('.');
-      params[parameter] = value;
-      lines.push(`  FILTER d.@${path} ${operators[operator]} @${parameter}\n`);
-    }
+    const [first, ...rest] = name.split('.');
+    const attribute = `d.${param('name', first!)}`;
+    // A literal, so that the optimizer can pass the condition to a vector index.
+    const path = rest.length === 0 ? '' : `, ${JSON.stringify(rest)}`;
+    const compare: Compare = (operator, operand) => {
+      const value = param('value', operand);
+      if (!isPlain(collection, name, operator, operand))
+        return `HAS_VALUE(${attribute}, "${operator}", ${value}${path})`;
+      const present = operator.startsWith('<') ? ` AND ${attribute} != null` : '';
+      return `${attribute} ${operator} ${value}${present}`;
+    };
+    for (const [operator, operand] of conditionsOf(name, wanted))
+      lines.push(`  FILTER ${operators[operator]!.text(compare, operand)}\n`);
   }
   return { text: lines.join(''), params };
 }
 
+const systemAttributes: ReadonlySet<string> = new Set(['_key', '_id', '_urn']);
+const nested: ReadonlySet<ColumnType> = new Set(['json', 'array', 'object']);
+
+/** Whether an operator of AQL means the same, because the attribute has one scalar type. It can then use an index. */
+function isPlain(
+  { columns }: CollectionInfo,
+  name: string,
+  operator: string,
+  operand: Value,
+): boolean {
+  const type = systemAttributes.has(name)
+    ? 'string'
+    : columns?.find((each) => each.name === name)?.type;
+  if (type === undefined || nested.has(type)) return false;
+  if (!/^[<>]/.test(operator)) return true;
+  const isText = ['string', 'timestamp', 'date', 'uuid'].includes(type);
+  return type !== 'bool' && isText === (typeof operand === 'string');
+}
+
 function conditionsOf(name: string, wanted: Value): readonly (readonly [string, Value])[] {
   if (!isObject(wanted)) return [['eq', wanted]];
+  const refuse = (why: string): Error =>
+    themisError('INVALID_FIELD', { message: `the filter on "${name}" ${why}` });
+  const known = `there are ${Object.keys(operators).join(', ')}, and an object to be equal to is written {"eq": {…}}`;
   const conditions = Object.entries(wanted);
-  const unknown = conditions.find(([operator]) => !Object.hasOwn(operators, operator));
-  if (conditions.length > 0 && unknown === undefined) return conditions;
-  throw themisError('INVALID_FIELD', {
-    message: `the filter on "${name}" ${unknown === undefined ? 'is empty' : `has no operator "${unknown[0]}"`}; there are ${Object.keys(operators).join(', ')}, and an object to be equal to is written {"eq": {…}}`,
-  });
+  if (conditions.length === 0) throw refuse(`is empty; ${known}`);
+  for (const [operator, operand] of conditions) {
+    if (!Object.hasOwn(operators, operator))
+      throw refuse(`has no operator "${operator}"; ${known}`);
+    const [what, accepts] = operators[operator]!.takes;
+    if (!accepts(operand)) throw refuse(`needs ${what} for "${operator}"`);
+  }
+  return conditions;
 }

@@ -40,7 +40,7 @@ export function vectorSearchQuery(
 ): VectorQuery {
   const { collection, index } = resolveVectorIndex(request, catalog, namespace);
   const { call, order, score } = metricSyntax(index);
-  const { text, params } = filterText(request.filter);
+  const { text, params } = filterText(collection, request.filter);
   const { embedding, k = countDefault, recall } = request;
   const options = recall === undefined ? '' : ', { recall: @recall }';
   return {

@@ -1,8 +1,16 @@
 import type { Value } from '@themisdb/base';
 
-/** A searchable unit of a text. */
-export interface Token {
+/** The strings by which a token is found. */
+export interface Spelling {
   readonly term: string;
+  /** The normalized word before stemming, which prefix and fuzzy searches compare. Defaults to the term. */
+  readonly form?: string | undefined;
+  /** The term of the same word written without accents, if that is another one. */
+  readonly alias?: string | undefined;
+}
+
+/** A searchable unit of a text. */
+export interface Token extends Spelling {
   /** The zero-based word position. Several tokens can share a position. */
   readonly position: number;
   /** The offset in the text, in UTF-16 units. */
@@ -26,9 +34,10 @@ export interface Analyzer {
 
 /** One transformation: each analyzer is one, or a pipeline of them. */
 export interface Tokenizer {
-  (text: string): Iterable<Token>;
-  /** Set if the tokens are the words of `wordsOf`, each mapped by this function. Words mapped to "" are dropped. */
-  readonly termOf?: (written: string) => string;
+  /** `keepsStopwords` is for prefixes: "the" is a stop word, but also the beginning of "theory". */
+  (text: string, keepsStopwords?: boolean): Iterable<Token>;
+  /** Set if the tokens are the words of `wordsOf`, each mapped by this function. Undefined drops a word. */
+  readonly spellingOf?: (written: string) => Spelling | undefined;
 }
 
 /** Yields the whole text as one token. */

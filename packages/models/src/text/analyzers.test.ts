@@ -135,6 +135,26 @@ test('words keep their apostrophes and numbers their points', () => {
   ]);
 });
 
+test.each<[analyzer: string, text: string, expected: string]>([
+  ['text_fr', "L'avion d’Air jusqu'ici aujourd'hui", "avion air ici aujourd'hui"],
+  ['text_it', "dell'uomo un'isola", 'uom isol'],
+  ['text_es', 'limitación limitaciones año', 'limit limit año'],
+  ['text_fr', 'fondé fondée cœur', 'fond fond coeur'],
+  ['text_sv', 'får far idé', 'får far ide'],
+  ['text_ru', 'йод ёж', 'йод еж'],
+  ['text_zh', 'Pythonコース入門 ガス Python을 ไม่', 'python コース 入 門 ガス python 을 ไ ม่'],
+  ['text_de', 'Donau\u00addampf\u200dschiff', 'donaudampfschiff'],
+  // A letter of Unicode 16, which only some versions of Node.js know.
+  ['text_en', 'a\ua7cbb', 'a b'],
+])('%s makes of %j the terms %j', (analyzer, text, expected) => {
+  expect(terms(text, analyzer).join(' ')).toBe(expected);
+});
+
+test('a character that is newer than our Unicode version keeps its case', () => {
+  const lower = { type: 'norm', properties: { locale: 'en', case: 'lower' } };
+  expect(terms('É\ua7cbÉ', lower)).toEqual(['é\ua7cbé']);
+});
+
 test('a word ends after 255 characters', () => {
   expect(terms('a'.repeat(600), 'text_zh').map((term) => term.length)).toEqual([255, 255, 90]);
 });

@@ -3,15 +3,20 @@ import type { Meter, Steps } from '../contract/meter.ts';
 /**
  * Whether two words are at most `max` edits apart: insertions, deletions, replacements and, with
  * `transpositions`, swaps of neighbours (optimal string alignment). Row i of the table holds only the
- * columns from i - max to i + max, since all others are further apart.
+ * columns from i - max to i + max, since all others are further apart. With `isOpenEnded`, any
+ * beginning of `b` may stand for `b`.
  */
 export function* isWithinEdits(
   a: readonly number[],
   b: readonly number[],
-  { max, transpositions }: { readonly max: number; readonly transpositions: boolean },
+  {
+    max,
+    transpositions,
+    isOpenEnded = false,
+  }: { readonly max: number; readonly transpositions: boolean; readonly isOpenEnded?: boolean },
   meter: Pick<Meter, 'work'>,
 ): Steps<boolean> {
-  if (Math.abs(a.length - b.length) > max) return false;
+  if (a.length - b.length > max || (!isOpenEnded && b.length - a.length > max)) return false;
   const width = 2 * max + 1;
   const far = max + 1;
   let older = new Array<number>(width).fill(far);
@@ -35,7 +40,7 @@ export function* isWithinEdits(
     older = last;
     last = row;
   }
-  return last[b.length - a.length + max]! <= max;
+  return (isOpenEnded ? Math.min(...last) : last[b.length - a.length + max]!) <= max;
 }
 
 export function codePointsOf(text: string): number[] {

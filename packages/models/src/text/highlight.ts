@@ -1,7 +1,8 @@
 import type { Meter, Steps } from '../contract/meter.ts';
 import type { Analyzer, Token } from './analyzer.ts';
-import type { Pattern, PatternLeaf, PhrasePart } from './pattern.ts';
-import type { TermTest } from './term-test.ts';
+import { CharacterClass, classAt } from './characters.ts';
+import type { LeafMatcher, Pattern, PhrasePart } from './leaf.ts';
+import { acceptsWord, exactly, type TermTest } from './term-test.ts';
 
 /** A range of a text, in UTF-16 units. */
 export interface TextRange {
@@ -11,7 +12,7 @@ export interface TextRange {
 
 /**
  * Finds the ranges of a text that match a search, sorted and without overlaps. A phrase yields one range
- * per word, unless phrases are joined.
+ * per word, unless phrases are joined; words that touch, as in Chinese, share a range.
  */
 export function* matchRangesOf(
   text: string,
@@ -35,23 +36,23 @@ export function* matchRangesOf(
     if (end > ends[start]!) ends[start] = end;
   };
   for (const leaf of pattern.leaves) {
-    if (leaf.isExcluded === true || leaf.type === 'scalar') continue;
-    yield* eachOccurrence(partsOf(leaf), tokens, meter, (words) => {
-      if (joinsPhrases && leaf.type === 'phrase') add(words[0]!.start, words.at(-1)!.end);
-      else for (const { start, end } of words) add(start, end);
-    });
+    if (leaf.isExcluded === true || leaf.isOptional === true) continue;
+    for (const parts of phrasesOf(leaf)) {
+      yield* eachOccurrence(parts, tokens, meter, (words) => {
+        if (joinsPhrases && parts.length > 1) add(words[0]!.start, words.at(-1)!.end);
+        else for (const { start, end } of words) add(start, end);
+      });
+    }
   }
-  return yield* merged(ends, meter);
+  return yield* merged(ends, joinsPhrases ? 0 : 1, meter);
 }
 
 /** Single words are phrases of one part. */
-function partsOf(leaf: Exclude<PatternLeaf, { type: 'scalar' }>): readonly PhrasePart[] {
-  if (leaf.type === 'phrase') return leaf.parts;
-  if (leaf.type === 'terms') return [{ test: leaf.test, offset: 0 }];
-  const terms = new Set(leaf.terms);
-  return [
-    { test: { prefix: '', terms: leaf.terms, accepts: (term) => terms.has(term) }, offset: 0 },
-  ];
+function phrasesOf(leaf: LeafMatcher): readonly (readonly PhrasePart[])[] {
+  if (leaf.type === 'scalar') return [];
+  if (leaf.type === 'either') return leaf.alternatives.flatMap(phrasesOf);
+  if (leaf.type === 'phrase') return [leaf.parts];
+  return [[{ test: leaf.type === 'terms' ? leaf.test : exactly(leaf.terms), offset: 0 }]];
 }
 
 /** Calls `visit` with the words of each occurrence of a phrase. */
@@ -86,21 +87,21 @@ function* eachOccurrence(
 function* accepted(test: TermTest, tokens: readonly Token[], meter: Meter): Steps<Token[]> {
   const out: Token[] = [];
   for (const token of tokens) {
-    if (meter.work(1)) yield;
-    const result = test.accepts(token.term, meter);
-    if (result === true || (result !== false && (yield* result))) out.push(token);
+    if (meter.work(4)) yield;
+    if (yield* acceptsWord(test, token, meter)) out.push(token);
   }
   return out;
 }
 
-function* merged(ends: Int32Array, meter: Meter): Steps<TextRange[]> {
+/** Merges ranges that are less than `gap` apart. */
+function* merged(ends: Int32Array, gap: number, meter: Meter): Steps<TextRange[]> {
   const out: TextRange[] = [];
   for (let start = 0; start < ends.length; start++) {
     if (start % 256 === 0 && meter.work(256)) yield;
     const end = ends[start]!;
     if (end <= start) continue;
     const last = out.at(-1);
-    if (last === undefined || start >= last.end) out.push({ start, end });
+    if (last === undefined || start >= last.end + gap) out.push({ start, end });
     else out[out.length - 1] = { start: last.start, end: Math.max(last.end, end) };
   }
   return out;
@@ -109,6 +110,8 @@ function* merged(ends: Int32Array, meter: Meter): Steps<TextRange[]> {
 export interface Marks {
   readonly before: string;
   readonly after: string;
+  /** Whether to escape the text, but not the markers, for HTML. */
+  readonly isHtml: boolean;
   /**
    * The approximate length of the excerpt with the most matches, in characters. Undefined returns the
    * whole text.
@@ -127,16 +130,41 @@ export function* marked(
   let out = start > 0 ? '…' : '';
   let at = start;
   const pieces: string[] = [];
-  for (const place of places) {
-    if (place.start < start || place.end > end) continue;
-    const found = text.slice(place.start, place.end);
-    pieces.push(text.slice(at, place.start), marks.before, found, marks.after);
-    if (pieces.length >= 4096) out += pieces.splice(0).join('');
-    if (meter.work(10)) yield;
-    at = place.end;
+  function* copyTo(to: number): Steps<void> {
+    while (at < to) {
+      const piece = text.slice(at, Math.min(to, at + escapedUnits));
+      const copy = marks.isHtml
+        ? piece.replaceAll(/[&<>"']/g, (unsafe) => entities[unsafe]!)
+        : piece;
+      pieces.push(copy);
+      at += piece.length;
+      meter.charge(2 * (copy.length - piece.length));
+      if (meter.work(5 + copy.length)) yield;
+    }
   }
-  return out + pieces.join('') + text.slice(at, end) + (end < text.length ? '…' : '');
+  for (const place of places) {
+    if (place.end <= start || place.start >= end) continue;
+    yield* copyTo(place.start);
+    pieces.push(marks.before);
+    yield* copyTo(Math.min(place.end, end));
+    pieces.push(marks.after);
+    if (pieces.length >= 4096) out += pieces.splice(0).join('');
+  }
+  yield* copyTo(end);
+  return out + pieces.join('') + (end < text.length ? '…' : '');
 }
+
+const escapedUnits = 8192;
+const entities: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '"': '&quot;',
+  "'": '&#39;',
+};
+
+/** How far an excerpt is shortened to end at a space. */
+const wordUnitsMax = 30;
 
 function excerptOf(text: string, places: readonly TextRange[], length: number): TextRange {
   if (text.length <= length) return { start: 0, end: text.length };
@@ -151,8 +179,24 @@ function excerptOf(text: string, places: readonly TextRange[], length: number): 
   const before = Math.max(0, (length - (last - first)) >> 1);
   const wanted = Math.max(0, Math.min(first - before, text.length - length));
   const space = wanted === 0 ? -1 : text.indexOf(' ', wanted - 1);
-  const start = space < 0 || space >= first ? Math.min(wanted, first) : space + 1;
-  const lastSpace = text.lastIndexOf(' ', start + length);
-  const end = start + length >= text.length ? text.length : Math.max(lastSpace, last);
-  return { start, end: end <= start ? start + length : end };
+  const isNear = space >= 0 && space < Math.min(first, wanted + wordUnitsMax);
+  const start = isNear ? space + 1 : characterStart(text, Math.min(wanted, first));
+  const limit = start + length;
+  if (limit >= text.length) return { start, end: text.length };
+  const lastSpace = text.lastIndexOf(' ', limit);
+  const end =
+    lastSpace > Math.max(start, limit - wordUnitsMax) ? lastSpace : characterStart(text, limit);
+  return { start, end: Math.max(end, last) };
+}
+
+/** Moves an offset back, so that it splits neither a surrogate pair nor a character and its marks. */
+function characterStart(text: string, offset: number): number {
+  const isInside = (at: number): boolean => text.codePointAt(at - 1)! > 0xffff;
+  let at = offset;
+  while (
+    at > Math.max(0, offset - wordUnitsMax) &&
+    (isInside(at) || classAt(text, at) === CharacterClass.extend)
+  )
+    at--;
+  return isInside(at) ? at - 1 : at;
 }

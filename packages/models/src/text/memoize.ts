@@ -3,22 +3,25 @@
  * a lookup.
  */
 const memoizedUnitsMax = 5_000_000;
-const entryUnits = 24;
+const entryUnits = 48;
 
 /** Memoizes a function of words, which texts repeat often. The whole cache is cleared when it is full. */
-export function memoize(compute: (word: string) => string): (word: string) => string {
-  const known = new Map<string, string>();
+export function memoize<T extends object | string>(
+  compute: (word: string) => T,
+): (word: string) => T {
+  const known = new Map<string, T>();
   let units = 0;
   return (word) => {
     let result = known.get(word);
     if (result === undefined) {
-      result = compute(word);
+      const own = detached(word);
+      result = compute(own);
       units += entryUnits + word.length;
       if (units > memoizedUnitsMax) {
         known.clear();
         units = 0;
       }
-      known.set(detached(word), detached(result));
+      known.set(own, result);
     }
     return result;
   };

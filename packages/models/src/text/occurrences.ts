@@ -1,7 +1,7 @@
 import type { Meter, Steps } from '../contract/meter.ts';
-import type { AnalysedValue } from './analysed-value.ts';
-import type { Pattern, PatternLeaf, PhrasePart } from './pattern.ts';
-import type { TermTest } from './term-test.ts';
+import type { AnalysedValue, PlacedWord } from './analysed-value.ts';
+import { isWanted, type LeafMatcher, type Pattern, type PhrasePart } from './leaf.ts';
+import { acceptsWord, exactly, type TermTest } from './term-test.ts';
 
 /** How often each leaf of a pattern occurs in a text. */
 export function* occurrencesOf(
@@ -15,17 +15,51 @@ export function* occurrencesOf(
 }
 
 /** Whether a text matches the pattern, given the frequency of each leaf in it. */
-export function isMatch({ leaves, needed }: Pattern, occurrences: readonly number[]): boolean {
+function isMatch({ leaves, needed }: Pattern, occurrences: readonly number[]): boolean {
   let found = 0;
   for (let i = 0; i < leaves.length; i++) {
     if (occurrences[i] === 0) continue;
     if (leaves[i]!.isExcluded === true) return false;
-    found++;
+    if (leaves[i]!.isOptional !== true) found++;
   }
   return found >= needed;
 }
 
-function* occurrences(leaf: PatternLeaf, text: AnalysedValue, meter: Meter): Steps<number> {
+/** The frequency of each leaf of a pattern in one attribute. */
+export interface AttributeOccurrences {
+  readonly pattern: Pattern;
+  readonly occurrences: readonly number[];
+}
+
+/**
+ * Whether several attributes of a document match one search together: each word may occur in any of them, and an
+ * excluded word in none. Attributes with different analyzers have different patterns for the search.
+ */
+export function isMatchAcross(attributes: readonly AttributeOccurrences[]): boolean {
+  const [first] = attributes;
+  if (attributes.length === 1) return isMatch(first!.pattern, first!.occurrences);
+  const sums = new Map<Pattern, readonly number[]>();
+  for (const { pattern, occurrences } of attributes) {
+    const sum = sums.get(pattern);
+    sums.set(pattern, sum?.map((count, i) => count + occurrences[i]!) ?? occurrences);
+  }
+  // Analyzers split a typed word differently, or drop it. It is found if one of them misses no part of it.
+  let missing: ReadonlySet<number | undefined> | undefined;
+  let isFound = false;
+  for (const [{ leaves, needed }, counts] of sums) {
+    if (leaves.some(({ isExcluded }, i) => isExcluded === true && counts[i]! > 0)) return false;
+    const wanted = leaves.flatMap((leaf, i) =>
+      isWanted(leaf) ? [{ item: leaf.item, count: counts[i]! }] : [],
+    );
+    isFound ||= wanted.some(({ count }) => count > 0);
+    if (needed < wanted.length) missing = new Set();
+    const own = wanted.filter(({ item, count }) => count === 0 && missing?.has(item) !== false);
+    missing = new Set(own.map(({ item }) => item));
+  }
+  return isFound && missing!.size === 0;
+}
+
+function* occurrences(leaf: LeafMatcher, text: AnalysedValue, meter: Meter): Steps<number> {
   switch (leaf.type) {
     case 'terms': {
       let count = 0;
@@ -42,8 +76,17 @@ function* occurrences(leaf: PatternLeaf, text: AnalysedValue, meter: Meter): Ste
       return phraseStarts(leaf.parts, lists).length;
     }
     case 'sequence': {
-      const lists = leaf.terms.map((term) => text.positions.get(term) ?? []);
+      const lists: (readonly number[])[] = [];
+      for (const term of leaf.terms) {
+        const found = yield* positionLists(exactly([term]), text, meter);
+        lists.push(found.length === 1 ? found[0]! : found.flat().sort((a, b) => a - b));
+      }
       return hasSequence(lists, leaf.share) ? 1 : 0;
+    }
+    case 'either': {
+      let count = 0;
+      for (const each of leaf.alternatives) count += yield* occurrences(each, text, meter);
+      return count;
     }
     case 'scalar':
       return text.scalars.filter((value) => leaf.accepts(value)).length;
@@ -52,23 +95,21 @@ function* occurrences(leaf: PatternLeaf, text: AnalysedValue, meter: Meter): Ste
 
 function* positionLists(
   test: TermTest,
-  { positions }: AnalysedValue,
+  { words }: AnalysedValue,
   meter: Meter,
 ): Steps<(readonly number[])[]> {
-  const found: (readonly number[])[] = [];
-  if (test.terms !== undefined) {
-    for (const term of test.terms) {
-      const list = positions.get(term);
-      if (list !== undefined) found.push(list);
+  const found = new Set<PlacedWord>();
+  if (test.terms !== undefined && test.forms === undefined) {
+    for (const term of test.terms) for (const word of words.get(term) ?? []) found.add(word);
+  } else {
+    for (const spellings of words.values()) {
+      for (const word of spellings) {
+        if (meter.work(4)) yield;
+        if (yield* acceptsWord(test, word.spelling, meter)) found.add(word);
+      }
     }
-    return found;
   }
-  for (const [term, list] of positions) {
-    if (meter.work(1)) yield;
-    const accepted = test.accepts(term, meter);
-    if (accepted === true || (accepted !== false && (yield* accepted))) found.push(list);
-  }
-  return found;
+  return Array.from(found, ({ positions }) => positions);
 }
 
 /** Returns the positions at which a phrase starts, given the positions of each of its parts. */

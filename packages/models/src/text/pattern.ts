@@ -8,34 +8,9 @@ import {
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Analyzer } from './analyzer.ts';
-import { checkLength, searchWords } from './search-words.ts';
-import { exactly, like, startingWith, withinEdits, type TermTest } from './term-test.ts';
-
-/** A search pattern: a list of leaves, of which `needed` must match. Each leaf is scored separately. */
-export interface Pattern {
-  readonly leaves: readonly PatternLeaf[];
-  readonly needed: number;
-}
-
-/** A unit of a search, such as a term or phrase, that has a frequency in each text. */
-export type PatternLeaf = LeafMatcher & {
-  /** A text that contains this leaf does not match. The leaf does not contribute to the score. */
-  readonly isExcluded?: true;
-};
-
-export type LeafMatcher =
-  | { readonly type: 'terms'; readonly test: TermTest }
-  | { readonly type: 'phrase'; readonly parts: readonly PhrasePart[] }
-  /** At least `share` of the terms, in order. */
-  | { readonly type: 'sequence'; readonly terms: readonly string[]; readonly share: number }
-  /** A number, a boolean or null. */
-  | { readonly type: 'scalar'; accepts(value: Value): boolean };
-
-export interface PhrasePart {
-  readonly test: TermTest;
-  /** The distance from the first part, in words. */
-  readonly offset: number;
-}
+import { isWanted, type Pattern, type PatternLeaf, type PhrasePart } from './leaf.ts';
+import { checkLength, isFuzziness, searchWords } from './search-words.ts';
+import { exactly, like, sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
 
 const leavesMax = 1_000;
 
@@ -43,6 +18,7 @@ interface KnownPattern {
   readonly kind: string;
   readonly given: Value;
   readonly min: Value | undefined;
+  readonly fuzzy: Value | undefined;
   readonly analyzer: Analyzer;
   readonly pattern: Pattern;
 }
@@ -55,7 +31,7 @@ const recentMax = 8;
  * Compiles the search pattern for one attribute.
  *
  * @param value Plain data, so that it can be sent to other shards: an object with one of the keys of
- * `readers` and an optional MIN, such as `{TERMS: ["a", "b"], MIN: 2}`.
+ * `readers` and an optional MIN, such as `{TERMS: ["a", "b"], MIN: 2}`. FULLTEXT also takes FUZZY.
  * @throws AQL_INVALID_ARGUMENT_TYPE or LIMIT_EXCEEDED.
  */
 export function patternOf(value: Value, analyzer: Analyzer): Pattern {
@@ -63,15 +39,19 @@ export function patternOf(value: Value, analyzer: Analyzer): Pattern {
   if (kind === undefined || !isObject(value) || !Object.hasOwn(readers, kind))
     throw invalidPattern('a search pattern is missing');
   const given = value[kind]!;
-  const min = value['MIN'];
+  const { MIN: min, FUZZY: fuzzy } = value;
   const known = recent.find(
     (each) =>
-      each.given === given && each.min === min && each.kind === kind && each.analyzer === analyzer,
+      each.given === given &&
+      each.min === min &&
+      each.fuzzy === fuzzy &&
+      each.kind === kind &&
+      each.analyzer === analyzer,
   );
   if (known !== undefined) return known.pattern;
-  const pattern = readers[kind]!(given, { analyzer, min });
+  const pattern = readers[kind]!(given, { analyzer, min, fuzzy });
   if (pattern.leaves.length > leavesMax) throw tooMany(pattern.leaves.length);
-  recent.unshift({ kind, given, min, analyzer, pattern });
+  recent.unshift({ kind, given, min, fuzzy, analyzer, pattern });
   if (recent.length > recentMax) recent.pop();
   return pattern;
 }
@@ -83,10 +63,7 @@ function tooMany(count: number): Error {
   });
 }
 
-type Reader = (
-  given: Value,
-  how: { readonly analyzer: Analyzer; readonly min: Value | undefined },
-) => Pattern;
+type Reader = (given: Value, how: Pick<KnownPattern, 'analyzer' | 'min' | 'fuzzy'>) => Pattern;
 
 /** The names are those of ArangoDB's functions, and of the object tokens of its PHRASE(). */
 const readers: Readonly<Record<string, Reader>> = {
@@ -128,9 +105,12 @@ const readers: Readonly<Record<string, Reader>> = {
     const leaves = [...new Set(termsOf(textOf(target), analyzer))].map(leafOfTerm);
     return { leaves, needed: Math.max(1, Math.ceil(shareOf(threshold) * leaves.length)) };
   },
-  FULLTEXT: (given, { analyzer, min }) => {
-    const leaves = searchWords(textOf(given), analyzer);
-    const wanted = leaves.filter(({ isExcluded }) => isExcluded !== true).length;
+  FULLTEXT: (given, { analyzer, min, fuzzy = false }) => {
+    if (!isFuzziness(fuzzy)) throw invalidPattern('fuzzy must be true, false, 0, 1 or 2');
+    const leaves = searchWords(textOf(given), analyzer, fuzzy);
+    for (const leaf of leaves)
+      if (leaf.type === 'phrase' && leaf.parts.length > leavesMax) throw tooMany(leaf.parts.length);
+    const wanted = leaves.filter(isWanted).length;
     return { leaves, needed: Math.max(1, countOf(min, wanted)) };
   },
 };
@@ -224,9 +204,9 @@ function phraseParts(given: readonly Value[], analyzer: Analyzer): PhrasePart[] 
     else if (typeof part === 'string') {
       checkLength(part);
       let last = -1;
-      for (const { term, position } of analyzer.tokens(part)) {
-        parts.push({ test: exactly([term]), offset: next + position });
-        last = position;
+      for (const token of analyzer.tokens(part)) {
+        parts.push({ test: sameWord(token), offset: next + token.position });
+        last = token.position;
       }
       next += last + 1;
     } else if (isArray(part) && !isInner) part.forEach((element) => add(element, true));

@@ -2,8 +2,9 @@ import type { Value } from '@themisdb/base';
 import type { Meter, Steps } from '../contract/meter.ts';
 import { analyseValue } from './analysed-value.ts';
 import { analyzerOf } from './analyzers.ts';
-import { isMatch, occurrencesOf } from './occurrences.ts';
-import { patternOf, type PatternLeaf } from './pattern.ts';
+import type { PatternLeaf } from './leaf.ts';
+import { isMatchAcross, occurrencesOf, type AttributeOccurrences } from './occurrences.ts';
+import { patternOf } from './pattern.ts';
 import type { Scorer, Scoring } from './score.ts';
 
 /** One attribute of a document, with the pattern to search for in it. */
@@ -18,24 +19,30 @@ export interface SearchedText {
 }
 
 /**
- * Scores one text and reports whether it matches. The index computes an identical score from its
- * postings, because both sum the leaves in the same order.
+ * Scores the attributes of a document, and reports whether they match together (see `isMatchAcross`). The
+ * index computes an identical score from its postings, because both sum the leaves in the same order.
  */
-export function* scoreText(
-  { text, pattern, analyzer, boost, counts }: SearchedText,
+export function* scoreTexts(
+  texts: readonly SearchedText[],
   scoring: Scoring,
   meter: Meter,
 ): Steps<{ readonly score: number; readonly isMatch: boolean }> {
-  const found = analyzerOf(analyzer);
-  const wanted = patternOf(pattern, found);
-  const analysed = yield* analyseValue(text, found, meter);
-  const occurrences = yield* occurrencesOf(wanted, analysed, meter);
-  let score = 0;
-  for (const [i, scorer] of scorersOf(wanted.leaves, counts, scoring).entries()) {
-    if (scorer !== undefined && occurrences[i]! > 0)
-      score += scorer.scoreOf(occurrences[i]!, analysed.length);
+  const attributes: AttributeOccurrences[] = [];
+  let total = 0;
+  for (const { text, pattern, analyzer, boost, counts } of texts) {
+    const found = analyzerOf(analyzer);
+    const wanted = patternOf(pattern, found);
+    const analysed = yield* analyseValue(text, found, meter);
+    const occurrences = yield* occurrencesOf(wanted, analysed, meter);
+    let score = 0;
+    for (const [i, scorer] of scorersOf(wanted.leaves, counts, scoring).entries()) {
+      if (scorer !== undefined && occurrences[i]! > 0)
+        score += scorer.scoreOf(occurrences[i]!, analysed.length);
+    }
+    total += score * boost;
+    attributes.push({ pattern: wanted, occurrences });
   }
-  return { score: score * boost, isMatch: isMatch(wanted, occurrences) };
+  return { score: total, isMatch: isMatchAcross(attributes) };
 }
 
 /**

@@ -1,15 +1,37 @@
 import type { Meter, Steps } from '../contract/meter.ts';
+import type { Spelling } from './analyzer.ts';
 import { codePointsOf, isWithinEdits } from './edit-distance.ts';
 import { likeParts, matchLikeParts } from './wildcard.ts';
 
 /** A predicate on index terms. */
 export interface TermTest {
-  /** The accepted terms, if they can be listed. */
+  /** The accepted terms, if they can be listed. A listed term also finds the words that have it as their alias. */
   readonly terms: readonly string[] | undefined;
   /** A prefix shared by all accepted terms. */
   readonly prefix: string;
   /** Returns `Steps` instead of a boolean if the test may take long. */
   accepts(term: string, meter: Meter): boolean | Steps<boolean>;
+  /** Also accepts the words whose written form passes this test. */
+  readonly forms?: TermTest | undefined;
+}
+
+/** Whether a test accepts a word by its term, its alias or its written form. */
+export function* acceptsWord(
+  test: TermTest,
+  { term, form = term, alias }: Spelling,
+  meter: Meter,
+): Steps<boolean> {
+  const isAlias = alias !== undefined && test.terms !== undefined;
+  if (isAlias && test.accepts(alias, meter) === true) return true;
+  const byTerm = test.accepts(term, meter);
+  if (byTerm === true || (byTerm !== false && (yield* byTerm))) return true;
+  const byForm = test.forms?.accepts(form, meter) ?? false;
+  return typeof byForm === 'boolean' ? byForm : yield* byForm;
+}
+
+/** Accepts a word in any inflection, with or without accents. */
+export function sameWord({ term, alias }: Spelling): TermTest {
+  return exactly(alias === undefined ? [term] : [term, alias]);
 }
 
 export function exactly(terms: readonly string[]): TermTest {
@@ -37,18 +59,36 @@ export interface EditRange {
   readonly transpositions: boolean;
   /** A prefix that must match exactly. `target` is the rest of the word. */
   readonly prefix: string;
+  /** Whether it is enough that a beginning of the term is within the edits. */
+  readonly isOpenEnded?: boolean;
 }
 
 export function withinEdits({ target, prefix, ...edits }: EditRange): TermTest {
   const wanted = codePointsOf(target);
+  const wantedUnits = unitMask(target);
   return {
     terms: undefined,
     prefix,
     accepts(term, meter) {
       // A character takes one or two UTF-16 code units.
       const unitsMax = prefix.length + 2 * (wanted.length + edits.max);
-      if (term.length > unitsMax || !term.startsWith(prefix)) return false;
-      return isWithinEdits(codePointsOf(term.slice(prefix.length)), wanted, edits, meter);
+      if (term.length > unitsMax && edits.isOpenEnded !== true) return false;
+      if (!term.startsWith(prefix)) return false;
+      const rest = term.slice(prefix.length, unitsMax);
+      // Each character of the target that the term lacks takes an edit. This rejects most terms cheaply.
+      let lacking = wantedUnits & ~unitMask(rest);
+      for (let i = 0; i < edits.max; i++) lacking &= lacking - 1;
+      return lacking === 0 && isWithinEdits(wanted, codePointsOf(rest), edits, meter);
     },
   };
+}
+
+/** A 32-bit Bloom filter of the characters of a text. It ignores high surrogates, so each character sets one bit. */
+function unitMask(text: string): number {
+  let mask = 0;
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit >> 10 !== 0x36) mask |= 1 << unit;
+  }
+  return mask;
 }

@@ -1,11 +1,12 @@
 import { isArray, isObject, type Value } from '@themisdb/base';
-import { wholeText, type Token, type Tokenizer } from './analyzer.ts';
+import { wholeText, type Spelling, type Token, type Tokenizer } from './analyzer.ts';
 import { MinHash } from './minhash.ts';
 import { edgeNgramsOf, ngramsOf } from './ngrams.ts';
-import { normaliserOf, type LetterCase } from './normalise.ts';
+import { accentRemoverOf, normaliserOf, type LetterCase } from './normalise.ts';
 import { AnalyzerOptions, invalidAnalyzer } from './options.ts';
 import { memoize } from './memoize.ts';
 import { stemmedLanguages, stemmerOf, type Stemmer } from './stem.ts';
+import { wordTokenizer } from './word-tokenizer.ts';
 import { segmentsOf, wordsOf } from './words.ts';
 
 /** Creates the tokenizer of one analyzer type from its properties. @throws INVALID_ANALYZER */
@@ -27,16 +28,14 @@ const makers: Readonly<Record<string, Maker>> = {
   },
   stem(options) {
     const stem = memoize(mustStem(options.text('locale')));
-    return (text) => wholeText(text, stem(text));
+    return (text) => [{ term: stem(text), form: text, position: 0, start: 0, end: text.length }];
   },
   norm(options) {
-    const normalise = normaliserOf({
-      locale: options.text('locale'),
-      letterCase: options.oneOf('case', letterCases, 'none'),
-      accent: options.flag('accent', true),
-      expandUmlauts: expandsUmlauts(options),
-    });
-    return (text) => wholeText(text, normalise(text));
+    const locale = options.text('locale');
+    const letterCase = options.oneOf('case', letterCases, 'none');
+    const fold = options.flag('accent', true) ? undefined : accentRemoverOf(locale);
+    const normalise = normaliserOf({ locale, letterCase, expandUmlauts: expandsUmlauts(options) });
+    return (text) => wholeText(text, fold?.(normalise(text)) ?? normalise(text));
   },
   ngram(options) {
     const min = options.count('min', { min: 1, max: 100 });
@@ -55,18 +54,18 @@ const makers: Readonly<Record<string, Maker>> = {
   segmentation(options) {
     const kept = options.oneOf('break', ['alpha', 'graphic', 'all'], 'alpha');
     const letterCase = options.oneOf('case', letterCases, 'lower');
-    return words(
-      normaliserOf({ locale: '', letterCase, accent: true, expandUmlauts: false }),
-      new Set(),
-      undefined,
-      kept === 'alpha' ? wordsOf : (text) => segmentsOf(text, kept === 'all' ? /./gsu : /\S/gu),
-    );
+    return wordTokenizer({
+      normalise: normaliserOf({ locale: '', letterCase, expandUmlauts: false }),
+      split:
+        kept === 'alpha' ? wordsOf : (text) => segmentsOf(text, kept === 'all' ? /./gsu : /\S/gu),
+    });
   },
   stopwords(options) {
     const isHex = options.flag('hex', false);
     const given = options.texts('stopwords');
     const stopwords = new Set(isHex ? given.map(textOfHex) : given);
-    return (text) => (stopwords.has(text) ? [] : wholeText(text));
+    return (text, keepsStopwords = false) =>
+      !keepsStopwords && stopwords.has(text) ? [] : wholeText(text);
   },
   minhash(options) {
     const tokenizer = tokenizerOf(options.raw('analyzer') ?? null);
@@ -80,7 +79,10 @@ const makers: Readonly<Record<string, Maker>> = {
     }
     return stages
       .map(tokenizerOf)
-      .reduce((first, second) => (text) => chained(text, first, second));
+      .reduce(
+        (first, second) => (text, keepsStopwords) =>
+          chained(first(text, keepsStopwords), (term) => second(term, keepsStopwords)),
+      );
   },
 };
 
@@ -130,17 +132,16 @@ function mustStem(locale: string): Stemmer {
 
 function textTokenizer(options: AnalyzerOptions): Tokenizer {
   const locale = options.text('locale');
-  const normalise = normaliserOf({
+  const letterCase = options.oneOf('case', letterCases, 'lower');
+  const whole = wordTokenizer({
+    fold: options.flag('accent', false) ? undefined : accentRemoverOf(locale),
+    normalise: normaliserOf({ locale, letterCase, expandUmlauts: expandsUmlauts(options) }),
     locale,
-    letterCase: options.oneOf('case', letterCases, 'lower'),
-    accent: options.flag('accent', false),
-    expandUmlauts: expandsUmlauts(options),
+    stopwords: new Set(options.texts('stopwords', [])),
+    // Languages without a stemmer, such as Chinese, skip stemming.
+    stem: options.flag('stemming', true) ? stemmerOf(locale) : undefined,
   });
-  const stopwords = new Set(options.texts('stopwords', []));
-  // Languages without a stemmer, such as Chinese, skip stemming.
-  const stem = options.flag('stemming', true) ? stemmerOf(locale) : undefined;
   const edge = options.raw('edgeNgram');
-  const whole = words(normalise, stopwords, stem);
   if (edge === undefined) return whole;
   const edgeOptions = new AnalyzerOptions('edgeNgram', edge);
   const min = edgeOptions.count('min', { min: 1, max: 100, otherwise: 1 });
@@ -150,35 +151,12 @@ function textTokenizer(options: AnalyzerOptions): Tokenizer {
     preserveOriginal: edgeOptions.flag('preserveOriginal', false),
   };
   edgeOptions.end();
-  return function* (text) {
-    for (const token of whole(text)) {
-      for (const term of edgeNgramsOf(token.term, ngrams)) yield { ...token, term };
+  return function* (text, keepsStopwords) {
+    for (const { term: word, form, position, start, end } of whole(text, keepsStopwords)) {
+      for (const term of edgeNgramsOf(word, ngrams)) yield { term, form, position, start, end };
     }
   };
 }
-
-function words(
-  normalise: (word: string) => string,
-  stopwords: ReadonlySet<string>,
-  stem: Stemmer = (word) => word,
-  split = wordsOf,
-): Tokenizer {
-  const termOf = memoize((written) => {
-    const word = normalise(written).replaceAll(/[\u2018\u2019]/g, "'");
-    return stopwords.has(word) ? omitted : stem(word);
-  });
-  const tokens: Tokenizer = function* (text) {
-    let position = 0;
-    for (const { start, end } of split(text)) {
-      const term = termOf(text.slice(start, end));
-      if (term !== omitted) yield { term, position: position++, start, end };
-    }
-  };
-  return split === wordsOf ? Object.assign(tokens, { termOf }) : tokens;
-}
-
-/** Marks a dropped word. No real term is empty. */
-const omitted = '';
 
 /** Splits at a delimiter, except inside double quotes (RFC 4180). */
 function* quotedParts(text: string, delimiter: string): Generator<Token, void> {
@@ -226,10 +204,10 @@ function textOfHex(hex: string): string {
   throw invalidAnalyzer(`The stopword "${hex.slice(0, 50)}" is not hexadecimal.`);
 }
 
-/** Runs the second tokenizer on each token of the first. */
-function* chained(text: string, first: Tokenizer, second: Tokenizer): Generator<Token, void> {
+/** Runs a tokenizer on each token of the previous stage. */
+function* chained(tokens: Iterable<Token>, second: Tokenizer): Generator<Token, void> {
   let [from, last, next] = [0, -1, 0];
-  for (const outer of first(text)) {
+  for (const outer of tokens) {
     // Tokens that shared a position still do; any other token continues after the previous output.
     if (outer.position !== last) from = next;
     last = outer.position;
@@ -237,14 +215,22 @@ function* chained(text: string, first: Tokenizer, second: Tokenizer): Generator<
     for (const inner of second(outer.term)) {
       const position = from + inner.position;
       next = Math.max(next, position + 1);
-      yield isCopy
-        ? {
-            term: inner.term,
-            position,
-            start: outer.start + inner.start,
-            end: outer.start + inner.end,
-          }
-        : { ...outer, term: inner.term, position };
+      const start = isCopy ? outer.start + inner.start : outer.start;
+      const end = isCopy ? outer.start + inner.end : outer.end;
+      const isWhole = inner.end - inner.start === outer.term.length;
+      const { form, alias } = isWhole ? carried(outer, inner, second) : inner;
+      yield { term: inner.term, form, alias, position, start, end };
     }
   }
+}
+
+/** Passes the written form and the alias of a stemmed word through a later stage, too. */
+function carried(outer: Spelling, inner: Spelling, stage: Tokenizer): Omit<Spelling, 'term'> {
+  const convert = (text: string | undefined): Spelling | undefined => {
+    if (text === undefined || text === outer.term) return undefined;
+    const [first] = stage(text);
+    return first;
+  };
+  const written = convert(outer.form) ?? inner;
+  return { form: written.form ?? written.term, alias: convert(outer.alias)?.term ?? inner.alias };
 }

@@ -1,10 +1,7 @@
-const letter = String.raw`[[\p{L}\p{M}]--[\p{sc=Han}\p{sc=Hiragana}]]`;
-const anyWord = new RegExp(
-  String.raw`[\p{sc=Han}\p{sc=Hiragana}]\p{M}*|[${letter}\p{N}\p{Pc}\u200d]{1,255}`,
-  'gv',
-);
-const joinedLetters = new RegExp(String.raw`^${letter}['\u2018\u2019.\u00b7]${letter}`, 'v');
-const joinedDigits = /^\p{N}['\u2018\u2019.,;]\p{N}/u;
+import { CharacterClass, characterEnd, classAt } from './characters.ts';
+
+const { unspaced, letter, digit, connector, midLetter, midDigit, midBoth } = CharacterClass;
+const wordUnitsMax = 255;
 
 /** The range of a word in a text, in UTF-16 units. */
 export interface WordRange {
@@ -15,8 +12,8 @@ export interface WordRange {
 /**
  * The words of a text, after Unicode Standard Annex #29: letters, digits, marks and connectors such as
  * "_" make a word; an apostrophe or a full stop joins letters, a full stop or a comma joins digits.
- * Each Chinese character and each Hiragana is a word of its own. A word ends after 255 characters, and
- * what is left of it is the next one.
+ * Katakana and Hangul do not join other scripts, and in scripts without spaces each character is a word
+ * of its own. A word ends after 255 characters, and what is left of it is the next one.
  */
 export function* wordsOf(text: string): Generator<WordRange, void> {
   for (let word = nextWord(text, 0); word !== undefined; word = nextWord(text, word.end))
@@ -39,28 +36,48 @@ export function nextWord(text: string, from: number): WordRange | undefined {
   )
     start++;
   if (start >= length) return undefined;
-  for (let end = start; end < start + 255; end++) {
+  for (let end = start; end < start + wordUnitsMax; end++) {
     const unit = end < length ? text.charCodeAt(end) : 32;
     if (unit >= 128) break;
     if (isAsciiWord[unit] === 1) continue;
-    if (unit !== 32 && isJoined(text, end)) break;
+    if (unit !== 32 && classAt(text, end) >= midLetter && text.charCodeAt(end + 1) !== 32) break;
     return { start, end };
   }
   return nextUnicodeWord(text, start);
 }
 
 function nextUnicodeWord(text: string, from: number): WordRange | undefined {
-  anyWord.lastIndex = from;
-  const match = anyWord.exec(text);
-  if (match === null) return undefined;
-  const start = match.index;
-  let end = anyWord.lastIndex;
-  while (end - start < 255 && isJoined(text, end)) {
-    anyWord.lastIndex = end + 1;
-    anyWord.exec(text);
-    end = anyWord.lastIndex;
+  let start = from;
+  while (start < text.length && !startsWord(classAt(text, start))) start++;
+  if (start >= text.length) return undefined;
+  const limit = start + wordUnitsMax;
+  let last = classAt(text, start);
+  let end = characterEnd(text, start, limit);
+  while (end < limit) {
+    const next = classAt(text, end);
+    if (joins(last, next)) last = next;
+    else if (!isInfix(last, next) || classAt(text, characterEnd(text, end, limit)) !== last) break;
+    else if (characterEnd(text, end, limit) >= limit) break;
+    end = characterEnd(text, end, limit);
   }
   return { start, end };
+}
+
+function startsWord(kind: number): boolean {
+  return kind >= unspaced && kind <= connector;
+}
+
+/** Rules WB5, WB8 to WB10 and WB13 to WB13b. */
+function joins(last: number, next: number): boolean {
+  if (last === unspaced || next === unspaced || !startsWord(next)) return false;
+  if (last === next || last === connector || next === connector) return true;
+  return last <= digit && next <= digit;
+}
+
+/** Whether punctuation joins two characters of the class `around`: rules WB6, WB7, WB11 and WB12. */
+function isInfix(around: number, kind: number): boolean {
+  if (around === letter) return kind === midLetter || kind === midBoth;
+  return around === digit && (kind === midDigit || kind === midBoth);
 }
 
 /** The words of a text, and between them each character that the global expression `others` matches. */
@@ -76,13 +93,4 @@ export function* segmentsOf(text: string, others: RegExp): Generator<WordRange, 
     at = word.end;
   }
   yield* between(at, text.length);
-}
-
-/** Whether the character at `at` belongs to the word around it. */
-function isJoined(text: string, at: number): boolean {
-  // Fast path: one of the two characters is nearly always a space.
-  if (at + 1 >= text.length || text.charCodeAt(at) === 32 || text.charCodeAt(at + 1) === 32)
-    return false;
-  const around = text.slice(at - 1, at + 2);
-  return joinedLetters.test(around) || joinedDigits.test(around);
 }

@@ -126,6 +126,9 @@ function randomQuery(prng: Prng): string {
   const filter = prng.chance(0.4) ? 'FILTER d.year > 2005' : '';
   const limit = `LIMIT ${prng.below(4)}, ${1 + prng.below(20)}`;
   const match = prng.pick(['', ', { match: "any" }']);
+  const typed = prng.pick([`${a} ${b}`, `${a} house* -${b}`, `${a}-${b}`, `${a} hoses`]);
+  const options = `{ match: "${prng.pick(['all', 'any'])}", fuzzy: ${prng.chance(0.5)}, boosts: [3, 1] }`;
+  const across = `FULLTEXT([d.title, d.body], "${typed}", ${options})`;
   const order = prng.pick(['BM25(d)', 'BM25(d, 2, 0.3)', 'TFIDF(d, true)']);
   const search = `SEARCH ANALYZER(${test()} ${prng.pick(['AND', 'OR'])} ${test()}, "text_en")`;
   return prng.pick([
@@ -135,5 +138,7 @@ function randomQuery(prng: Prng): string {
     `FOR d IN texts LET s = FULLTEXT(d.body, "${a} -${b}"${match}) FILTER s > 0 SORT s DESC ${limit} RETURN [d._key, s]`,
     `FOR d IN texts FILTER FULLTEXT(d.body, @q${match}) SORT FULLTEXT(d.body, @q${match}) DESC ${limit} RETURN d._key`,
     `FOR d IN texts ${filter} FILTER FULLTEXT(${path()}, "${a}*") RETURN d._key`,
+    `FOR d IN texts SEARCH ${across} ${filter} SORT BM25(d) DESC ${limit} RETURN [d._key, BM25(d)]`,
+    `FOR d IN texts LET s = ${across} FILTER s > 0 SORT s DESC ${limit} RETURN [d._key, s]`,
   ]);
 }

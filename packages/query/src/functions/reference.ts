@@ -58,7 +58,7 @@ const analysisLines = Object.values(analyses).map(({ signature, rows }) =>
 const searchLines = [
   line(
     'FULLTEXT(d.text, words, options?) → number',
-    'The BM25 score of an attribute for the given words, or 0 if they do not match. Does not need SEARCH. Options: match ("all" or "any" of the words), analyzer.',
+    'The BM25 score of an attribute, or of several together as in [d.title, d.text], for the given words, or 0 if they do not match. Does not need SEARCH. Options: match ("all" or "any" of the words), fuzzy (true, or the number of typing errors per word), boosts (a factor per attribute), analyzer.',
   ),
   line(
     'OFFSET_INFO(d, attributes) → array',

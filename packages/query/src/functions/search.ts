@@ -1,5 +1,5 @@
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
-import { analyzerOf, bm25, scoreText, tfidf, type Scoring } from '@themisdb/models';
+import { bm25, scoreTexts, tfidf, type Scoring, type SearchedText } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toNumber, truthy } from '../runtime/convert.ts';
@@ -8,24 +8,25 @@ import type { AqlFunction } from './contract.ts';
 import { define, defineSteps, finite } from './define.ts';
 import { fusionFunction } from './fusion.ts';
 import { offsetsFunction } from './offsets.ts';
-import { matches } from './text.ts';
+import { matchesAcross } from './text.ts';
 
 type Context = EvaluationContext;
 
-/** The arguments are the term statistics, the score options, and then four arguments per searched attribute. */
+/** Pairs the term statistics with the four arguments of each searched attribute. */
+function searchedTexts(counts: Value, searched: readonly Value[]): readonly SearchedText[] {
+  return (counts as readonly (readonly number[])[]).map((each, i) => {
+    const [text, pattern, analyzer, boost] = searched.slice(i * 4) as [Value, Value, Value, Value];
+    return { text, pattern, analyzer, boost: toNumber(boost), counts: each };
+  });
+}
+
 function* totalScore(
   counts: Value,
   searched: readonly Value[],
   scoring: Scoring,
   context: Context,
 ): Steps {
-  let total = 0;
-  for (const [i, each] of (counts as readonly (readonly number[])[]).entries()) {
-    const [text, pattern, analyzer, boost] = searched.slice(i * 4) as [Value, Value, Value, Value];
-    const one = { text, pattern, analyzer, boost: toNumber(boost), counts: each };
-    total += (yield* scoreText(one, scoring, context)).score;
-  }
-  return finite(total);
+  return finite((yield* scoreTexts(searchedTexts(counts, searched), scoring, context)).score);
 }
 
 function numberIn(value: Value, what: string, max: number): number {
@@ -66,9 +67,7 @@ function exists(object: Value, name: string, type: Value | undefined): boolean {
 const planned: readonly AqlFunction[] = [
   fusionFunction,
   offsetsFunction,
-  defineSteps('matches(text, pattern, analyzer) → bool', '', ([text, pattern, analyzer], context) =>
-    matches(text!, pattern!, analyzerOf(analyzer!), context),
-  ),
+  defineSteps('matches(text, pattern, analyzer, more*) → bool', '', matchesAcross),
   define('exists(object, name, type?) → bool', '', ([object, name, type]) =>
     exists(object!, String(name), type),
   ),
@@ -90,18 +89,10 @@ const planned: readonly AqlFunction[] = [
       totalScore(counts!, searched, tfidf(truthy(normalize!)), context),
   ),
   defineSteps(
-    'fulltext(counts, text, pattern, analyzer) → number',
+    'fulltext(counts, searched*) → number',
     '',
-    function* ([counts, text, pattern, analyzer], context) {
-      const [own] = counts as readonly (readonly number[])[];
-      const searched = {
-        text: text!,
-        pattern: pattern!,
-        analyzer: analyzer!,
-        boost: 1,
-        counts: own!,
-      };
-      const found = yield* scoreText(searched, bm25(), context);
+    function* ([counts, ...searched], context) {
+      const found = yield* scoreTexts(searchedTexts(counts!, searched), bm25(), context);
       return found.isMatch ? finite(found.score) : 0;
     },
   ),

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { objectFrom } from '@themisdb/base';
-import { analyzerOf } from '@themisdb/models';
 import { both, bothWays, runTimeSliced, testContext, type Cases } from '../expression/testing.ts';
-import { matches } from './text.ts';
+import { matchesAcross } from './text.ts';
 
 const bigram = '{ type: "ngram", properties: { min: 2, max: 2 } }';
 const minhash = `{ type: "minhash", properties: { analyzer: { type: "text", properties: { locale: "en" } }, numHashes: 50 } }`;
@@ -77,9 +76,10 @@ test.each([
   { PHRASE: [longText] },
   { PHRASE: Array.from({ length: 2_000 }, () => 'a') },
   { FULLTEXT: longText },
+  { FULLTEXT: 'a-'.repeat(2_000) },
   { NGRAM_MATCH: [longText, 0.5] },
 ])('a search for too much is refused', (pattern) => {
-  const steps = matches('a', objectFrom(pattern), analyzerOf('text_en'), testContext());
+  const steps = matchesAcross(['a', objectFrom(pattern), 'text_en'], testContext());
   expect(() => steps.next()).toThrow(expect.objectContaining({ code: 'LIMIT_EXCEEDED' }));
 });
 
@@ -90,7 +90,7 @@ test.each([
   { PHRASE: ['abc abc abd'] },
 ])('a text of 1 MB is searched in turns: %j', (pattern) => {
   const { value, turns } = runTimeSliced(
-    (context) => matches(longText, objectFrom(pattern), analyzerOf('text_en'), context),
+    (context) => matchesAcross([longText, objectFrom(pattern), 'text_en'], context),
     { sliceUnits: 100_000 },
   );
   expect(value).toBe(pattern.LEVENSHTEIN_MATCH !== undefined);
@@ -101,7 +101,7 @@ test('one of many values is found', () => {
   const many = Array.from({ length: 5_000 }, (_, i) => (i % 2 === 0 ? `w${i}` : i));
   const search = (value: string | number): unknown =>
     runTimeSliced(
-      (context) => matches(value, objectFrom({ TERMS: many }), analyzerOf('identity'), context),
+      (context) => matchesAcross([value, objectFrom({ TERMS: many }), 'identity'], context),
       { sliceUnits: 100_000 },
     ).value;
   expect([search('w4998'), search(4999), search('w1'), search(2)]).toEqual([

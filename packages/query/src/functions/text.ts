@@ -3,18 +3,18 @@ import {
   analyseValue,
   analyzerOf,
   defaultTextAnalyzer,
-  isMatch,
-  marked,
+  isMatchAcross,
   MinHash,
   occurrencesOf,
   patternOf,
-  matchRangesOf,
   type Analyzer,
 } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
-import { chargeText, defineSteps, wrongType } from './define.ts';
+import { defineSteps, wrongType } from './define.ts';
+import { hasValueFunction } from './has-value.ts';
+import { highlightFunction } from './highlight.ts';
 
 type Context = EvaluationContext;
 
@@ -44,38 +44,16 @@ function* flattened(values: readonly Value[]): Generator<Value, void> {
   }
 }
 
-/** Whether a text matches a search pattern. */
-export function* matches(
-  value: Value,
-  pattern: Value,
-  analyzer: Analyzer,
-  context: Context,
-): Steps<boolean> {
-  const wanted = patternOf(pattern, analyzer);
-  const analysed = yield* analyseValue(value, analyzer, context);
-  return isMatch(wanted, yield* occurrencesOf(wanted, analysed, context));
-}
-
-function* highlight(text: Value, words: Value, options: Value, context: Context): Steps {
-  if (isArray(text)) {
-    const out: Value[] = [];
-    for (const element of text) out.push(yield* highlight(element, words, options, context));
-    return out;
+/** Whether attributes match a search together. The arguments are a text, a pattern and an analyzer for each. */
+export function* matchesAcross(given: readonly Value[], context: Context): Steps<boolean> {
+  const attributes = [];
+  for (let i = 0; i < given.length; i += 3) {
+    const analyzer = analyzerOf(given[i + 2]!);
+    const pattern = patternOf(given[i + 1]!, analyzer);
+    const analysed = yield* analyseValue(given[i]!, analyzer, context);
+    attributes.push({ pattern, occurrences: yield* occurrencesOf(pattern, analysed, context) });
   }
-  if (typeof text !== 'string') return text;
-  const given = isObject(options) ? options : {};
-  const { before = '<em>', after = '</em>', length = null, analyzer = null, ...others } = given;
-  const isLength = length === null || (typeof length === 'number' && length >= 1);
-  if (typeof before !== 'string' || typeof after !== 'string' || !isLength)
-    return wrongType(context, 'HIGHLIGHT', 'before and after are strings, length is a number.');
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    return wrongType(context, 'HIGHLIGHT', `there is no option "${unknown}".`);
-  const found = analyzerOf(analyzer ?? defaultTextAnalyzer);
-  const pattern = patternOf(objectFrom({ FULLTEXT: words }), found);
-  const places = yield* matchRangesOf(text, pattern, { analyzer: found }, context);
-  chargeText(text.length + places.length * (before.length + after.length), context);
-  return yield* marked(text, places, { before, after, length: length ?? undefined }, context);
+  return isMatchAcross(attributes);
 }
 
 /** The arguments of PHRASE() after the text. Parts and numbers of words to skip alternate, the analyzer comes last. */
@@ -108,7 +86,7 @@ export const textFunctions: readonly AqlFunction[] = [
     'Whether a text contains a phrase. Phrase parts alternate with the number of words to skip, and the analyzer is the last argument.',
     function* ([value, ...given], context) {
       const { parts, analyzer = defaultTextAnalyzer } = phraseArguments(given);
-      return yield* matches(value!, objectFrom({ PHRASE: parts }), analyzerOf(analyzer), context);
+      return yield* matchesAcross([value!, objectFrom({ PHRASE: parts }), analyzer], context);
     },
   ),
   defineSteps(
@@ -117,14 +95,11 @@ export const textFunctions: readonly AqlFunction[] = [
     function* ([value, target, ...given], context) {
       const [threshold, analyzer] = given.length === 1 ? [0.7, given[0]!] : given;
       const pattern = objectFrom({ NGRAM_MATCH: [target!, threshold!] });
-      return yield* matches(value!, pattern, analyzerOf(analyzer!), context);
+      return yield* matchesAcross([value!, pattern, analyzer!], context);
     },
   ),
-  defineSteps(
-    'HIGHLIGHT(text, words, options?) → string',
-    'Marks the FULLTEXT() matches in a text. Options: before ("<em>"), after ("</em>"), length (returns only the best snippet of about this many characters), analyzer.',
-    ([text, words, options = null], context) => highlight(text!, words!, options, context),
-  ),
+  highlightFunction,
+  hasValueFunction,
   defineSteps(
     'MINHASH(values, count) → array',
     'The MinHash signature of an array, with at most the given number of hashes.',
@@ -145,7 +120,7 @@ export const textFunctions: readonly AqlFunction[] = [
     'Whether the MinHash similarity of two texts reaches a threshold. The analyzer must be of type "minhash".',
     function* ([value, target, threshold, analyzer], context) {
       const pattern = objectFrom({ MINHASH_MATCH: [target!, threshold!] });
-      return yield* matches(value!, pattern, analyzerOf(analyzer!), context);
+      return yield* matchesAcross([value!, pattern, analyzer!], context);
     },
   ),
 ];

@@ -6,7 +6,7 @@ import {
   countsOf,
   runToCompletion,
   rangesAround,
-  scoreText,
+  scoreTexts,
   shapeOf,
   unmetered,
 } from '@themisdb/models';
@@ -38,7 +38,7 @@ export const texts: IndexProbe = {
     }
     return records.flatMap((record) => {
       const searched = { text: valueIn(record), pattern, analyzer, boost: 1, counts };
-      const { isMatch, score } = runToCompletion(scoreText(searched, bm25(), unmetered));
+      const { isMatch, score } = runToCompletion(scoreTexts([searched], bm25(), unmetered));
       return isMatch ? [{ record, score }] : [];
     });
   },
@@ -81,7 +81,7 @@ export const vectors: IndexProbe = {
     const hits = await hitsOf(
       searched,
       target,
-      least === undefined ? [] : [[['level'], '>', least]],
+      least === undefined ? [] : [[['level'], '>', least, false]],
     );
     return hits.filter(({ record }) => passes(record, target));
   },

@@ -90,6 +90,8 @@ export type Comparison = readonly [
   steps: readonly string[],
   operator: '==' | '<' | '<=' | '>' | '>=' | 'IN',
   value: Value,
+  /** Whether an element of an array at or along the steps may satisfy the comparison instead. */
+  ofElements: boolean,
 ];
 
 export interface SlotHit {

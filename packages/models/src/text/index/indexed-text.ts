@@ -3,21 +3,21 @@ import type { Meter, Steps } from '../../contract/meter.ts';
 import { eachWord } from '../analysed-value.ts';
 import type { Analyzer } from '../analyzer.ts';
 import { nextWord } from '../words.ts';
-import { Dictionary } from './dictionary.ts';
 import { countMax, Postings } from './postings.ts';
 import { SlotWords } from './slot-words.ts';
+import { Vocabulary } from './vocabulary.ts';
 import { WordCache } from './word-cache.ts';
 
 /** The inverted index of one attribute. */
 export class IndexedText {
   readonly analyzer: Analyzer;
-  readonly dictionary: Dictionary = new Dictionary();
+  readonly vocabulary: Vocabulary = new Vocabulary();
   readonly postings: Postings = new Postings();
   readonly words: SlotWords = new SlotWords();
-  /** Caches the term id of each word; 0 for a word that the analyzer drops. */
-  readonly #terms = new WordCache((written) => {
-    const term = this.analyzer.tokens.termOf!(written);
-    return term === '' ? 0 : this.dictionary.add(term);
+  /** Caches the id of each written word; 0 for a word that the analyzer drops. */
+  readonly #ids = new WordCache((written) => {
+    const spelling = this.analyzer.tokens.spellingOf!(written);
+    return spelling === undefined ? 0 : this.vocabulary.add(spelling);
   });
 
   constructor(analyzer: Analyzer) {
@@ -27,12 +27,12 @@ export class IndexedText {
   /** Indexes the next slot. A long text takes several time slices. */
   *add(slot: number, value: Value, meter: Meter): Steps<void> {
     this.words.begin(slot);
-    if (typeof value === 'string' && this.analyzer.tokens.termOf !== undefined)
+    if (typeof value === 'string' && this.analyzer.tokens.spellingOf !== undefined)
       return yield* this.#addWords(slot, value, meter);
-    for (const word of eachWord(value, this.analyzer)) {
-      const term = this.dictionary.add(word.term);
-      this.postings.add(term, slot);
-      this.words.add(term, word.position);
+    for (const { spelling, position } of eachWord(value, this.analyzer)) {
+      const id = this.vocabulary.add(spelling);
+      this.postings.add(this.vocabulary.termOf(id), slot);
+      this.words.add(id, position);
       if (meter.work(50)) yield;
     }
   }
@@ -42,10 +42,10 @@ export class IndexedText {
     let position = 0;
     for (let word = nextWord(text, 0); word !== undefined; word = nextWord(text, word.end)) {
       if (meter.work(50)) yield;
-      const term = this.#terms.numberOf(text, word.start, word.end);
-      if (term === 0) continue;
-      this.postings.add(term, slot);
-      this.words.add(term, position++);
+      const id = this.#ids.numberOf(text, word.start, word.end);
+      if (id === 0) continue;
+      this.postings.add(this.vocabulary.termOf(id), slot);
+      this.words.add(id, position++);
     }
   }
 
@@ -54,12 +54,12 @@ export class IndexedText {
     if (count < countMax) return count;
     let exact = 0;
     this.words.read(slot, (each) => {
-      if (each === term) exact++;
+      if (this.vocabulary.termOf(each) === term) exact++;
     });
     return exact;
   }
 
   get bytes(): number {
-    return this.dictionary.bytes + this.postings.bytes + this.words.bytes + this.#terms.bytes;
+    return this.vocabulary.bytes + this.postings.bytes + this.words.bytes + this.#ids.bytes;
   }
 }

@@ -1,10 +1,11 @@
 import type { Meter, Steps } from '../../contract/meter.ts';
+import type { LeafMatcher, PhrasePart } from '../leaf.ts';
 import { hasSequence, phraseStarts } from '../occurrences.ts';
-import type { PatternLeaf, PhrasePart } from '../pattern.ts';
-import type { TermTest } from '../term-test.ts';
+import { exactly } from '../term-test.ts';
 import { IntersectionCursor, ListCursor, type Cursor } from './cursor.ts';
 import type { IndexedText } from './indexed-text.ts';
 import { countMax, noSlot, type PostingsReader } from './postings.ts';
+import type { Selection } from './vocabulary.ts';
 
 /** Iterates over the slots that match a pattern leaf. `count` is the frequency in the current slot. */
 export interface LeafCursor extends Cursor {
@@ -27,39 +28,65 @@ function listSource(slots: Uint32Array, counts: Uint32Array): LeafSource {
 
 /** Resolves a pattern leaf against the index, ignoring slots from `end` on. */
 export function* leafSource(
-  leaf: PatternLeaf,
+  leaf: LeafMatcher,
   text: IndexedText,
   end: number,
   meter: Meter,
 ): Steps<LeafSource> {
+  // Anything but a single term is collected in an array with an element per slot.
+  if (leaf.type !== 'terms' && meter.work(end >> 3)) yield;
   switch (leaf.type) {
     case 'terms':
-      return yield* unionSource(yield* termsOf(leaf.test, text, meter), text, end, meter);
+      return yield* selectionSource(
+        yield* text.vocabulary.select(leaf.test, meter),
+        text,
+        end,
+        meter,
+      );
     case 'phrase':
       return yield* phraseSource(leaf.parts, text, end, meter);
     case 'sequence':
       return yield* sequenceSource(leaf, text, end, meter);
+    case 'either': {
+      const found = new Occurrences(end);
+      for (const each of leaf.alternatives) {
+        const cursor = (yield* leafSource(each, text, end, meter)).open();
+        for (; cursor.slot < end; cursor.seek(cursor.slot + 1)) {
+          found.add(cursor.slot, cursor.count);
+          if (meter.work(5)) yield;
+        }
+      }
+      return found.source();
+    }
     case 'scalar':
       return nowhere;
   }
 }
 
-/** Returns the ids of the terms that a test accepts. */
-function* termsOf(
-  test: TermTest,
-  { dictionary }: IndexedText,
+/** Finds the selected words. Postings suffice unless only some words of a term are selected. */
+function* selectionSource(
+  selection: Selection,
+  text: IndexedText,
+  end: number,
   meter: Meter,
-): Steps<readonly number[]> {
-  if (test.terms !== undefined) {
-    return test.terms.map((term) => dictionary.find(term)).filter((id) => id !== undefined);
+): Steps<LeafSource> {
+  const { terms, partialTerms, words } = selection;
+  if (partialTerms.size === 0) return yield* unionSource([...terms], text, end, meter);
+  const found = new Occurrences(end);
+  yield* addPostings(found, terms, text, end, meter);
+  const candidate = (yield* unionSource([...partialTerms], text, end, meter)).open();
+  for (; candidate.slot < end; candidate.seek(candidate.slot + 1)) {
+    const { slot } = candidate;
+    text.words.read(slot, (word) => {
+      if (words.has(word)) found.add(slot, 1);
+    });
+    if (meter.work(20 + text.words.lengths[slot]!)) yield;
   }
-  const found: number[] = [];
-  for (const id of dictionary.startingWith(test.prefix)) {
-    if (meter.work(2)) yield;
-    const accepted = test.accepts(dictionary.terms[id]!, meter);
-    if (accepted === true || (accepted !== false && (yield* accepted))) found.push(id);
-  }
-  return found;
+  return found.source();
+}
+
+function isSelected({ terms, words }: Selection, word: number, text: IndexedText): boolean {
+  return terms.has(text.vocabulary.termOf(word)) || words.has(word);
 }
 
 function* unionSource(
@@ -75,6 +102,17 @@ function* unionSource(
     return { length: text.postings.lengthOf(first), term: first, open };
   }
   const found = new Occurrences(end);
+  yield* addPostings(found, terms, text, end, meter);
+  return found.source();
+}
+
+function* addPostings(
+  found: Occurrences,
+  terms: Iterable<number>,
+  text: IndexedText,
+  end: number,
+  meter: Meter,
+): Steps<void> {
   for (const term of terms) {
     const reader = text.postings.open(term);
     for (; reader.slot < end; reader.next()) {
@@ -82,7 +120,6 @@ function* unionSource(
       if (meter.work(1)) yield;
     }
   }
-  return found.source();
 }
 
 /** Occurrences by slot, added in any order. */
@@ -146,19 +183,21 @@ function* phraseSource(
   end: number,
   meter: Meter,
 ): Steps<LeafSource> {
-  const terms: ReadonlySet<number>[] = [];
+  const terms: Selection[] = [];
   const cursors: LeafCursor[] = [];
   for (const { test } of parts) {
-    const found = yield* termsOf(test, text, meter);
-    terms.push(new Set(found));
-    cursors.push((yield* unionSource(found, text, end, meter)).open());
+    const found = yield* text.vocabulary.select(test, meter);
+    terms.push(found);
+    const candidates = [...found.terms, ...found.partialTerms];
+    cursors.push((yield* unionSource(candidates, text, end, meter)).open());
   }
   const found = new Occurrences(end);
   const both = new IntersectionCursor(cursors);
   for (; both.slot < end; both.seek(both.slot + 1)) {
     const positions = terms.map((): number[] => []);
-    text.words.read(both.slot, (term, position) => {
-      for (let i = 0; i < terms.length; i++) if (terms[i]!.has(term)) positions[i]!.push(position);
+    text.words.read(both.slot, (word, position) => {
+      for (let i = 0; i < terms.length; i++)
+        if (isSelected(terms[i]!, word, text)) positions[i]!.push(position);
     });
     const count = phraseStarts(parts, positions).length;
     if (count > 0) found.add(both.slot, count);
@@ -168,18 +207,17 @@ function* phraseSource(
 }
 
 function* sequenceSource(
-  { terms, share }: Extract<PatternLeaf, { type: 'sequence' }>,
+  { terms, share }: Extract<LeafMatcher, { type: 'sequence' }>,
   text: IndexedText,
   end: number,
   meter: Meter,
 ): Steps<LeafSource> {
-  const ids = terms.map((term) => text.dictionary.find(term));
   const present = new Occurrences(end);
-  for (const id of ids) {
-    if (id === undefined) continue;
-    const reader = text.postings.open(id);
-    for (; reader.slot < end; reader.next()) {
-      present.add(reader.slot, 1);
+  for (const term of terms) {
+    const selection = yield* text.vocabulary.select(exactly([term]), meter);
+    const cursor = (yield* selectionSource(selection, text, end, meter)).open();
+    for (; cursor.slot < end; cursor.seek(cursor.slot + 1)) {
+      present.add(cursor.slot, 1);
       if (meter.work(1)) yield;
     }
   }
@@ -187,13 +225,11 @@ function* sequenceSource(
   const candidate = present.source().open();
   for (; candidate.slot !== noSlot; candidate.seek(candidate.slot + 1)) {
     if (candidate.count < share * terms.length) continue;
-    const byTerm = new Map<number, number[]>();
-    text.words.read(candidate.slot, (term, position) => {
-      const known = byTerm.get(term);
-      if (known === undefined) byTerm.set(term, [position]);
-      else known.push(position);
+    const byTerm = new Map(terms.map((term): [string, number[]] => [term, []]));
+    text.words.read(candidate.slot, (word, position) => {
+      for (const term of text.vocabulary.namesOf(word)) byTerm.get(term)?.push(position);
     });
-    const positions = ids.map((id) => (id === undefined ? [] : (byTerm.get(id) ?? [])));
+    const positions = terms.map((term) => byTerm.get(term)!);
     if (hasSequence(positions, share)) found.add(candidate.slot, 1);
     if (meter.work(20 + text.words.lengths[candidate.slot]! * 5)) yield;
   }

@@ -2,11 +2,12 @@ import { stringifyJson } from '@themisdb/protocol';
 import type { SlotSet } from '@themisdb/storage';
 import { LRUCache } from 'lru-cache';
 import type { Meter, Steps } from '../../contract/meter.ts';
-import { patternOf, type Pattern, type PatternLeaf } from '../pattern.ts';
+import { isWanted, type LeafMatcher, type Pattern } from '../leaf.ts';
+import { patternOf } from '../pattern.ts';
 import type { TermTest } from '../term-test.ts';
 import type { IndexedText } from './indexed-text.ts';
 import { leafSource, type LeafSource } from './leaf-source.ts';
-import type { AttributePattern, TextCondition } from './text-query.ts';
+import { patternsIn, type AttributePattern, type TextCondition } from './text-query.ts';
 
 /** A pattern whose leaves have been resolved against the index. */
 export interface PreparedPattern {
@@ -16,7 +17,7 @@ export interface PreparedPattern {
 }
 
 /**
- * The number of prepared patterns to cache. Scoring needs each twice: first for statistics, then for
+ * The number of prepared patterns to cache per attribute. Scoring needs each twice: first for statistics, then for
  * hits.
  */
 const cacheSize = 4;
@@ -25,11 +26,12 @@ const cacheSize = 4;
 export class PreparedPatterns {
   readonly #textOf: (path: readonly string[]) => IndexedText;
   /** Keyed by attribute, pattern and end slot. */
-  readonly #cache = new LRUCache<string, PreparedPattern>({ max: cacheSize });
+  readonly #cache: LRUCache<string, PreparedPattern>;
   /** The most recent document and word counts of each attribute. */
   readonly #totals = new WeakMap<IndexedText, Totals>();
 
-  constructor(textOf: (path: readonly string[]) => IndexedText) {
+  constructor(textOf: (path: readonly string[]) => IndexedText, attributes: number) {
+    this.#cache = new LRUCache({ max: cacheSize * attributes });
     this.#textOf = textOf;
   }
 
@@ -65,11 +67,13 @@ export class PreparedPatterns {
     if ('any' in condition) {
       return condition.any.reduce((sum, each) => sum + this.estimate(each), 0);
     }
-    const text = this.#textOf(condition.path);
-    const { leaves, needed } = patternOf(condition.pattern, text.analyzer);
+    const attributes = patternsIn(condition);
+    const texts = attributes.map(({ path }) => this.#textOf(path));
+    const text = texts[0]!;
+    const { leaves, needed } = patternOf(attributes[0]!.pattern, text.analyzer);
     const counts = leaves
-      .filter(({ isExcluded }) => isExcluded !== true)
-      .map((leaf) => estimateLeaf(leaf, text))
+      .filter(isWanted)
+      .map((leaf) => texts.reduce((sum, each) => sum + estimateLeaf(leaf, each), 0))
       .sort((a, b) => a - b);
     // If several words are required, the rarer ones bound the matches. If one is enough, their counts
     // add up.
@@ -122,7 +126,7 @@ function* matchesIn(
 /** The maximum number of terms examined for an estimate. */
 const estimatedMax = 100;
 
-function estimateLeaf(leaf: PatternLeaf, text: IndexedText): number {
+function estimateLeaf(leaf: LeafMatcher, text: IndexedText): number {
   const ofTest = (test: TermTest): number => estimateTest(test, text);
   if (leaf.type === 'terms') return ofTest(leaf.test);
   if (leaf.type === 'phrase') return Math.min(...leaf.parts.map(({ test }) => ofTest(test)));
@@ -131,19 +135,15 @@ function estimateLeaf(leaf: PatternLeaf, text: IndexedText): number {
 }
 
 function estimateTest(
-  { terms, prefix }: TermTest,
-  { dictionary, postings, words }: IndexedText,
+  { terms, prefix, forms }: TermTest,
+  { vocabulary, postings, words }: IndexedText,
 ): number {
-  let count = 0;
-  if (terms !== undefined) {
-    for (const term of terms) count += postings.lengthOf(dictionary.find(term) ?? 0);
-    return count;
+  const dictionary = vocabulary.terms;
+  const start = forms?.prefix ?? (terms === undefined ? prefix : undefined);
+  if (start === '') return words.slots / 100;
+  const ids = new Set(terms?.map((term) => dictionary.find(term) ?? 0));
+  for (const id of start === undefined ? [] : dictionary.startingWith(start)) {
+    if (ids.add(id).size >= estimatedMax) break;
   }
-  let looked = 0;
-  if (prefix === '') return words.slots / 100;
-  for (const id of dictionary.startingWith(prefix)) {
-    count += postings.lengthOf(id);
-    if (++looked === estimatedMax) break;
-  }
-  return count;
+  return [...ids].reduce((count, id) => count + postings.lengthOf(id), 0);
 }

@@ -1,12 +1,12 @@
 import { assert } from '@themisdb/base';
 
 const pageBytes = 0x10_0000;
-/** Marks a position increment other than 1. No term has this id. */
+/** Marks a position increment other than 1. No word has this id. */
 const jump = 0;
 
 /**
- * A forward index: the term ids of each slot in text order, as varints of 1 to 3 bytes. It supplies word
- * positions, which the postings do not store.
+ * A forward index: the word ids (see `Vocabulary`) of each slot in text order, as varints of 1 to 3 bytes. It supplies word
+ * positions and written forms, which the postings do not store.
  */
 export class SlotWords {
   readonly #pages: Uint8Array[] = [];
@@ -34,13 +34,13 @@ export class SlotWords {
     this.#position = -1;
   }
 
-  add(term: number, position: number): void {
+  add(word: number, position: number): void {
     const step = position - this.#position;
     if (step !== 1) {
       this.#write(jump);
       this.#write(step);
     }
-    this.#write(term);
+    this.#write(word);
     this.#position = position;
     this.#lengths[this.slots - 1]!++;
   }
@@ -51,7 +51,7 @@ export class SlotWords {
   }
 
   /** Calls `visit` with each word of a slot. */
-  read(slot: number, visit: (term: number, position: number) => void): void {
+  read(slot: number, visit: (word: number, position: number) => void): void {
     let at = this.#starts[slot]!;
     let position = -1;
     const next = (): number => {
@@ -64,12 +64,12 @@ export class SlotWords {
       }
     };
     for (let left = this.#lengths[slot]!; left > 0; left--) {
-      let term = next();
-      if (term === jump) {
+      let word = next();
+      if (word === jump) {
         position += next();
-        term = next();
+        word = next();
       } else position++;
-      visit(term, position);
+      visit(word, position);
     }
   }
 

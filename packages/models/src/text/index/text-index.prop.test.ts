@@ -1,7 +1,7 @@
 import { isObject, objectFrom, Prng, type Value } from '@themisdb/base';
 import type { IndexInfo, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
 import { expect, test } from 'vitest';
-import { countsOf, scoreText } from '../score-text.ts';
+import { countsOf, scoreTexts } from '../score-text.ts';
 import { scoringOf, type TextCondition } from './text-query.ts';
 import { textIndex } from './text-index.ts';
 
@@ -9,9 +9,10 @@ import { textIndex } from './text-index.ts';
 
 const analyzer = objectFrom({
   type: 'text',
-  properties: objectFrom({ locale: 'en', stemming: false }),
+  properties: objectFrom({ locale: 'es' }),
 });
-const letters = ['a', 'b', 'ab', 'aab', 'ba', 'bb', 'abba', 'c', 'ca', 'cab'];
+// Some words share a stem, and one has another stem without its accent.
+const letters = 'a b ab abitación abitaciones abitacion abba 本 田 汽'.split(' ');
 const meter = { work: () => false, charge: () => undefined };
 
 function randomText(prng: Prng): Value {
@@ -42,6 +43,8 @@ function randomPattern(prng: Prng): Value {
       { NGRAM_MATCH: [`${a} ${b} ${c}`, 0.6] },
       { FULLTEXT: `${a} "${b} ${c}" -${word()}`, MIN: prng.pick(['any', 'all']) },
       { FULLTEXT: `${a} ${b} ${c}*`, MIN: 'any' },
+      { FULLTEXT: `${a.slice(0, 10)}* ${b}`, MIN: 'all', FUZZY: prng.pick([true, false, 1]) },
+      { FULLTEXT: `${a}本田${b}汽`, MIN: prng.pick(['any', 'all']) },
     ]),
   );
 }
@@ -70,8 +73,8 @@ test.each([1, 2, 3])('the index finds and scores as a scan does, seed %i', (seed
   } as unknown as IndexInfo);
   const documents: Value[] = [];
   const hidden = new Set<number>();
-  for (let round = 0; round < 25; round++) {
-    for (let i = prng.below(60); i >= 0; i--) {
+  for (let round = 0; round < 40; round++) {
+    for (let i = prng.below(30); i >= 0; i--) {
       const document = objectFrom({ title: randomText(prng), body: randomText(prng) });
       index.put(documents.length, record(document));
       documents.push(document);
@@ -100,7 +103,11 @@ test.each([1, 2, 3])('the index finds and scores as a scan does, seed %i', (seed
       expect(counts).toEqual(counts.map((_, i) => each.reduce((sum, own) => sum + own[i]!, 0)));
       return { path, pattern, counts, boost: prng.pick([1, 2.5]) };
     });
-    const [first, ...others] = terms.map(({ path, pattern }): TextCondition => ({ path, pattern }));
+    const [first, ...others] = terms.map(({ path, pattern }): TextCondition =>
+      isObject(pattern) && 'FULLTEXT' in pattern && prng.chance(0.5)
+        ? { across: fields.map((field) => ({ path: [field], pattern })) }
+        : { path, pattern },
+    );
     const condition = others.reduce<TextCondition>(
       (all, part) => prng.pick([{ all: [all, part] }, { any: [part, all] }, { any: [all, part] }]),
       first!,
@@ -125,7 +132,9 @@ test.each([1, 2, 3])('the index finds and scores as a scan does, seed %i', (seed
     if (own !== undefined && 'score' in score) {
       const total = terms.reduce((sum, term) => {
         const text = record(documents[slots[0]!]!).read({ steps: term.path });
-        return sum + finished(scoreText({ ...term, text, analyzer }, scoringOf(by), meter)).score;
+        return (
+          sum + finished(scoreTexts([{ ...term, text, analyzer }], scoringOf(by), meter)).score
+        );
       }, 0);
       expect(own).toBe(total);
     }

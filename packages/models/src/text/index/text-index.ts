@@ -12,9 +12,10 @@ import {
 } from '@themisdb/storage';
 import { runToCompletion, type Meter, type Steps } from '../../contract/meter.ts';
 import { analyzerOf, defaultTextAnalyzer } from '../analyzers.ts';
-import { countsOf, scoreText } from '../score-text.ts';
+import { countsOf, scoreTexts, type SearchedText } from '../score-text.ts';
 import { IndexedText } from './indexed-text.ts';
 import {
+  patternsIn,
   scoringOf,
   type AttributePattern,
   type TextCondition,
@@ -69,7 +70,7 @@ class Slices implements Meter {
 class TextIndex implements InMemoryIndex {
   readonly #index: IndexInfo;
   readonly #texts: readonly IndexedText[];
-  readonly #patterns = new PreparedPatterns((path) => this.#textOf(path));
+  readonly #patterns: PreparedPatterns;
   readonly #meter = new Slices();
   /** The attribute values of slots that are queued for indexing. */
   #put: (readonly Value[])[] = [];
@@ -84,6 +85,7 @@ class TextIndex implements InMemoryIndex {
     this.#index = index;
     const analyzer = analyzerOf(index.params['analyzer']!);
     this.#texts = index.paths.map(() => new IndexedText(analyzer));
+    this.#patterns = new PreparedPatterns((path) => this.#textOf(path), index.paths.length);
   }
 
   put(slot: number, record: StoredRecord): void {
@@ -178,6 +180,14 @@ class TextIndex implements InMemoryIndex {
   *#scoreOf(record: StoredRecord, { condition, score }: TextQuery): Steps<number | undefined> {
     const analyzer = this.#index.params['analyzer']!;
     const meter = new Slices();
+    const textOf = ({
+      path,
+      pattern,
+    }: AttributePattern): Omit<SearchedText, 'boost' | 'counts'> => ({
+      text: record.read({ steps: path }),
+      pattern,
+      analyzer,
+    });
     const isMatch = function* (part: TextCondition): Steps<boolean> {
       if ('all' in part) {
         for (const each of part.all) if (!(yield* isMatch(each))) return false;
@@ -187,17 +197,13 @@ class TextIndex implements InMemoryIndex {
         for (const each of part.any) if (yield* isMatch(each)) return true;
         return false;
       }
-      const text = record.read({ steps: part.path });
-      const searched = { text, pattern: part.pattern, analyzer, boost: 1, counts: [] };
-      return (yield* scoreText(searched, scoringOf(['bm25']), meter)).isMatch;
+      const searched = patternsIn(part).map((each) => ({ ...textOf(each), boost: 1, counts: [] }));
+      return (yield* scoreTexts(searched, scoringOf(['bm25']), meter)).isMatch;
     };
     if (!(yield* isMatch(condition))) return undefined;
-    let total = 0;
-    for (const { path, pattern, boost, counts } of score?.terms ?? []) {
-      const searched = { text: record.read({ steps: path }), pattern, analyzer, boost, counts };
-      total += (yield* scoreText(searched, scoringOf(score!.by), meter)).score;
-    }
-    return total;
+    if (score === undefined) return 0;
+    const searched = score.terms.map((each) => ({ ...each, ...textOf(each) }));
+    return (yield* scoreTexts(searched, scoringOf(score.by), meter)).score;
   }
 }
 

@@ -11,6 +11,8 @@ export interface TextQuery {
 export type TextCondition =
   /** The words of one attribute match a pattern (`patternOf`). */
   | AttributePattern
+  /** Several attributes match one pattern together (`isMatchAcross`). */
+  | { readonly across: readonly AttributePattern[] }
   | { readonly all: readonly TextCondition[] }
   | { readonly any: readonly TextCondition[] };
 
@@ -41,5 +43,6 @@ export function scoringOf([name, first, second]: TextScore['by']): Scoring {
 /** The conditions on single attributes in a condition. */
 export function patternsIn(condition: TextCondition): readonly AttributePattern[] {
   if ('path' in condition) return [condition];
+  if ('across' in condition) return condition.across;
   return ('all' in condition ? condition.all : condition.any).flatMap(patternsIn);
 }

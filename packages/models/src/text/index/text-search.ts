@@ -1,6 +1,6 @@
 import type { SlotHit, SlotSet } from '@themisdb/storage';
 import type { Meter } from '../../contract/meter.ts';
-import type { PatternLeaf } from '../pattern.ts';
+import { isWanted, type PatternLeaf } from '../leaf.ts';
 import type { Scorer } from '../score.ts';
 import { scorersOf } from '../score-text.ts';
 import { BestHits, type HitOrder } from './best-hits.ts';
@@ -12,7 +12,7 @@ import {
   type Cursor,
 } from './cursor.ts';
 import type { IndexedText } from './indexed-text.ts';
-import type { LeafCursor } from './leaf-source.ts';
+import type { LeafCursor, LeafSource } from './leaf-source.ts';
 import type { PreparedPattern, PreparedPatterns } from './prepared-patterns.ts';
 import {
   patternsIn,
@@ -119,6 +119,7 @@ export class TextSearch {
       const { needed, leaves } = pattern;
       // Equal patterns are prepared once.
       if (this.#prepared.get(scored)!.sources !== sources || !(scored.boost > 0)) return undefined;
+      if (leaves.some(({ isOptional }) => isOptional === true)) return undefined;
       if (patterns.length > 1 && (needed !== 1 || leaves.some(isSpecial))) return undefined;
       const scorers = scorersOf(leaves, scored.counts, scoringOf(score!.by));
       for (const [j, { term, length }] of sources.entries()) {
@@ -161,16 +162,23 @@ export class TextSearch {
         condition.any.map((each) => this.#open(each)),
         1,
       );
-    const { pattern, sources } = this.#prepared.get(condition)!;
-    const { leaves, needed } = pattern;
+    const attributes = patternsIn(condition).map((each) => this.#prepared.get(each)!);
+    const { leaves, needed } = attributes[0]!.pattern;
     // Scalars are not indexed, so every document is a candidate, and the caller rechecks it.
     if (leaves.some(({ type }) => type === 'scalar')) return new AllSlotsCursor(this.#visible.end);
-    const open = (isExcluded: boolean): Cursor[] =>
-      sources
-        .filter((_, i) => (leaves[i]!.isExcluded ?? false) === isExcluded)
-        .sort((a, b) => a.length - b.length)
-        .map((source) => source.open());
-    const [wanted, excluded] = [open(false), open(true)];
+    const open = (isChosen: (leaf: PatternLeaf) => boolean): Cursor[] =>
+      leaves
+        .flatMap((leaf, i) =>
+          isChosen(leaf) ? [attributes.map(({ sources }) => sources[i]!)] : [],
+        )
+        .sort((a, b) => totalLength(a) - totalLength(b))
+        .map((sources) =>
+          atLeast(
+            1,
+            sources.filter(({ length }) => length > 0).map((source) => source.open()),
+          ),
+        );
+    const [wanted, excluded] = [open(isWanted), open(({ isExcluded }) => isExcluded === true)];
     const found = needed <= 0 ? new AllSlotsCursor(this.#visible.end) : atLeast(needed, wanted);
     return excluded.length === 0 ? found : new ExclusionCursor(found, excluded);
   }
@@ -188,10 +196,14 @@ export class TextSearch {
 
 /** Returns the patterns of a disjunction, or undefined for any other condition. */
 function alternatives(condition: TextCondition): readonly AttributePattern[] | undefined {
-  if ('path' in condition) return [condition];
   if ('all' in condition) return undefined;
+  if (!('any' in condition)) return patternsIn(condition);
   const parts = condition.any.map(alternatives);
   return parts.every((part) => part !== undefined) ? parts.flat() : undefined;
+}
+
+function totalLength(sources: readonly LeafSource[]): number {
+  return sources.reduce((sum, { length }) => sum + length, 0);
 }
 
 function isSpecial({ isExcluded, type }: PatternLeaf): boolean {
@@ -206,7 +218,7 @@ function atLeast(needed: number, cursors: readonly Cursor[]): Cursor {
     : new MinMatchCursor(cursors, needed);
 }
 
-/** Sums the scores in the same order as `scoreText`. */
+/** Sums the scores in the same order as `scoreTexts`. */
 function scoreOf(scored: readonly ScoredLeaves[], slot: number): number {
   let total = 0;
   for (const { text, boost, leaves } of scored) {

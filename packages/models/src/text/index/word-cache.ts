@@ -3,7 +3,7 @@ const unitsMax = 12;
 const entriesMax = 2 ** 18;
 
 /**
- * A direct-mapped cache from words to term ids, which needs no string allocation for a lookup. An entry
+ * A direct-mapped cache from words to their ids, which needs no string allocation for a lookup. An entry
  * has three cells for the word's Latin-1 characters and one for its id.
  */
 export class WordCache {

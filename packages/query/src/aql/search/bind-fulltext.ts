@@ -1,39 +1,100 @@
 import type { Expression, FunctionCall } from '@themisdb/aql';
-import { isObject, type Value } from '@themisdb/base';
+import { isArray, isObject, type Value } from '@themisdb/base';
+import { defaultTextAnalyzer, isFuzziness } from '@themisdb/models';
+import { asAccess } from '../../plan/attribute-access.ts';
+import { literal, patternExpression, type SearchTerm } from '../../plan/search/search-term.ts';
 import { bindExpression } from '../bind-expression.ts';
 import type { BindSite } from '../bind-site.ts';
-import { analyzerNamed, mustBeConstant } from './analyzer.ts';
-import { literal } from '../../plan/search/search-term.ts';
+import { analyzerNamed, declaredAnalyzer, mustBeConstant } from './analyzer.ts';
 
-/** The words of `FULLTEXT(d.text, words, {match, analyzer})` as parts of a pattern, and the analyzer if one is given. */
-export function bindFulltextArguments(
+/** The attributes in the first argument of FULLTEXT(): one, or an array literal of several. */
+export function searchedAttributes({ arguments: [first] }: FunctionCall): readonly Expression[] {
+  if (first === undefined) return [];
+  return first.type === 'Array' ? first.elements : [first];
+}
+
+/**
+ * Binds `FULLTEXT(attributes, words, options)` to one term per attribute.
+ *
+ * @param enclosing The analyzer of the enclosing ANALYZER() call.
+ * @returns The loop variable and the terms, or undefined unless all are attributes of one loop over a collection.
+ */
+export function bindFulltextTerms(
   node: FunctionCall,
   site: BindSite,
-): { readonly parts: Readonly<Record<string, Expression>>; readonly analyzer: Value | undefined } {
+  enclosing?: Value,
+): { readonly variable: string; readonly terms: readonly SearchTerm[] } | undefined {
   const { context } = site;
-  const [first, words, options] = node.arguments;
-  if (first === undefined || words === undefined || node.arguments.length > 3) {
+  const { span } = node;
+  const [, words, options] = node.arguments;
+  if (words === undefined || node.arguments.length > 3) {
     throw context.error(
       'AQL_FUNCTION_ARGUMENTS',
-      node.span,
+      span,
       'FULLTEXT() takes an attribute, the words to search for, and an optional options object: FULLTEXT(d.text, "words", { match: "any" }).',
       { function: 'FULLTEXT', given: node.arguments.length, min: 2, max: 3 },
     );
   }
+  const attributes = searchedAttributes(node);
+  const { match, fuzzy, boosts, analyzer } = readOptions(options, attributes.length, site);
+  const texts = attributes.map((each) => bindExpression(each, site));
+  const accesses = texts.map(asAccess);
+  const variable = accesses[0]?.variable;
+  const loop = variable === undefined ? undefined : context.loops.get(variable);
+  const isOfLoop = accesses.every(
+    (each) => each !== undefined && each.variable === variable && each.steps.length > 0,
+  );
+  if (loop === undefined || !isOfLoop) return undefined;
+  const pattern = patternExpression(span, {
+    FULLTEXT: bindExpression(words, site),
+    MIN: literal(match, span),
+    FUZZY: fuzzy === false ? undefined : literal(fuzzy, span),
+  });
+  const terms = texts.map((text, i): SearchTerm => {
+    const { steps } = accesses[i]!;
+    const own = analyzer ?? enclosing ?? declaredAnalyzer(loop.collection, steps);
+    const boost = literal(boosts[i]!, span);
+    return { text, steps, pattern, analyzer: own ?? defaultTextAnalyzer, boost };
+  });
+  return { variable: variable!, terms };
+}
+
+interface Options {
+  readonly match: Value;
+  readonly fuzzy: Value;
+  readonly boosts: readonly Value[];
+  readonly analyzer: Value | undefined;
+}
+
+function readOptions(node: Expression | undefined, count: number, { context }: BindSite): Options {
   const given =
-    options === undefined ? {} : mustBeConstant(options, 'The options of FULLTEXT()', context);
-  const { match = 'all', analyzer, ...others } = isObject(given) ? given : { given };
-  const isKnown = Object.keys(others).length === 0 && (match === 'all' || match === 'any');
-  if (!isKnown) {
-    throw context.error(
-      'AQL_INVALID_ARGUMENT',
-      options!.span,
-      typeof given === 'string'
-        ? 'FULLTEXT() takes no collection here: write FOR d IN collection FILTER FULLTEXT(d.text, "words").'
-        : 'The options of FULLTEXT() are match ("all" or "any") and analyzer.',
+    node === undefined ? {} : mustBeConstant(node, 'The options of FULLTEXT()', context);
+  const refuse = (why: string): Error => context.error('AQL_INVALID_ARGUMENT', node!.span, why);
+  if (typeof given === 'string') {
+    throw refuse(
+      'FULLTEXT() takes no collection here: write FOR d IN collection FILTER FULLTEXT(d.text, "words").',
     );
   }
-  const parts = { FULLTEXT: bindExpression(words, site), MIN: literal(match, node.span) };
-  if (analyzer === undefined) return { parts, analyzer };
-  return { parts, analyzer: analyzerNamed(analyzer, options!.span, context) };
+  const ones = new Array<Value>(count).fill(1);
+  const {
+    match = 'all',
+    fuzzy = false,
+    boosts = ones,
+    analyzer,
+    ...others
+  } = isObject(given) ? given : { given };
+  if (Object.keys(others).length > 0 || (match !== 'all' && match !== 'any'))
+    throw refuse(
+      'The options of FULLTEXT() are match ("all" or "any"), fuzzy, boosts and analyzer.',
+    );
+  if (!isFuzziness(fuzzy))
+    throw refuse('Option fuzzy of FULLTEXT() must be true, false, 0, 1 or 2.');
+  const isBoost = (each: Value): boolean => typeof each === 'number' && each > 0 && each <= 1e6;
+  if (!isArray(boosts) || boosts.length !== count || !boosts.every(isBoost)) {
+    throw refuse(
+      'Option boosts of FULLTEXT() must be an array with one number per attribute, each above 0 and at most 1000000.',
+    );
+  }
+  const named = analyzer === undefined ? undefined : analyzerNamed(analyzer, node!.span, context);
+  return { match, fuzzy, boosts, analyzer: named };
 }

@@ -1,13 +1,10 @@
 import type { Expression, FunctionCall } from '@themisdb/aql';
-import { defaultTextAnalyzer } from '@themisdb/models';
-import { asAccess } from '../../plan/attribute-access.ts';
 import { bindExpression } from '../bind-expression.ts';
 import type { CountedWords } from '../../plan/node.ts';
 import { type BindSite } from '../bind-site.ts';
 import { reference } from '../../plan/build.ts';
-import { declaredAnalyzer } from './analyzer.ts';
-import { bindFulltextArguments } from './bind-fulltext.ts';
-import { call, literal, patternExpression, type Loop } from '../../plan/search/search-term.ts';
+import { bindFulltextTerms } from './bind-fulltext.ts';
+import { call, literal, type Loop, type SearchTerm } from '../../plan/search/search-term.ts';
 
 /** Binds `BM25(d, k, b)` and `TFIDF(d, normalize)`, which score a document against the SEARCH of its FOR loop. */
 export function bindScore(node: FunctionCall, site: BindSite): Expression {
@@ -36,36 +33,32 @@ export function bindScore(node: FunctionCall, site: BindSite): Expression {
   if (loop.searched.length === 0) return literal(0, span);
   const defaults = name === 'BM25' ? [1.2, 0.75] : [false];
   const settings = defaults.map((value, i) => given[i] ?? literal(value, span));
-  const searched = loop.searched.flatMap(({ text, pattern, analyzer, boost }) => [
-    text,
-    pattern,
-    literal(analyzer, span),
-    boost,
-  ]);
   const counts = emitCounts(loop, loop.searched, node, site);
-  return call(name.toLowerCase(), span, [counts, ...settings, ...searched]);
+  return call(name.toLowerCase(), span, [counts, ...settings, ...scoredArguments(loop.searched)]);
 }
 
-/** `FULLTEXT(d.text, words, options)` as a value: the BM25 of the words, 0 where they do not match. */
+/** `FULLTEXT(attributes, words, options)` as a value: the BM25 of the words, 0 where they do not match. */
 export function bindFulltext(node: FunctionCall, site: BindSite): Expression {
   const { context } = site;
-  const { span } = node;
-  const { parts, analyzer: given } = bindFulltextArguments(node, site);
-  const text = bindExpression(node.arguments[0]!, site);
-  const access = asAccess(text);
-  const loop = access && context.loops.get(access.variable);
-  if (loop === undefined || access!.steps.length === 0) {
+  const found = bindFulltextTerms(node, site);
+  if (found === undefined) {
     throw context.error(
       'AQL_INVALID_ARGUMENT',
       node.arguments[0]!.span,
-      'FULLTEXT() compares a document with all others: its first argument is an attribute of the variable of FOR d IN collection, such as d.text. For a vertex v of a traversal, continue with FOR d IN collection FILTER d._key == v._key.',
+      'FULLTEXT() compares a document with all others: its first argument is an attribute of the variable of FOR d IN collection, such as d.text, or several, such as [d.title, d.text]. For a vertex v of a traversal, continue with FOR d IN collection FILTER d._key == v._key.',
     );
   }
-  const { steps } = access!;
-  const analyzer = given ?? declaredAnalyzer(loop.collection, steps) ?? defaultTextAnalyzer;
-  const pattern = patternExpression(span, parts);
-  const counts = emitCounts(loop, [{ steps, analyzer, pattern }], node, site);
-  return call('fulltext', span, [counts, text, pattern, literal(analyzer, span)]);
+  const counts = emitCounts(context.loops.get(found.variable)!, found.terms, node, site);
+  return call('fulltext', node.span, [counts, ...scoredArguments(found.terms)]);
+}
+
+function scoredArguments(terms: readonly SearchTerm[]): readonly Expression[] {
+  return terms.flatMap(({ text, pattern, analyzer, boost }) => [
+    text,
+    pattern,
+    literal(analyzer, text.span),
+    boost,
+  ]);
 }
 
 function emitCounts(

@@ -7,7 +7,7 @@ import { bindExpression } from '../bind-expression.ts';
 import type { BindSite } from '../bind-site.ts';
 import { variablesOf } from '../../plan/variables.ts';
 import { bindAnalyzer, declaredAnalyzer } from './analyzer.ts';
-import { bindFulltextArguments } from './bind-fulltext.ts';
+import { bindFulltextTerms, searchedAttributes } from './bind-fulltext.ts';
 import {
   call,
   list,
@@ -77,11 +77,25 @@ function matches(
 ): Expression {
   const { span } = text;
   const pattern = patternExpression(span, parts);
-  if (!around.isNegated) {
-    const { steps } = asAccess(text)!;
-    around.found.push({ text, steps, pattern, analyzer, boost: around.boost ?? literal(1, span) });
-  }
-  return call('matches', span, [text, pattern, literal(analyzer, span)]);
+  const { steps } = asAccess(text)!;
+  return matchesAcross([{ text, steps, pattern, analyzer, boost: literal(1, span) }], around);
+}
+
+/** A condition that the words of one or more attributes satisfy together. */
+function matchesAcross(terms: readonly SearchTerm[], around: SearchScope): Expression {
+  const { span } = terms[0]!.text;
+  if (!around.isNegated)
+    around.found.push(...terms.map((term) => ({ ...term, boost: boosted(term.boost, around) })));
+  return call(
+    'matches',
+    span,
+    terms.flatMap(({ text, pattern, analyzer }) => [text, pattern, literal(analyzer, span)]),
+  );
+}
+
+function boosted(own: Expression, { boost }: SearchScope): Expression {
+  if (boost === undefined) return own;
+  return { type: 'Binary', span: own.span, operator: '*', left: boost, right: own };
 }
 
 function isSearched(node: Expression, { variable }: SearchScope): boolean {
@@ -178,7 +192,7 @@ function bindArrayComparison(node: ArrayComparison, around: SearchScope): Expres
 function bindSearchCall(node: FunctionCall, around: SearchScope): Expression {
   const { site } = around;
   const { context } = site;
-  const { span, name } = node;
+  const { name } = node;
   const [first, ...others] = node.arguments;
   if (first === undefined) return bindExpression(node, site);
   switch (name) {
@@ -190,11 +204,7 @@ function bindSearchCall(node: FunctionCall, around: SearchScope): Expression {
       return bindCondition(first, { ...around, analyzer: bindAnalyzer(others[0]!, context) });
     case 'BOOST': {
       mustHave(node, 2, site);
-      const own = bindExpression(others[0]!, site);
-      const boost: Expression =
-        around.boost === undefined
-          ? own
-          : { type: 'Binary', span, operator: '*', left: around.boost, right: own };
+      const boost = boosted(bindExpression(others[0]!, site), around);
       return bindCondition(first, { ...around, boost });
     }
     case 'MIN_MATCH': {
@@ -212,6 +222,10 @@ function bindSearchCall(node: FunctionCall, around: SearchScope): Expression {
 function bindTextTest(node: FunctionCall, around: SearchScope): Expression | undefined {
   const { name, span } = node;
   const { site } = around;
+  if (name === 'FULLTEXT') {
+    const found = bindFulltextTerms(node, site, around.analyzer);
+    return found?.variable === around.variable ? matchesAcross(found.terms, around) : undefined;
+  }
   if (!textTests.has(name)) return undefined;
   const [first, ...given] = node.arguments;
   const text = first && bindExpression(first, site);
@@ -238,10 +252,6 @@ function bindTextTest(node: FunctionCall, around: SearchScope): Expression | und
       const share = threshold === undefined ? literal(0.7, span) : bind(threshold);
       return matches(text, { [name]: list(span, [bind(target!), share]) }, around, own(analyzer));
     }
-    case 'FULLTEXT': {
-      const { parts, analyzer } = bindFulltextArguments(node, site);
-      return matches(text, parts, around, analyzer ?? ofWords);
-    }
     case 'STARTS_WITH': {
       mustHave(node, 2, site, 3);
       const [prefixes, min] = given;
@@ -267,7 +277,6 @@ const textTests: ReadonlySet<string> = new Set([
   'PHRASE',
   'NGRAM_MATCH',
   'MINHASH_MATCH',
-  'FULLTEXT',
   'STARTS_WITH',
   'LIKE',
   'LEVENSHTEIN_MATCH',
@@ -285,8 +294,7 @@ const wordTests: ReadonlySet<string> = new Set([
 /** Binds a token-matching function in a FILTER, on an attribute of a scanned document. */
 export function bindWordTest(node: FunctionCall, site: BindSite): Expression | undefined {
   if (!wordTests.has(node.name)) return undefined;
-  const first = node.arguments[0];
-  let root = first;
+  let [root] = node.name === 'FULLTEXT' ? searchedAttributes(node) : node.arguments;
   while (root?.type === 'Member' || root?.type === 'BoundMember') root = root.object;
   const variable = root?.type === 'Reference' ? site.scope.resolve(root.name) : undefined;
   if (variable === undefined || !site.context.loops.has(variable)) return undefined;

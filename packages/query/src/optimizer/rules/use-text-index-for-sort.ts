@@ -17,11 +17,12 @@ import type { Rule, RuleContext } from '../rule.ts';
 import { estimateSearch } from '../search/estimate-search.ts';
 import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
 import {
+  conditionAcross,
   indexedSteps,
   isScore,
-  patternText,
   textIndexesOf,
   type ScoreCall,
+  type SearchedAttribute,
 } from '../search/text-condition.ts';
 import { definitionsOf, variablesOf } from '../../plan/variables.ts';
 import { rowsWanted } from './sort-limit.ts';
@@ -103,30 +104,26 @@ function bestFirst(
   const { span } = score;
   for (const index of found === undefined ? textIndexesOf(scan) : [found.index]) {
     const terms = termsOf(score, scan, index);
-    const own = terms?.[0];
-    if (own === undefined) continue;
+    if (terms === undefined || terms.length === 0) continue;
+    const own = conditionAcross(terms);
     const by = score.name === 'fulltext' ? 'BM25' : score.name.toUpperCase();
     const query = (condition: Expression): Expression =>
-      patternExpression(span, { condition, score: scoreExpression(score, terms!) });
+      patternExpression(span, { condition, score: scoreExpression(score, terms) });
     if (found !== undefined) {
       const condition = conditionOf(found);
-      const isSame = sameExpression(condition, own.condition);
+      const isSame = sameExpression(condition, own.query);
       // Rows that match the condition but not the FULLTEXT() terms must score 0, which the index cannot express.
       if (score.name === 'fulltext' && !isSame) return undefined;
       return { ...found, query: query(condition), text: `${found.text}, best first by ${by}` };
     }
     if (score.name !== 'fulltext') return undefined;
-    const rows = estimateSearch(
-      index,
-      patternExpression(span, { condition: own.condition }),
-      context,
-    );
-    const text = `${patternText(own.pattern)} in ${own.steps.join('.')}, best first by ${by}`;
+    const rows = estimateSearch(index, patternExpression(span, { condition: own.query }), context);
+    const text = `${own.text}, best first by ${by}`;
     const rest = isPositive ? {} : { rest: true };
     return {
       type: 'search',
       index,
-      query: query(own.condition),
+      query: query(own.query),
       wanted: undefined,
       rows,
       ...rest,
@@ -136,11 +133,8 @@ function bestFirst(
   return undefined;
 }
 
-interface ScoredTerm {
-  readonly steps: readonly string[];
-  readonly pattern: Expression;
+interface ScoredTerm extends SearchedAttribute {
   readonly boost: Expression;
-  readonly condition: Expression;
 }
 
 /** The terms of a score, if one index covers all of them. */
@@ -149,16 +143,14 @@ function termsOf(
   scan: ScanNode,
   index: IndexInfo,
 ): readonly ScoredTerm[] | undefined {
-  const { span, name } = score;
+  const { name } = score;
   const given = score.arguments.slice({ fulltext: 1, bm25: 3, tfidf: 2 }[name]);
-  const size = name === 'fulltext' ? 3 : 4;
   const terms: ScoredTerm[] = [];
-  for (let i = 0; i < given.length; i += size) {
-    const [text, pattern, analyzer, boost = literal(1, span)] = given.slice(i, i + size);
+  for (let i = 0; i < given.length; i += 4) {
+    const [text, pattern, analyzer, boost] = given.slice(i);
     const steps = indexedSteps(text!, analyzer!, scan, index);
     if (steps === undefined || variablesOf(pattern!).has(scan.variable)) return undefined;
-    const condition = patternExpression(span, { path: literal(steps, span), pattern });
-    terms.push({ steps, pattern: pattern!, boost, condition });
+    terms.push({ steps, pattern: pattern!, boost: boost! });
   }
   return terms;
 }

@@ -1,4 +1,6 @@
+import { isArray } from '@themisdb/base';
 import { vectorIndex } from '@themisdb/models';
+import { literalValue } from '../../expression/literal-value.ts';
 import type { Expression, Property } from '../../plan/expression.ts';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
 import { conditionsOf, type Condition } from '../condition.ts';
@@ -58,18 +60,46 @@ function comparisonsOf(
 ): Expression | undefined {
   // The index would compare ciphertext.
   if (scan.collection.encryption !== undefined) return undefined;
-  const comparisons = after
-    .flatMap((node) => (node.type === 'filter' ? conditionsOf(node.condition, scan.variable) : []))
-    .filter(
-      ({ kind, value }) =>
-        kind !== 'contains' && !unknown.some((name) => variablesOf(value).has(name)),
-    )
-    .map((condition) => {
-      const { steps, value } = condition;
-      const { span } = value;
-      return list(span, [literal(steps, span), literal(operatorOf(condition), span), value]);
-    });
+  const comparisons = after.flatMap((node) => {
+    if (node.type !== 'filter') return [];
+    const ofElements = elementComparison(node.condition);
+    return conditionsOf(ofElements ?? node.condition, scan.variable)
+      .filter(
+        ({ kind, value }) =>
+          kind !== 'contains' && !unknown.some((name) => variablesOf(value).has(name)),
+      )
+      .map((condition) => {
+        const { steps, value } = condition;
+        const { span } = value;
+        const flag = literal(ofElements !== undefined, span);
+        return list(span, [
+          literal(steps, span),
+          literal(operatorOf(condition), span),
+          value,
+          flag,
+        ]);
+      });
+  });
   return comparisons[0] && list(comparisons[0].span, comparisons);
+}
+
+/** The comparison that a call of HAS_VALUE() implies for values other than arrays. */
+function elementComparison(node: Expression): Expression | undefined {
+  if (node.type !== 'FunctionCall' || node.name !== 'HAS_VALUE') return undefined;
+  const [value, operator, right, path] = node.arguments;
+  const steps = path === undefined ? [] : literalValue(path);
+  if (operator?.type !== 'String' || !isArray(steps)) return undefined;
+  const { span } = node;
+  const left = steps.reduce<Expression>(
+    (object, name) => ({ type: 'Member', span, object, name: name as string }),
+    value!,
+  );
+  const known = (['==', '!=', 'IN', '<', '<=', '>', '>='] as const).find(
+    (each) => each === operator.value,
+  );
+  return known === undefined
+    ? undefined
+    : { type: 'Binary', span, operator: known, left, right: right! };
 }
 
 function operatorOf({ kind, inclusive }: Condition): string {

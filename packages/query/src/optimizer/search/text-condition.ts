@@ -54,13 +54,33 @@ export function textConditionOf(
     };
   }
   if (node.type !== 'FunctionCall' || node.name !== 'matches') return undefined;
-  const [text, pattern, analyzer] = node.arguments as [Expression, Expression, Expression];
-  const steps = indexedSteps(text, analyzer, scan, index);
-  if (steps === undefined || variablesOf(pattern).has(scan.variable)) return undefined;
+  const attributes: SearchedAttribute[] = [];
+  for (let i = 0; i < node.arguments.length; i += 3) {
+    const [text, pattern, analyzer] = node.arguments.slice(i);
+    const steps = indexedSteps(text!, analyzer!, scan, index);
+    if (steps === undefined || variablesOf(pattern!).has(scan.variable)) return undefined;
+    attributes.push({ steps, pattern: pattern! });
+  }
+  return { ...conditionAcross(attributes), isExact: isTextual(attributes[0]!.pattern, context) };
+}
+
+export interface SearchedAttribute {
+  readonly steps: readonly string[];
+  readonly pattern: Expression;
+}
+
+/** The condition that one or more attributes match their common pattern together. */
+export function conditionAcross(
+  attributes: readonly SearchedAttribute[],
+): Omit<TextCondition, 'isExact'> {
+  const { pattern } = attributes[0]!;
+  const { span } = pattern;
+  const parts = attributes.map(({ steps }) =>
+    patternExpression(span, { path: literal(steps, span), pattern }),
+  );
   return {
-    query: patternExpression(span, { path: literal(steps, span), pattern }),
-    isExact: isTextual(pattern, context),
-    text: `${patternText(pattern)} in ${steps.join('.')}`,
+    query: parts.length === 1 ? parts[0]! : patternExpression(span, { across: list(span, parts) }),
+    text: `${patternText(pattern)} in ${attributes.map(({ steps }) => steps.join('.')).join(', ')}`,
   };
 }
 
@@ -118,14 +138,15 @@ function isTokens(node: Expression, context: RuleContext): boolean {
 }
 
 /** Formats `{ PHRASE: ["solar panel"] }` as `PHRASE "solar panel"`. */
-export function patternText(pattern: Expression): string {
+function patternText(pattern: Expression): string {
   if (pattern.type !== 'Object') return 'words';
   const named = pattern.properties.filter((property) => property.type === 'NamedProperty');
   const [first, second] = named;
   const shown = first === undefined ? '' : printExpression(first.value).replaceAll('`', '');
   const what = shown.length > 60 ? `${shown.slice(0, 60)}…` : shown.replace(/^\[([^,]*)\]$/, '$1');
   const min = second?.value.type === 'String' ? ` (${second.value.value})` : '';
-  return `${first?.name ?? ''} ${what}${min}`;
+  const fuzzy = named.some(({ name }) => name === 'FUZZY') ? ' fuzzy' : '';
+  return `${first?.name ?? ''} ${what}${min}${fuzzy}`;
 }
 
 export type ScoreCall = FunctionCall & { readonly name: 'fulltext' | 'bm25' | 'tfidf' };

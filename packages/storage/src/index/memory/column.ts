@@ -11,10 +11,12 @@ import { grown } from './slot-table.ts';
 export class Column {
   isLoaded = false;
   readonly #path: AttributePath;
-  /** NaN where the value is not known. */
+  readonly #ofElements: boolean;
+  /** NaN where the value is not known, and for arrays whose elements are compared. */
   #codes: Float64Array;
 
-  constructor(steps: readonly string[], slots: number) {
+  constructor(steps: readonly string[], ofElements: boolean, slots: number) {
+    this.#ofElements = ofElements;
     this.#path = { steps };
     this.#codes = new Float64Array(slots).fill(NaN);
   }
@@ -26,7 +28,15 @@ export class Column {
   put(slot: number, record: StoredRecord): void {
     if (slot >= this.#codes.length)
       this.#codes = grown(this.#codes, new Float64Array(2 * slot + 1));
-    this.#codes[slot] = codeOf(record.read(this.#path));
+    const value = record.read(this.#path);
+    const hasElements =
+      this.#ofElements && (isArray(value) || (value === null && this.#isInArray(record)));
+    this.#codes[slot] = hasElements ? NaN : codeOf(value);
+  }
+
+  #isInArray(record: StoredRecord): boolean {
+    const { steps } = this.#path;
+    return steps.some((_, i) => i > 0 && isArray(record.read({ steps: steps.slice(0, i) })));
   }
 
   /**

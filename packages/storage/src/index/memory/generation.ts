@@ -4,6 +4,7 @@ import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type {
   IndexSearch,
+  Comparison,
   InMemoryIndex,
   SearchRequest,
   SlotSet,
@@ -112,7 +113,7 @@ export class Generation<Index extends SlotIndex = InMemoryIndex> {
     const visible = this.table.visibleAt(at);
     let few: Int32Array | undefined = keys && Int32Array.from(this.slotsOf(keys, at)).sort();
     for (const comparison of request.where ?? []) {
-      const column = this.#columnOf(comparison[0]);
+      const column = this.#columnOf(comparison);
       if (column?.isLoaded === true) few = column.select(comparison, few, visible.end);
     }
     return this.index.search(request, few === undefined ? visible : narrowed(visible, few));
@@ -158,12 +159,12 @@ export class Generation<Index extends SlotIndex = InMemoryIndex> {
   }
 
   /** The first search that filters by an attribute begins to load it. */
-  #columnOf(steps: readonly string[]): Column | undefined {
-    const name = JSON.stringify(steps);
+  #columnOf([steps, , , ofElements]: Comparison): Column | undefined {
+    const name = JSON.stringify([steps, ofElements]);
     const known = this.columns.get(name);
     if (known !== undefined || this.columns.size >= columnsMax || this.isStopped) return known;
     if (!this.#deps.canSpare(8 * this.table.count)) return undefined;
-    const column = new Column(steps, this.table.count);
+    const column = new Column(steps, ofElements, this.table.count);
     this.columns.set(name, column);
     // A column that could not be loaded is never used.
     this.idle = Promise.allSettled([this.idle, this.#loadColumn(column)]);

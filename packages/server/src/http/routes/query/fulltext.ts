@@ -1,16 +1,20 @@
 import { z } from 'zod';
 import { fulltextSearchQuery } from '@themisdb/database';
-import type {
-  FulltextHitBody,
-  FulltextSearchRequest,
-  FulltextSearchResponse,
-} from '@themisdb/protocol';
+import type { FulltextSearchRequest, FulltextSearchResponse } from '@themisdb/protocol';
 import { dataRead } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { entity, jsonObject } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
+import { fuzzy, searchFilter, textFields } from './search-schemas.ts';
 import { queryWarning } from './query.ts';
+
+const highlightOptions = z.strictObject({
+  format: z.enum(['html', 'text', 'positions']).optional(),
+  before: z.string().max(200).optional(),
+  after: z.string().max(200).optional(),
+  length: z.int().min(1).optional(),
+});
 
 const searchRequest = z
   .strictObject({
@@ -21,19 +25,35 @@ const searchRequest = z
     collection: z.string().optional().meta({
       description: 'Optional if only one collection has text indexes.',
     }),
-    fields: z.array(z.string()).min(1).max(32).optional().meta({
-      description: 'The attributes to search. Default: those with a text index.',
-    }),
+    fields: textFields,
     match: z.enum(['all', 'any']).optional().meta({
-      description: 'Whether an attribute must contain all words (default) or any of them.',
+      description: 'Whether an entity must contain all words (default) or any of them.',
     }),
+    fuzzy,
     limit: z.int().min(1).max(10_000).optional().meta({ description: 'How many. Default 10.' }),
-    filter: jsonObject.optional().meta({
-      description:
-        'Conditions on attributes, such as `{"lang": "de", "year": {"gte": 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte` and `in`.',
+    offset: z
+      .int()
+      .min(0)
+      .max(1_000_000)
+      .optional()
+      .meta({ description: 'How many to skip, for paging. Default 0.' }),
+    filter: searchFilter,
+    total: z.boolean().optional().meta({
+      description: 'Whether to count all matches. Default false, unless there are `facets`.',
     }),
-    highlight: z.boolean().optional().meta({
-      description: 'Whether to highlight matches with `<em>` and `</em>`. Default true.',
+    facets: z.array(z.string().min(1).max(255)).max(16).optional().meta({
+      description:
+        'Attributes by whose values to count all matches. Each element of an array is a value.',
+    }),
+    facetLimit: z
+      .int()
+      .min(1)
+      .max(1_000)
+      .optional()
+      .meta({ description: 'How many values per facet. Default 10.' }),
+    highlight: z.union([z.boolean(), highlightOptions]).optional().meta({
+      description:
+        'Whether and how to highlight matches. Default true: HTML with the text escaped and the matches in `<em>`. An object sets `before`, `after`, `length` and `format`: `html`, `text` (not escaped) or `positions` (`{start, end}` in code points).',
     }),
     explain: z
       .boolean()
@@ -54,6 +74,14 @@ const searchResponse = z
         }),
       }),
     ),
+    total: z
+      .int()
+      .optional()
+      .meta({ description: 'The number of all matches, if `total` or `facets` was given.' }),
+    facets: z
+      .record(z.string(), z.array(z.object({ value: z.unknown(), count: z.int() })))
+      .optional()
+      .meta({ description: 'For each facet, its most frequent values first.' }),
     warnings: z.array(queryWarning),
   })
   .meta({ id: 'FulltextSearchResponse' });
@@ -75,7 +103,7 @@ export const fulltextRoutes: readonly Route[] = [
     handle(ctx, { body }) {
       const query = fulltextSearchQuery(body, ctx.session.catalog, ctx.namespace);
       return runGeneratedQuery(ctx, body, query, (rows, warnings): FulltextSearchResponse => ({
-        results: rows as unknown as readonly FulltextHitBody[],
+        ...((query.hasCounts ? rows[0] : { results: rows }) as unknown as FulltextSearchResponse),
         warnings,
       }));
     },

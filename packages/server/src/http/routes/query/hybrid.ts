@@ -3,10 +3,11 @@ import { hybridSearchQuery } from '@themisdb/database';
 import type { HybridSearchRequest, HybridSearchResponse, VectorHitBody } from '@themisdb/protocol';
 import { dataRead } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { entity, jsonObject } from '../../routing/schemas.ts';
+import { entity } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
 import { queryWarning } from './query.ts';
+import { fuzzy, searchFilter, textFields } from './search-schemas.ts';
 
 const searchRequest = z
   .strictObject({
@@ -18,17 +19,16 @@ const searchRequest = z
     collection: z.string().optional().meta({
       description: 'Optional if only one vector index matches.',
     }),
-    fields: z.array(z.string()).min(1).max(32).optional().meta({
-      description: 'The text attributes to search. Default: those with a text index.',
-    }),
+    fields: textFields,
     field: z.string().optional().meta({
       description: 'The vector attribute. Optional if only one vector index matches.',
     }),
     match: z.enum(['all', 'any']).optional().meta({
-      description: 'Whether a text must contain all words or any of them (default).',
+      description: 'Whether an entity must contain all words or any of them (default).',
     }),
+    fuzzy,
     k: z.int().min(1).max(10_000).optional().meta({ description: 'How many. Default 10.' }),
-    filter: jsonObject.optional().meta({ description: 'As in POST /vector/search.' }),
+    filter: searchFilter,
     method: z.enum(['rrf', 'weighted']).optional().meta({
       description: 'How the rankings are fused: by rank (default), or by scores normalized to 0…1.',
     }),

@@ -3,10 +3,11 @@ import { vectorSearchQuery } from '@themisdb/database';
 import type { VectorHitBody, VectorSearchRequest, VectorSearchResponse } from '@themisdb/protocol';
 import { dataRead } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { entity, jsonObject } from '../../routing/schemas.ts';
+import { entity } from '../../routing/schemas.ts';
 import { runGeneratedQuery, type Explained } from './generated-query.ts';
 import { queryErrors } from './query-request.ts';
 import { queryWarning } from './query.ts';
+import { searchFilter } from './search-schemas.ts';
 
 const searchRequest = z
   .strictObject({
@@ -18,10 +19,7 @@ const searchRequest = z
       description: 'The vector attribute. Optional if only one vector index matches.',
     }),
     k: z.int().min(1).max(10_000).optional().meta({ description: 'How many. Default 10.' }),
-    filter: jsonObject.optional().meta({
-      description:
-        'Conditions on attributes, such as `{"lang": "de", "year": {"gte": 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte` and `in`.',
-    }),
+    filter: searchFilter,
     recall: z.number().gt(0).max(1).optional().meta({
       description:
         'Target recall: the average fraction of the true nearest neighbors to find. 1 compares all vectors. Default 0.95.',

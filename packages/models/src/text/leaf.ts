@@ -1,0 +1,38 @@
+import type { Value } from '@themisdb/base';
+import type { TermTest } from './term-test.ts';
+
+/** A search pattern: a list of leaves, of which `needed` must match. Each leaf is scored separately. */
+export interface Pattern {
+  readonly leaves: readonly PatternLeaf[];
+  readonly needed: number;
+}
+
+/** A unit of a search, such as a term or phrase, that has a frequency in each text. */
+export type PatternLeaf = LeafMatcher & {
+  /** A text that contains this leaf does not match. The leaf does not contribute to the score. */
+  readonly isExcluded?: true;
+  /** The leaf only contributes to the score. */
+  readonly isOptional?: true;
+  /** The number of the word or phrase in a search text that the leaf belongs to. */
+  readonly item?: number;
+};
+
+export type LeafMatcher =
+  | { readonly type: 'terms'; readonly test: TermTest }
+  | { readonly type: 'phrase'; readonly parts: readonly PhrasePart[] }
+  | { readonly type: 'either'; readonly alternatives: readonly LeafMatcher[] }
+  /** At least `share` of the terms, in order. */
+  | { readonly type: 'sequence'; readonly terms: readonly string[]; readonly share: number }
+  /** A number, a boolean or null. */
+  | { readonly type: 'scalar'; accepts(value: Value): boolean };
+
+export interface PhrasePart {
+  readonly test: TermTest;
+  /** The distance from the first part, in words. */
+  readonly offset: number;
+}
+
+/** Whether a leaf counts towards the `needed` of its pattern. */
+export function isWanted({ isExcluded, isOptional }: PatternLeaf): boolean {
+  return isExcluded !== true && isOptional !== true;
+}

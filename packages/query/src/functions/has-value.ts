@@ -1,0 +1,64 @@
+import {
+  compareValues,
+  equalValues,
+  isArray,
+  isNumber,
+  isObject,
+  type Value,
+} from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { EvaluationContext } from '../runtime/contract.ts';
+import type { Steps } from '../runtime/steps.ts';
+import type { AqlFunction } from './contract.ts';
+import { defineSteps } from './define.ts';
+
+type Test = (value: Value, operand: Value) => boolean;
+
+/** Values of different types are not ordered. */
+function ordered(accepts: (order: number) => boolean): Test {
+  return (value, operand) =>
+    (isNumber(value)
+      ? isNumber(operand)
+      : typeof value !== 'object' && typeof value === typeof operand) &&
+    accepts(compareValues(value, operand));
+}
+
+const tests: ReadonlyMap<Value, Test> = new Map<Value, Test>([
+  ['==', (value, operand) => equalValues(value, operand)],
+  ['!=', (value, operand) => !isArray(value) && !equalValues(value, operand)],
+  ['IN', (value, operand) => isArray(operand) && operand.some((each) => equalValues(value, each))],
+  ['<', ordered((order) => order < 0)],
+  ['<=', ordered((order) => order <= 0)],
+  ['>', ordered((order) => order > 0)],
+  ['>=', ordered((order) => order >= 0)],
+]);
+
+function* hasValue(
+  [value, operator, operand, path = []]: readonly Value[],
+  context: EvaluationContext,
+): Steps<boolean> {
+  const test = tests.get(operator!);
+  if (test === undefined || !isArray(path) || path.some((step) => typeof step !== 'string')) {
+    throw themisError('AQL_INVALID_ARGUMENT', {
+      message: `HAS_VALUE() takes one of the operators ${[...tests.keys()].join(' ')} as a string, and an array of attribute names as its path.`,
+    });
+  }
+  const cost = isArray(operand) ? 2 + operand.length : 2;
+  const pending: [Value, depth: number][] = [[value!, 0]];
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    const [each, depth] = next;
+    const step = path[depth] as string | undefined;
+    if (step === undefined && test(each, operand!)) return true;
+    if (isArray(each)) for (const element of each) pending.push([element, depth]);
+    else if (step !== undefined)
+      pending.push([isObject(each) && Object.hasOwn(each, step) ? each[step]! : null, depth + 1]);
+    if (context.work(cost)) yield;
+  }
+  return false;
+}
+
+export const hasValueFunction: AqlFunction = defineSteps(
+  'HAS_VALUE(value, operator, operand, path?) → bool',
+  'Compares as the filter of a search does: true if the value, or an element of it, satisfies "==", "!=", "IN", "<", "<=", ">" or ">=". Only values of the same type are ordered. The path, an array of names, descends into objects and arrays of objects.',
+  hasValue,
+);

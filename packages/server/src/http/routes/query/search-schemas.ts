@@ -1,0 +1,17 @@
+import { z } from 'zod';
+import { jsonObject } from '../../routing/schemas.ts';
+
+export const searchFilter: z.ZodType = jsonObject.optional().meta({
+  description:
+    'Conditions on attributes, such as `{"tags": "red", "year": {"gte": 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`, `all` and `exists`. A condition on an array holds if it holds for an element. A range matches only values of its own type, and so no missing attribute.',
+});
+
+export const textFields: z.ZodType = z.array(z.string()).min(1).max(32).optional().meta({
+  description:
+    'The text attributes to search together, with optional boosts: `["title^3", "body"]`. Default: those with a text index.',
+});
+
+export const fuzzy: z.ZodType = z.literal([true, false, 0, 1, 2]).optional().meta({
+  description:
+    'Fuzzy search: the typing errors allowed per word. `true` allows one from four characters on, and two from eight. Default false.',
+});

@@ -43,6 +43,12 @@ const { default: forceAtlas2 } = layout as unknown as typeof layout.default;
  */
 const stepsForAll = 100_000;
 
+/**
+ * A hint that makes Sigma index the edges again. Without it, Sigma repaints them in place, which throws if a
+ * refresh has cleared the index and the next frame has not been drawn yet.
+ */
+const reindexEdges = { attributes: ['zIndex'] };
+
 const whole = { x: 0.5, y: 0.5, angle: 0, ratio: 1 };
 
 export function GraphCanvas({
@@ -101,7 +107,7 @@ export function GraphCanvas({
               ? colors.border.strong
               : colors.ramp[3],
       };
-    });
+    }, reindexEdges);
   }, [arranged, chosen, colors, path, places]);
 
   // Runs after the colour effect, which the first render needs. The renderer survives selection changes.

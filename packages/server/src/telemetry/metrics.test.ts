@@ -38,9 +38,8 @@ function metricsOf(...given: readonly ReplicaStatus[]): Record<string, number> {
   } as unknown as OpenDatabase;
   const data = {
     clock: { offsetMs: 0, heldMs: 0, nowMs: () => 0 },
-    store: { lastCommit: 0n },
     stats: { wal: () => counts, engine: () => counts },
-    shards: new Map(given.map((each, n) => [n + 1, { status: () => each }])),
+    shards: new Map(given.map((each, n) => [n + 1, { status: () => each, store: { lastCommit: 0n } }])),
   } as unknown as NodeData;
   const cluster = { nodes: { hasOthers: false } } as unknown as Cluster;
   metrics.watch({ database, data, cluster, startedMs: 0 });

@@ -198,7 +198,7 @@ export class ServerMetrics {
     registry.counted('themis_process_cpu_seconds_total', 'CPU time, user and system.', cpuSeconds);
   }
 
-  #watchClock({ clock, store }: NodeData): void {
+  #watchClock({ clock, shards }: NodeData): void {
     const { registry } = this;
     registry.gauge(
       'themis_clock_offset_seconds',
@@ -213,7 +213,10 @@ export class ServerMetrics {
     registry.gauge(
       'themis_version_lead_seconds',
       'How far the newest version is ahead of cluster time. More than a few seconds shows that the time was wrong.',
-      () => Math.max(0, msOfTimestamp(store.lastCommit) - clock.nowMs()) / 1000,
+      () => {
+        const newestMs = [...shards.values()].map(({ store }) => msOfTimestamp(store.lastCommit));
+        return Math.max(0, Math.max(...newestMs) - clock.nowMs()) / 1000;
+      },
     );
   }
 

@@ -20,7 +20,10 @@ async function during(
 ): Promise<void> {
   const real = makeNodeEnv({ dataRoot: folder, log: silentLog });
   const clock = { ...real.clock, nowMs: () => real.clock.nowMs() + errorMs };
-  const server = await startTestServer({ engine: 'rocksdb', data: folder, 'cluster-shards': 2 }, { ...real, clock });
+  const server = await startTestServer(
+    { engine: 'rocksdb', data: folder, 'cluster-shards': 2 },
+    { ...real, clock },
+  );
   try {
     await body(server);
     await server.running.database.checkpoint();

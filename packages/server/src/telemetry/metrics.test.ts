@@ -39,7 +39,9 @@ function metricsOf(...given: readonly ReplicaStatus[]): Record<string, number> {
   const data = {
     clock: { offsetMs: 0, heldMs: 0, nowMs: () => 0 },
     stats: { wal: () => counts, engine: () => counts },
-    shards: new Map(given.map((each, n) => [n + 1, { status: () => each, store: { lastCommit: 0n } }])),
+    shards: new Map(
+      given.map((each, n) => [n + 1, { status: () => each, store: { lastCommit: 0n } }]),
+    ),
   } as unknown as NodeData;
   const cluster = { nodes: { hasOthers: false } } as unknown as Cluster;
   metrics.watch({ database, data, cluster, startedMs: 0 });

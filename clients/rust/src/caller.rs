@@ -174,8 +174,11 @@ impl Caller {
         let mut attempt = 1;
         loop {
             let token = lock(&self.renewed).clone();
-            let leader = call.placement.and_then(|placement| self.routes.leader_of(placement));
-            let index = *last_node.insert(self.endpoints.pick(call.is_write, leader.as_deref()));
+            let transaction = scope.iter().find(|(name, _)| *name == "x-themis-transaction");
+            let owner = transaction.and_then(|(_, id)| self.endpoints.owner_of(id));
+            let leader = owner.or_else(|| self.routes.leader_of(call.placement?));
+            let index = self.endpoints.pick(call.is_write, leader.as_deref(), self.routes.is_sharded());
+            *last_node = Some(index);
             let error = match self.send_signed_if_required(index, call, scope, end).await {
                 Ok(response) => {
                     self.retry.succeeded();
@@ -267,6 +270,9 @@ impl Caller {
         if let Some(rule) = header("x-themis-placement") {
             self.routes.record_rule(rule);
         }
+        if let Some(prefix) = header("x-themis-owner") {
+            self.endpoints.record_owner(prefix, index);
+        }
         if let Some(leader) = header("x-themis-leader") {
             self.endpoints.record_leader(leader);
         }
@@ -290,6 +296,7 @@ impl Caller {
         let of_attempt = [
             self.authorization().map(|value| ("authorization", value)),
             self.consistency(call).map(|value| ("x-themis-consistency", value)),
+            self.commit_token(call).map(|value| ("x-themis-commit-token", value)),
             Some(("x-request-timeout", remaining.to_string())),
         ];
         let own = scope.iter().chain(&call.headers).chain(of_attempt.iter().flatten());
@@ -304,6 +311,12 @@ impl Caller {
             headers.insert(name, value);
         }
         Ok(headers)
+    }
+
+    /// Shards have clocks of their own, so only the token keeps this client's writes in order.
+    fn commit_token(&self, call: &Call) -> Option<String> {
+        let is_needed = call.is_write && self.routes.is_sharded();
+        is_needed.then(|| lock(&self.seen).clone()).filter(|seen| !seen.is_empty())
     }
 
     fn authorization(&self) -> Option<String> {

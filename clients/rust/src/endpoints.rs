@@ -23,6 +23,8 @@ struct State {
     current: usize,
     turn: usize,
     leader: Option<usize>,
+    /// The node that holds the transactions with each id prefix.
+    owners: HashMap<String, usize>,
     avoided_since: HashMap<usize, Instant>,
 }
 
@@ -63,17 +65,19 @@ impl Endpoints {
     }
 
     /// Picks a node. Prefers `shard_leader`, the leader of the target entity's shard, if it is a configured
-    /// endpoint. Credentials are never sent to other addresses.
-    pub fn pick(&self, is_write: bool, shard_leader: Option<&str>) -> usize {
+    /// endpoint. Credentials are never sent to other addresses. With several shards, other calls rotate over
+    /// all nodes.
+    pub fn pick(&self, is_write: bool, shard_leader: Option<&str>, is_sharded: bool) -> usize {
         let mut state = lock(&self.state);
         let known = self.origins.iter().position(|origin| Some(origin.as_str()) == shard_leader);
         if let Some(index) = known.filter(|index| state.is_eligible(*index)) {
             return index;
         }
-        if let Some(leader) = state.leader.filter(|leader| is_write && state.is_eligible(*leader)) {
+        let to_leader = is_write && !is_sharded;
+        if let Some(leader) = state.leader.filter(|leader| to_leader && state.is_eligible(*leader)) {
             return leader;
         }
-        if self.spreads_reads && !is_write {
+        if is_sharded || (self.spreads_reads && !is_write) {
             for _ in &self.origins {
                 let index = state.turn;
                 state.turn = (index + 1) % self.origins.len();
@@ -99,6 +103,16 @@ impl Endpoints {
 
     pub fn succeeded(&self, index: usize) {
         lock(&self.state).avoided_since.remove(&index);
+    }
+
+    /// Records the prefix of a node's transaction ids from a response header.
+    pub fn record_owner(&self, prefix: &str, index: usize) {
+        lock(&self.state).owners.insert(prefix.to_owned(), index);
+    }
+
+    pub fn owner_of(&self, transaction: &str) -> Option<String> {
+        let index = *lock(&self.state).owners.get(transaction.split('-').next()?)?;
+        Some(self.origins[index].clone())
     }
 
     /// Records the leader's address from a response header.

@@ -44,6 +44,10 @@ struct Range {
 }
 
 impl ShardRoutes {
+    pub fn is_sharded(&self) -> bool {
+        lock(&self.0).is_sharded
+    }
+
     /// Records the shard map version from a response's `X-Themis-Shard-Map` header.
     pub fn record_version(&self, node: usize, version: &str) {
         let mut state = lock(&self.0);

@@ -15,6 +15,8 @@ export interface ScriptedResponse {
   readonly delay_ms?: number;
   /** The header `X-Themis-Commit-Token`. */
   readonly token?: string;
+  /** The header `X-Themis-Owner`. */
+  readonly owner?: string;
   /** The header `X-Themis-Shard-Map`. */
   readonly shard_map?: string;
   /** The header `X-Themis-Placement`, without the namespace: `things=shard-key`. */
@@ -65,6 +67,7 @@ export class Script {
       status: response.status ?? 200,
       headers: {
         ...(response.token === undefined ? {} : { 'x-themis-commit-token': response.token }),
+        ...(response.owner === undefined ? {} : { 'x-themis-owner': response.owner }),
         ...(response.shard_map === undefined ? {} : { 'x-themis-shard-map': response.shard_map }),
         ...(response.placement === undefined
           ? {}
@@ -93,6 +96,7 @@ export class Script {
       is_signed_anew:
         signature !== null && this.seen.every((each) => each['signature'] !== signature),
       consistency: headers['x-themis-consistency'] ?? null,
+      commit_token: headers['x-themis-commit-token'] ?? null,
       transaction: headers['x-themis-transaction'] ?? null,
       authorization: headers['authorization'] ?? null,
       waited_ms: Math.ceil(nowMs - (this.#lastMs ?? nowMs)),

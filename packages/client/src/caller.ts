@@ -22,7 +22,7 @@ export interface CallOptions {
 
 /** A read consistency level. `at-least=` takes the commit token of an earlier response. */
 export type Consistency =
-  'strong' | 'bounded' | `bounded=${number}` | 'eventual' | `at-least=${string}`;
+  'strict' | 'strong' | 'bounded' | `bounded=${number}` | 'eventual' | `at-least=${string}`;
 
 export interface Call extends CallOptions {
   readonly method: string;
@@ -146,7 +146,12 @@ export class Caller {
     for (let attempt = 1; ; attempt++) {
       try {
         const shardLeader = this.routes.routeOf(call.placement)?.leaderUrl;
-        const origin = endpoints.pick({ isWrite: call.isWrite === true, shardLeader });
+        const origin = endpoints.pick({
+          isWrite: call.isWrite === true,
+          shardLeader,
+          transaction: call.transaction,
+          isSharded: this.routes.isSharded,
+        });
         const received = await this.#once(call, deadline, { origin, read });
         retry.succeeded();
         return received;
@@ -218,6 +223,7 @@ export class Caller {
     const { endpoints } = this.#options;
     endpoints.succeeded(origin);
     this.routes.recordVersion(origin, response.header('x-themis-shard-map'));
+    endpoints.recordOwner(response.header('x-themis-owner'), origin);
     endpoints.recordLeader(response.header('x-themis-leader'));
     const token = response.header('x-themis-commit-token');
     if (token !== undefined && token > this.#token) this.#token = token;
@@ -234,6 +240,9 @@ export class Caller {
     if (call.json !== undefined) headers['content-type'] ??= 'application/json';
     if (call.namespace !== undefined) headers['x-themis-namespace'] = call.namespace;
     if (call.transaction !== undefined) headers['x-themis-transaction'] = call.transaction;
+    // Shards have clocks of their own, so only the token keeps this client's writes in order.
+    if (call.isWrite === true && this.routes.isSharded && this.#token !== '')
+      headers['x-themis-commit-token'] ??= this.#token;
     const consistency = call.isWrite === true ? undefined : this.#consistency(call);
     if (consistency !== undefined) headers['x-themis-consistency'] ??= consistency;
     headers['x-request-timeout'] ??= String(Math.max(1, Math.floor(deadline.remainingMs)));

@@ -18,7 +18,7 @@ export interface ClientOptions {
    * the next; writes go to the leader, and with several shards each key goes to the leader of its shard.
    */
   readonly urls?: readonly string[] | undefined;
-  /** Distributes reads across all nodes round-robin. Off by default. */
+  /** Distributes reads across all nodes round-robin even with one shard. Off by default. */
   readonly spreadReads?: boolean | undefined;
   /** The default read consistency level. Defaults to `strong`. */
   readonly consistency?: Consistency | undefined;

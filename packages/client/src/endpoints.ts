@@ -5,7 +5,8 @@ const avoidMs = 5000;
 
 /**
  * Chooses the node for each call. Uses one node until it fails, then fails over to the next.
- * Writes go directly to the leader if it is a configured endpoint, which saves a forwarding hop.
+ * Writes go directly to the leader if it is a configured endpoint, which saves a forwarding hop. With
+ * several shards, calls that have no preferred node rotate over all nodes.
  */
 export class Endpoints {
   readonly #origins: readonly string[];
@@ -13,6 +14,8 @@ export class Endpoints {
   #current = 0;
   #roundRobin = 0;
   #leader: string | undefined;
+  /** The node that holds the transactions with each id prefix. */
+  readonly #owners = new Map<string, string>();
   readonly #avoidedUntilMs = new Map<string, number>();
 
   constructor(origins: readonly string[], { spreadReads }: { readonly spreadReads: boolean }) {
@@ -31,14 +34,19 @@ export class Endpoints {
   pick({
     isWrite,
     shardLeader,
+    transaction,
+    isSharded = false,
   }: {
+    readonly transaction?: string | undefined;
+    readonly isSharded?: boolean;
     readonly isWrite: boolean;
     readonly shardLeader?: string | undefined;
   }): string {
-    if (shardLeader !== undefined && this.#isEligible(shardLeader)) return shardLeader;
-    if (isWrite && this.#leader !== undefined && this.#isEligible(this.#leader))
+    const preferred = (transaction && this.#owners.get(transaction.split('-')[0]!)) ?? shardLeader;
+    if (preferred !== undefined && this.#isEligible(preferred)) return preferred;
+    if (isWrite && !isSharded && this.#leader !== undefined && this.#isEligible(this.#leader))
       return this.#leader;
-    if (this.#spreadReads && !isWrite) {
+    if (isSharded || (this.#spreadReads && !isWrite)) {
       for (let tried = 0; tried < this.count; tried++) {
         const origin = this.#origins[this.#roundRobin++ % this.count]!;
         if (this.#isEligible(origin)) return origin;
@@ -70,6 +78,11 @@ export class Endpoints {
     if (performance.now() < untilMs) return false;
     this.#avoidedUntilMs.set(origin, performance.now() + avoidMs);
     return true;
+  }
+
+  /** Records the prefix of a node's transaction ids from a response header. */
+  recordOwner(prefix: string | undefined, origin: string): void {
+    if (prefix !== undefined) this.#owners.set(prefix, origin);
   }
 
   /** Records the leader's address from a response header. */

@@ -9,6 +9,7 @@ export type SinglePut = (text: string) => Promise<WriteResult>;
 
 interface Waiting {
   readonly item: string;
+  readonly placement: string | undefined;
   /** Called with undefined if the put was not written and must be sent separately. */
   readonly resolve: (result: WriteResult | undefined) => void;
   readonly reject: (error: unknown) => void;
@@ -32,7 +33,8 @@ export class WriteCoalescer {
   readonly #session: Session;
   readonly #inFlight = new Set<string>();
   readonly #batched = new Map<string, Promise<void>>();
-  #waiting: Waiting[] = [];
+  /** By shard. A batch that spanned shards would need a two-phase commit. */
+  readonly #waiting = new Map<string | undefined, Waiting[]>();
 
   constructor(session: Session) {
     this.#session = session;
@@ -62,18 +64,24 @@ export class WriteCoalescer {
   #add(reference: string, text: string): Promise<WriteResult | undefined> {
     const written = new Promise<WriteResult | undefined>((resolve, reject) => {
       const item = `{"ref":${JSON.stringify(reference)},"entity":${text}}`;
-      const count = this.#waiting.push({ item, resolve, reject });
-      if (count === 1) onNextTick(() => this.#flush());
-      else if (count === batchMax) this.#flush();
+      const placement = this.#session.placementOf(reference);
+      const shard = this.#session.caller.routes.routeOf(placement)?.shard;
+      // Without a shard map, the put is sent by itself, which fetches one.
+      if (placement !== undefined && shard === undefined) return resolve(undefined);
+      const batch = this.#waiting.get(shard) ?? [];
+      this.#waiting.set(shard, batch);
+      const count = batch.push({ item, placement, resolve, reject });
+      if (count === 1) onNextTick(() => this.#flush(shard));
+      else if (count === batchMax) this.#flush(shard);
     });
     const forget = (): void => void this.#batched.delete(reference);
     this.#batched.set(reference, written.then(forget, forget));
     return written;
   }
 
-  #flush(): void {
-    const batch = this.#waiting;
-    this.#waiting = [];
+  #flush(shard: string | undefined): void {
+    const batch = this.#waiting.get(shard) ?? [];
+    this.#waiting.delete(shard);
     if (batch.length > 1) void this.#send(batch);
     else batch[0]?.resolve(undefined);
   }
@@ -83,6 +91,7 @@ export class WriteCoalescer {
       const { body } = await this.#session.write({
         method: 'POST',
         path: '/batch/put',
+        placement: batch[0]!.placement,
         headers: { 'content-type': 'application/json' },
         body: `{"items":[${batch.map(({ item }) => item).join(',')}]}`,
       });

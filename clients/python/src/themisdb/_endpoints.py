@@ -13,7 +13,7 @@ _AVOID = 5
 class Endpoints:
     """Chooses the node for each call. Uses one node until it fails, then fails over to the
     next. Writes go directly to the leader if it is a configured endpoint, which saves a
-    forwarding hop.
+    forwarding hop. With several shards, calls without a preferred node rotate over all nodes.
     """
 
     def __init__(self, addresses: str | Sequence[str], *, spread_reads: bool = False) -> None:
@@ -25,15 +25,16 @@ class Endpoints:
         self._current = 0
         self._turn = 0
         self._leader: str | None = None
+        self._owners: dict[str, str] = {}
         self._avoided_until: dict[str, float] = {}
 
-    def pick(self, *, write: bool, shard_leader: str | None = None) -> str:
+    def pick(self, *, write: bool, shard_leader: str | None = None, sharded: bool = False) -> str:
         if shard_leader is not None and self._is_eligible(shard_leader):
             return shard_leader
         leader = self._leader
-        if write and leader is not None and self._is_eligible(leader):
+        if write and not sharded and leader is not None and self._is_eligible(leader):
             return leader
-        if self._spread_reads and not write:
+        if sharded or (self._spread_reads and not write):
             for _ in self.origins:
                 origin = self.origins[self._turn % len(self.origins)]
                 self._turn += 1
@@ -63,6 +64,14 @@ class Endpoints:
             return False
         self._avoided_until[origin] = time.monotonic() + _AVOID
         return True
+
+    def record_owner(self, prefix: str | None, origin: str) -> None:
+        """Records the prefix of a node's transaction ids from a response header."""
+        if prefix is not None:
+            self._owners[prefix] = origin
+
+    def owner_of(self, transaction: str | None) -> str | None:
+        return None if transaction is None else self._owners.get(transaction.split("-")[0])
 
     def record_leader(self, leader: str | None) -> None:
         """Records the leader's address from a response header."""

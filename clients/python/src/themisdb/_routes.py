@@ -25,7 +25,7 @@ class ShardRoutes:
     """
 
     def __init__(self) -> None:
-        self._is_sharded = False
+        self.is_sharded = False
         self._version: str | None = None
         self._ranges: list[tuple[int, str | None]] = []
         self._source: str | None = None
@@ -36,7 +36,7 @@ class ShardRoutes:
     def record_version(self, origin: str, version: str | None) -> None:
         """Records the shard map version from a response's `X-Themis-Shard-Map` header."""
         if version is not None and version != self._version:
-            self._is_sharded = True
+            self.is_sharded = True
             self._source = origin
 
     def begin_refresh(self) -> str | None:
@@ -67,7 +67,7 @@ class ShardRoutes:
         """Returns the UUID of the referenced entity, or the ring token of its shard key value.
         None if there is only one shard or the reference is malformed.
         """
-        if not self._is_sharded:
+        if not self.is_sharded:
             return None
         urn = _urn.fullmatch(reference)
         parts = urn or _id.fullmatch(reference)
@@ -85,7 +85,7 @@ class ShardRoutes:
 
     def placement_of_value(self, shard_key: object) -> str | None:
         """Returns the ring token of a shard key value, or None if there is only one shard."""
-        if not isinstance(shard_key, str) or not self._is_sharded:
+        if not isinstance(shard_key, str) or not self.is_sharded:
             return None
         return _token_of_prefix(shard_key.replace("%", "%25").replace(":", "%3A"))
 

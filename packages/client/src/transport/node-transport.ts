@@ -51,6 +51,7 @@ const perRequestHeaders: ReadonlySet<string> = new Set([
   'themis-operator-certificate',
   'traceparent',
   'x-request-timeout',
+  'x-themis-commit-token',
   'x-themis-consistency',
   'x-themis-transaction',
 ]);

@@ -124,6 +124,8 @@ export function describeRequestCosts(nodeCount: number, shardCount: number): voi
     const eventual = { headers: { 'x-themis-consistency': 'eventual' } };
     const byKey = 'FOR p IN people FILTER p._key == "p1" RETURN p';
 
+    const ofTenant = `FOR o IN orders FILTER o.tenant == "a" AND o.number > 3
+      FOR l IN lines FILTER l.tenant == o.tenant AND l.order == o.number RETURN l`;
     const batchKeys = (n: number): string[] => [1, 2, 3].map((i) => `notes/${n}-${i}`);
 
     test('a get, or a query by key, reads one shard', async () => {
@@ -135,7 +137,10 @@ export function describeRequestCosts(nodeCount: number, shardCount: number): voi
       await expectCost(oneWrite, (n) => send('PUT', `/entity/notes/k${n}`, { json: {} }));
       await expectCost(oneWrite, (n) => send('PATCH', '/entity/people/p1', { json: { n } }));
       await expectCost(oneWrite, (n) => send('POST', '/entity/notes', { json: { _key: `k${n}` } }));
-      await expectCost(oneWrite, (n) => aql(`UPDATE "p2" WITH { n: ${n} } IN people`));
+      // A query is not forwarded. Its read and its commit go to the leader instead.
+      await expectCost({ ...oneWrite, rpcs: 2 }, (n) =>
+        aql(`UPDATE "p2" WITH { n: ${n} } IN people`),
+      );
     });
 
     test('an insert with a unique value involves two shards', () =>
@@ -162,7 +167,7 @@ export function describeRequestCosts(nodeCount: number, shardCount: number): voi
     test('an eventual read needs no leader', async () => {
       for (const request of [
         () => send('GET', '/entity/people/p1', eventual),
-        () => aql(byKey, eventual),
+        () => aql(ofTenant, eventual),
       ])
         await expectCost({ ...oneRead, checks: 0, ...(nodeCount === 3 && { rpcs: 0 }) }, request);
     });
@@ -181,9 +186,12 @@ export function describeRequestCosts(nodeCount: number, shardCount: number): voi
       ));
 
     test('a new collection is one log entry', () =>
-      expectCost({ ...oneWrite, checks: 1 }, (n) =>
+      expectCost({ calls: 0, rpcs: 0, entries: 1 }, (n) =>
         send('POST', '/collections', { json: { name: `c${n}` } }),
       ));
+
+    test('a join within one shard key value reads one shard', () =>
+      expectCost(oneRead, () => aql(ofTenant)));
 
     test('a write within one shard key value is one log entry, with its unique values', () =>
       expectCost(oneWrite, (n) =>

@@ -80,8 +80,12 @@ class AsyncCaller:
         attempt = signatures = 1
         while True:
             token = self._token
-            leader = self.routes.leader_of(call.placement)
-            origin = self._endpoints.pick(write=call.write, shard_leader=leader)
+            owner = self._endpoints.owner_of(call.transaction)
+            origin = self._endpoints.pick(
+                write=call.write,
+                shard_leader=owner or self.routes.leader_of(call.placement),
+                sharded=self.routes.is_sharded,
+            )
             try:
                 response = await self._once(origin, call, content, deadline)
                 self._retry.succeeded()
@@ -152,6 +156,7 @@ class AsyncCaller:
             self._endpoints.failed(origin)
             raise
         self._endpoints.succeeded(origin)
+        self._endpoints.record_owner(headers.get("x-themis-owner"), origin)
         self._endpoints.record_leader(headers.get("x-themis-leader"))
         self.routes.record_version(origin, headers.get("x-themis-shard-map"))
         self.routes.record_rule(headers.get("x-themis-placement"))
@@ -173,6 +178,9 @@ class AsyncCaller:
             headers["x-themis-namespace"] = call.namespace
         if call.transaction is not None:
             headers["x-themis-transaction"] = call.transaction
+        # Shards have clocks of their own, so only the token keeps this client's writes in order.
+        if call.write and self.routes.is_sharded and self._seen:
+            headers["x-themis-commit-token"] = self._seen
         consistency = None if call.write else self._consistency_of(call)
         if consistency is not None:
             headers["x-themis-consistency"] = consistency

@@ -66,7 +66,7 @@ export const transactionRoutes: readonly Route[] = [
       ),
     summary: 'Open a transaction.',
     description:
-      'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits.',
+      'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits. In a cluster, the response header X-Themis-Owner holds the part of the id before the hyphen if the transaction lives on the node that received the request. Other nodes forward its requests.',
     body: { schema: begin, isOptional: true },
     responses: { 201: { description: 'Open.', schema: response } },
     errors: ['TOO_MANY_REQUESTS'],
@@ -77,7 +77,11 @@ export const transactionRoutes: readonly Route[] = [
         idleMs: body.timeout_ms,
         retryOf: body.retry_of,
       });
-      return transactionResponse(ctx, open, 201);
+      const begun = transactionResponse(ctx, open, 201);
+      if (ctx.transport.forwardedBy !== undefined || !ctx.services.cluster.nodes.hasOthers)
+        return begun;
+      // Tells the client that transactions with this prefix live at the address that it has just used.
+      return { ...begun, headers: { ...begun.headers, 'x-themis-owner': open.id.split('-')[0]! } };
     },
   }),
   defineRoute({

@@ -68,7 +68,9 @@ final class Caller {
     while (true) {
       Supplier<String> used = token;
       try {
-        String origin = endpoints.pick(call.isWrite, routes.leaderOf(placement));
+        String owner = endpoints.ownerOf(session.transaction());
+        String preferred = owner == null ? routes.leaderOf(placement) : owner;
+        String origin = endpoints.pick(call.isWrite, preferred, routes.isSharded());
         JsonNode response = once(origin, call, session, deadline);
         retry.succeeded();
         return response;
@@ -136,6 +138,7 @@ final class Caller {
       throw error;
     }
     endpoints.succeeded(origin);
+    endpoints.recordOwner(response.headers().get("x-themis-owner"), origin);
     endpoints.recordLeader(response.headers().getOrDefault("x-themis-leader", ""));
     routes.recordVersion(origin, response.headers().get("x-themis-shard-map"));
     routes.recordRule(response.headers().get("x-themis-placement"));
@@ -153,6 +156,9 @@ final class Caller {
     if (token != null) headers.put("authorization", "Bearer " + token.get());
     headers.put("x-themis-namespace", session.namespace());
     if (session.transaction() != null) headers.put("x-themis-transaction", session.transaction());
+    // Shards have clocks of their own, so only the token keeps this client's writes in order.
+    String newest = call.isWrite && routes.isSharded() ? seen() : "";
+    if (!newest.isEmpty()) headers.put("x-themis-commit-token", newest);
     String consistency = call.isWrite ? null : consistency(call);
     if (consistency != null) headers.put("x-themis-consistency", consistency);
     long remainingMs = Math.max(1, deadline.remainingNanos() / 1_000_000);
@@ -168,6 +174,10 @@ final class Caller {
     throw new ThemisException(
         ErrorCode.INVALID_FIELD,
         "the header " + name + " must contain only printable ASCII characters");
+  }
+
+  private synchronized String seen() {
+    return seen;
   }
 
   private synchronized void saw(String token) {

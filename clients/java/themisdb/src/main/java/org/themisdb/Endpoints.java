@@ -15,6 +15,7 @@ final class Endpoints {
   private static final Duration AVOID = Duration.ofSeconds(5);
 
   private final Map<String, Deadline> avoided = new HashMap<>();
+  private final Map<String, String> owners = new HashMap<>();
   private final List<String> origins;
   private final boolean spreadsReads;
   private int current;
@@ -38,16 +39,25 @@ final class Endpoints {
    * Picks a node. Prefers {@code shardLeader}, the leader of the target entity's shard, if it is a
    * configured endpoint. Credentials are never sent to other addresses.
    */
-  synchronized String pick(boolean isWrite, String shardLeader) {
+  synchronized String pick(boolean isWrite, String shardLeader, boolean isSharded) {
     if (shardLeader != null && isEligible(shardLeader)) return shardLeader;
-    if (isWrite && leader != null && isEligible(leader)) return leader;
-    if (spreadsReads && !isWrite) {
+    if (isWrite && !isSharded && leader != null && isEligible(leader)) return leader;
+    if (isSharded || (spreadsReads && !isWrite)) {
       for (int tried = 0; tried < origins.size(); tried++) {
         String origin = origins.get(Math.floorMod(turn++, origins.size()));
         if (isEligible(origin)) return origin;
       }
     }
     return origins.get(current);
+  }
+
+  /** Records the prefix of a node's transaction ids from a response header. */
+  synchronized void recordOwner(String prefix, String origin) {
+    if (prefix != null) owners.put(prefix, origin);
+  }
+
+  synchronized String ownerOf(String transaction) {
+    return transaction == null ? null : owners.get(transaction.split("-", 2)[0]);
   }
 
   /** Marks a node as unreachable or unavailable, so that other nodes are preferred. */

@@ -36,6 +36,10 @@ final class ShardRoutes {
   private String source;
   private Deadline pause = Deadline.after(Duration.ZERO);
 
+  boolean isSharded() {
+    return isSharded;
+  }
+
   /** Records the shard map version from a response's {@code X-Themis-Shard-Map} header. */
   synchronized void recordVersion(String origin, String named) {
     if (named == null || named.equals(version)) return;

@@ -46,3 +46,20 @@ test('a transaction whose writes cancel out commits', async () => {
     expect(await t.commit()).toBe(t.readTimestamp);
   });
 });
+
+test('an insert with an idempotency key and a generated key commits on one shard', () =>
+  withShards(1, 5, async ({ store, stores }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const commits = (): number =>
+      [...stores.values()].reduce((sum, each) => sum + each.stats().appliedIndex, 0);
+    const before = commits();
+    const inserts = 100;
+    for (let n = 0; n < inserts; n++)
+      await runTransaction(store, {}, async (t) => {
+        await t.findIdempotencyRecord(`insert-${n}`);
+        await t.insert(books, doc({ n }));
+        t.putIdempotencyRecord(`insert-${n}`, { fingerprint: 'insert', body: null });
+      });
+    expect(commits() - before).toBe(inserts);
+    for (const each of stores.values()) expect(each.approximateCount(books)).toBeGreaterThan(5);
+  }));

@@ -170,4 +170,6 @@ export interface TransactionView {
   validate?(): Promise<void> | undefined;
   pin?(ringRanges: readonly TokenRange[] | undefined): Promise<void> | undefined;
   refreshCatalog?(): void;
+  /** Returns the shard that owns a ring token. Absent if there is only one shard. */
+  shardOf?(token: bigint): number;
 }

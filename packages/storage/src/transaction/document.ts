@@ -1,3 +1,5 @@
+import { tokenOf } from '@themisdb/sharding';
+import type { TransactionState } from './state.ts';
 import {
   isObject,
   makeObject,
@@ -14,7 +16,7 @@ import {
   encodeString,
   refuseSize,
 } from '../format/codec/encode.ts';
-import type { TransactionContext } from './context.ts';
+
 import type { StoreLimits } from '../format/limits.ts';
 import { checkEnds, mustHavePrefix, mustPrefix } from '../catalog/shard-key.ts';
 
@@ -23,15 +25,37 @@ const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
 
 /** Returns the key of a document to insert, generating one if it is absent. @throws INVALID_KEY, INVALID_SHARD_KEY */
 export function keyOfNew(
-  context: TransactionContext,
+  generate: () => string,
   collection: CollectionInfo,
   document: ValueObject,
 ): KeyChoice {
   const isMade = !Object.hasOwn(document, '_key');
-  const key = isMade ? context.keyMaker.next() : mustKey(document['_key']!);
+  const key = isMade ? generate() : mustKey(document['_key']!);
   if (collection.shardKey === undefined) return { key, isMade };
   const prefix = mustPrefix(collection, document);
   return { key: isMade ? `${prefix}:${key}` : mustHavePrefix(collection, key, prefix), isMade };
+}
+
+/** Bounds the search for a key on a shard that owns very few tokens. */
+const drawsMax = 10_000;
+
+/**
+ * The first key of a transaction is drawn until it lies on the shard of the idempotency record, so that an insert
+ * commits in one phase. That shard is random too, so the keys remain evenly spread.
+ */
+export function generateKey(state: TransactionState, collection: CollectionInfo): string {
+  const { view, context, preferredToken } = state;
+  let key = context.keyMaker.next();
+  if (preferredToken === undefined || collection.shardKey !== undefined) return key;
+  state.preferredToken = undefined;
+  const shard = view.shardOf!(preferredToken);
+  for (
+    let draws = 1;
+    draws < drawsMax && view.shardOf!(tokenOf(collection, key)) !== shard;
+    draws++
+  )
+    key = context.keyMaker.next();
+  return key;
 }
 
 export function keyExists({ name }: CollectionInfo, key: string): Error {

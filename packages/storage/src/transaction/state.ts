@@ -34,6 +34,8 @@ export class TransactionState {
   readonly waitFor: WaitFor;
   /** Change of the number of entities, by collection. */
   readonly counts: Map<number, number> = new Map<number, number>();
+  /** The ring token of the idempotency record, until a key has been generated on its shard. */
+  preferredToken: bigint | undefined;
   readonly idempotencyRecords: Map<string, IdempotencyRecord> = new Map<
     string,
     IdempotencyRecord

@@ -1,7 +1,7 @@
 import { assert, type Value, type ValueObject, type Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
-import { idempotencySuffix } from '../changes/idempotency-records.ts';
+import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { SearchHit, SearchRequest } from '../contract/in-memory-index.ts';
@@ -250,6 +250,7 @@ export class StoreTransaction implements Transaction {
 
   async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
     this.#state.mustBeOpen();
+    if (this.#state.view.shardOf !== undefined) this.#state.preferredToken = idempotencyToken(key);
     return await findIdempotencyRecord(this.#state, key);
   }
 

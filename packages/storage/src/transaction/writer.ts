@@ -19,7 +19,7 @@ import { decodeValue } from '../format/codec/decode.ts';
 import { keyText, ownerBytes, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
-import { keyExists, keyOfNew, mergePatch, mustKey, toStored } from './document.ts';
+import { keyExists, generateKey, keyOfNew, mergePatch, mustKey, toStored } from './document.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '../series/check-points.ts';
 import {
   insertPoints,
@@ -283,7 +283,11 @@ export class TransactionWriter {
     options: DraftOptions,
   ): Draft {
     const prepared = rules?.prepare?.(given, { operation: 'insert' }) ?? given;
-    const { key, isMade } = keyOfNew(this.#state.context, collection, prepared);
+    const { key, isMade } = keyOfNew(
+      () => generateKey(this.#state, collection),
+      collection,
+      prepared,
+    );
     const plain = toStored(collection, prepared, key);
     const uuid = uuidOfKey(collection, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;

@@ -75,7 +75,7 @@ class CollectionRowEncoder implements RowEncoder {
   }
 
   addDocument(given: ValueObject): void {
-    const { key, isMade } = keyOfNew(this.#context, this.#collection, given);
+    const { key, isMade } = keyOfNew(() => this.#context.keyMaker.next(), this.#collection, given);
     const document = toStored(this.#collection, given, key);
     const body = this.#context.arena.encode(document, key);
     const out = this.#out;

@@ -93,6 +93,11 @@ export class Lease {
     );
   }
 
+  /** Whether other leases hold so little that waiting for them would hardly help this one. */
+  get isDominant(): boolean {
+    return this.quota.used - this.#used < this.#used / 8;
+  }
+
   /** Adds an amount without checking it. A negative amount is released. A closed lease ignores the call. */
   add(amount: number): void {
     if (amount === 0 || this.#isClosed) return;

@@ -197,6 +197,7 @@ export class JsonParser {
         const around = open.at(-1);
         if (around === undefined) {
           if (!Number.isNaN(this.#next())) this.#fault('expected the end of the text');
+          charge?.(this.#uncharged);
           return value;
         }
         if (this.#add(value, around)) break;

@@ -19,7 +19,7 @@ export function memoryExhausted({ quota }: Lease): Error {
 export function chargeBody(memory: Lease, bytes: number): void {
   if (memory.tryAdd(bytes)) return;
   const max = memory.quota.leaseMax;
-  if (memory.used + bytes <= max) throw memoryExhausted(memory);
+  if (memory.used + bytes <= max && !memory.isDominant) throw memoryExhausted(memory);
   throw themisError('BODY_TOO_LARGE', {
     message: `the parsed body would take more than ${max} bytes of memory; send it in smaller parts, or give the server a larger heap (--max-old-space-size)`,
     details: { limit: 'memory', max },

@@ -30,7 +30,7 @@ import { openResults } from './exec/chain.ts';
 import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
-import { Execution } from './exec/run.ts';
+import { Execution, asQueryError } from './exec/run.ts';
 import { finalRevisions } from './final-revisions.ts';
 import { explanationValue } from './optimizer/explain.ts';
 import type { Prepared } from './planner.ts';
@@ -375,7 +375,7 @@ export class ActiveQuery implements QueryRun {
       }
     } catch (error) {
       this.#end('failed');
-      throw error;
+      throw asQueryError(error);
     } finally {
       this.#busy = false;
       this.#end('finished');

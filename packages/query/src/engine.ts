@@ -13,7 +13,7 @@ import type { Store, Transaction } from '@themisdb/storage';
 import { ActiveQuery, type QuerySettings } from './active-query.ts';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
-import { pastDeadline } from './exec/run.ts';
+import { pastDeadline, asQueryError } from './exec/run.ts';
 import { QueryScheduler } from './exec/query-scheduler.ts';
 import { explainPlan } from './optimizer/explain.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
@@ -88,7 +88,9 @@ class Engine implements QueryEngine {
     this.#limits = { ...defaultQueryLimits, ...options.limits };
     this.#scheduler = new QueryScheduler(options.env.timers, options.onTimeSlice);
     this.memory = new Quota(this.#limits.memoryBytesTotalMax, memoryShare);
-    this.#results = new ResultCache(this.#limits.resultCacheBytes);
+    this.#results = new ResultCache(
+      Math.min(this.#limits.resultCacheBytes, Math.ceil(this.memory.max / 4)),
+    );
     this.#trees = new SyntaxTreeCache(this.#limits.textLengthMax);
     this.#planner = new Planner(
       options.store,
@@ -145,7 +147,7 @@ class Engine implements QueryEngine {
     try {
       await query.start();
     } catch (error) {
-      throw withPosition(error, request.text);
+      throw withPosition(asQueryError(error), request.text);
     }
     return query;
   }

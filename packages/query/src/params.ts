@@ -1,17 +1,25 @@
-import { isObject, makeObject, type Value } from '@themisdb/base';
+import { isObject, makeObject, isArray, objectFrom, type Value } from '@themisdb/base';
 
 /**
  * Converts an external value to an engine value, whose objects have no inherited members, so that names such as
  * `constructor` are ordinary attributes. Scalars and engine objects are returned without copying.
  */
 export function engineValue(value: Value): Value {
-  if (Array.isArray(value)) {
-    return value.every((item) => item === null || typeof item !== 'object')
-      ? value
-      : (value as readonly Value[]).map(engineValue);
+  if (isArray(value)) {
+    let copy: Value[] | undefined;
+    for (let i = 0; i < value.length; i++) {
+      const item = engineValue(value[i]!);
+      if (typeof item === 'object' && item !== value[i]) (copy ??= [...value])[i] = item;
+    }
+    return copy ?? value;
   }
   if (!isObject(value)) return value;
-  const out = makeObject();
-  for (const name of Object.keys(value)) out[name] = engineValue(value[name]!);
-  return out;
+  let copy = Object.getPrototypeOf(value) === enginePrototype ? undefined : objectFrom(value);
+  for (const name of Object.keys(value)) {
+    const item = engineValue(value[name]!);
+    if (typeof item === 'object' && item !== value[name]) (copy ??= objectFrom(value))[name] = item;
+  }
+  return copy ?? value;
 }
+
+const enginePrototype: unknown = Object.getPrototypeOf(makeObject());

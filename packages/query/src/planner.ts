@@ -15,6 +15,7 @@ import { optimize } from './optimizer/optimize.ts';
 import type { Rule, Statistics } from './optimizer/rule.ts';
 import { rulesFor } from './optimizer/rules/index.ts';
 import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
+import { valueBytes } from './runtime/value-bytes.ts';
 
 /** A compiled query together with its parameter values. */
 export interface Prepared {
@@ -70,7 +71,11 @@ export class Planner {
     this.#store = store;
     this.#limits = limits;
     this.#trees = trees;
-    this.#cache = new LRUCache({ max: Math.max(limits.cachedPlansMax, 1) });
+    this.#cache = new LRUCache({
+      max: Math.max(limits.cachedPlansMax, 1),
+      maxSize: Math.ceil(limits.memoryBytesTotalMax / 8),
+      sizeCalculation: plansBytes,
+    });
     this.statistics = {
       shards: store.fragments.shards,
       approximateCount: (collection) => store.approximateCount(collection),
@@ -177,6 +182,14 @@ export class Planner {
     );
     this.#cache.set(key, [entry, ...others].slice(0, variantsMax));
   }
+}
+
+/** The estimated heap size of a syntax tree and its plan, per character of the query. */
+export const planBytesPerCharacter = 150;
+
+function plansBytes(variants: CachedPlan[], key: string): number {
+  const embedded = variants.flatMap(({ structural }) => [...structural.values()]);
+  return variants.length * key.length * planBytesPerCharacter + valueBytes(embedded);
 }
 
 function withLiterals(params: Params, { literals }: CachedPlan): Params {

@@ -9,7 +9,7 @@ export { IndexKinds } from './catalog/index-kinds.ts';
 export { SchemaChanges } from './catalog/schema-changes.ts';
 export { type SchemaStep, encodeStep, entriesOfStep } from './catalog/schema-step.ts';
 export { passedOverMax } from './changes/change-log.ts';
-export { type FoundChange, findChange, withDocuments } from './changes/describe-changes.ts';
+export { type FoundChange, findChange, changesPage } from './changes/describe-changes.ts';
 export { idempotencySuffix, decodeIdempotencyRecord } from './changes/idempotency-records.ts';
 export { notAToken } from './changes/log-position.ts';
 export { decodeChanges } from './format/change-codec.ts';

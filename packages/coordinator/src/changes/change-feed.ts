@@ -8,7 +8,7 @@ import {
   KeySpace,
   metaName,
   passedOverMax,
-  withDocuments,
+  changesPage,
   type CatalogView,
   type FoundChange,
   type TransactionContext,
@@ -40,10 +40,8 @@ export async function readDistributedChanges(
   const found: FoundChange[] = [];
   let next = after;
   let looked = 0;
-  const page = async (hasMore: boolean): Promise<ChangesPage> => {
-    const changes = await withDocuments(context, snapshot, found);
-    return { changes, next: tokenOfVersion(next), hasMore };
-  };
+  const page = (hasMore: boolean): Promise<ChangesPage> =>
+    changesPage(context, snapshot, found, { next: tokenOfVersion(next), hasMore });
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { snapshot, batchEntries: Math.min(256, limit) };
   let current: VersionPosition = { version: after.version, n: -1 };

@@ -29,6 +29,10 @@ export class DecryptedRecord implements StoredRecord {
     return this.stored.uuid;
   }
 
+  get byteLength(): number {
+    return this.stored.byteLength;
+  }
+
   get version(): Timestamp {
     return this.stored.version;
   }

@@ -60,6 +60,9 @@ export function writeEntities(
 }
 
 const readAheadItems = 1000;
+const fewTargets = 8;
+/** How long a batch may run before it yields to the event loop. */
+const sliceMs = 20;
 
 /**
  * Prefetches the targets. Each write starts with a read, and the transaction caches recent reads, so one
@@ -130,8 +133,15 @@ async function readTargets(
   const reads = [...groups.values()].map(async (places) => {
     const { collection } = targets[places[0]!] as Target;
     const uuids = places.map((place) => (targets[place] as Target).uuid);
-    const records = await transaction.getMany(collection, uuids);
-    records.forEach((record, i) => (out[places[i]!] = record));
+    // A repeated reference is read once, so that a short request cannot read gigabytes.
+    const distinct = uuids.length <= fewTargets ? uuids : [...new Set(uuids)];
+    const records = await transaction.getMany(collection, distinct);
+    if (distinct.length === uuids.length)
+      records.forEach((record, i) => (out[places[i]!] = record));
+    else {
+      const byUuid = new Map(distinct.map((uuid, i) => [uuid, records[i]]));
+      uuids.forEach((uuid, i) => (out[places[i]!] = byUuid.get(uuid)));
+    }
   });
   await Promise.all(reads);
   return out;
@@ -181,7 +191,13 @@ function writeBatch<Item>(
     const results: ResultForRev<BatchWriteResult>[] = [];
     let failed = 0;
     let isCatalogChecked = false;
+    const { clock, timers } = session.database.env;
+    let sliceEndMs = clock.monotonicMs() + sliceMs;
     for (const [i, item] of items.entries()) {
+      if (clock.monotonicMs() > sliceEndMs) {
+        await session.caller.wait(timers.yield());
+        sliceEndMs = clock.monotonicMs() + sliceMs;
+      }
       try {
         results.push(await writeItem(transaction, item, i));
       } catch (error) {

@@ -127,6 +127,7 @@ const documentsPerCommit = 2000;
 /** Larger batches of encoded rows are cheaper per row; this many take the main thread about 15 ms. */
 const rowsPerCommit = 8000;
 const bytesPerCommit: number = 2 * 1024 * 1024;
+const unparsedBytesMax = 256 * 1024;
 const inFlightMax = 3;
 
 /**
@@ -189,7 +190,8 @@ export class Importer implements NdjsonSink {
   take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#lineBytes > 0) this.#releaseLine();
     if (line <= this.#skipLine) return true;
-    if (this.#options.keyFrom !== undefined) return false;
+    // A long line is parsed, which proves that the server has the memory to read it back.
+    if (this.#options.keyFrom !== undefined || end - start > unparsedBytesMax) return false;
     if (this.#encoder?.tryAddJson(bytes, start, end) !== true) return false;
     this.#note(line);
     return true;

@@ -10,6 +10,7 @@ const instructionsMax = 10_000;
 export function tryCompilePattern(source: string, ignoreCase = false): RE2JS | undefined {
   if (source.length > instructionsMax || compileCost(source) > 2 * instructionsMax)
     return undefined;
+  if (classCost(source, ignoreCase) > 2 * instructionsMax) return undefined;
   try {
     const pattern = RE2JS.compile(source, ignoreCase ? RE2JS.CASE_INSENSITIVE : 0);
     return pattern.programSize() > instructionsMax ? undefined : pattern;
@@ -46,4 +47,22 @@ function compileCost(source: string): number {
     }
   }
   return total;
+}
+
+const rangeEnds = /-(?:\\x\{([0-9a-fA-F]+)\}|([^\0-\x7f]))/gu;
+/** The last code point that has another case. */
+const foldedMax = 0x1e943;
+
+/**
+ * Estimates the work of building character classes, in instructions. The compiler copies a table for each
+ * Unicode class, and folds the case of a range one code point at a time.
+ */
+function classCost(source: string, ignoreCase: boolean): number {
+  let cost = 20 * (source.match(/\\[pP]/g)?.length ?? 0);
+  if (!ignoreCase && !/\(\?[a-zA-Z]*i/.test(source)) return cost;
+  for (const [, hex, character] of source.matchAll(rangeEnds)) {
+    const end = hex === undefined ? character!.codePointAt(0)! : Number.parseInt(hex, 16);
+    cost += Math.min(end, foldedMax) / 64;
+  }
+  return cost;
 }

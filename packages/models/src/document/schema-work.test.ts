@@ -48,3 +48,10 @@ test('a pattern is refused if its counted repetitions expand too far', () => {
   expect(tryCompilePattern(`(${'[)(]'.repeat(2000)}){1000}`)).toBeUndefined();
   expect(tryCompilePattern(String.raw`^(\p{L}{1,60}\.){1,10}\x{1000}[{9999}]$`)).toBeDefined();
 });
+
+test('a pattern is refused if it folds the case of too many code points', () => {
+  const range = String.raw`[\x{100}-\x{1E900}]`;
+  expect(tryCompilePattern(range.repeat(500), true)).toBeUndefined();
+  expect(tryCompilePattern(`(?i)${range.repeat(500)}`)).toBeUndefined();
+  expect(tryCompilePattern('^[а-яё]+ [à-ÿ]+$', true)).toBeDefined();
+});

@@ -3,7 +3,7 @@ import { compareValues, type Value } from '@themisdb/base';
 import type { CollectNode } from '../plan/node.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { KeyTable } from '../runtime/key-table.ts';
-import { equal } from '../runtime/large-value.ts';
+import { equal, weighed } from '../runtime/large-value.ts';
 import { MergeSorter } from '../runtime/merge-sort.ts';
 import { valuesKey } from '../runtime/value-key.ts';
 import type { Accumulator, AggregateFunction } from '../functions/index.ts';
@@ -160,7 +160,11 @@ function readInputs(
   context: EvaluationContext,
   inputs: Value[],
 ): void {
-  for (let i = 0; i < aggregates.length; i++) inputs[i] = aggregates[i]!.value(row, context);
+  for (let i = 0; i < aggregates.length; i++) {
+    const value = aggregates[i]!.value(row, context);
+    // The state of a partial group holds all values of its shard, which were weighed there.
+    inputs[i] = stage === 'whole' ? value : weighed(value, context);
+  }
   if (into !== undefined) inputs[aggregates.length] = into.value(row, context);
   // A partial group carries the number of rows that it represents.
   else if (stage === 'whole' && count !== undefined) inputs[aggregates.length] = row[count]!;

@@ -6,6 +6,7 @@ import { findEntity, type EntityLocation } from './entity-id.ts';
 import { fetchRecords } from './fetch-records.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
+import { chargedDocument } from './materialize.ts';
 
 export interface LookupDeps {
   readonly nodeId: number;
@@ -39,7 +40,7 @@ async function* lookUpRows(input: Batches, deps: LookupDeps, run: Run): Batches 
     );
     const documents = await mapRows(records, run, (record, context): Value => {
       context.work(documentUnits);
-      return record?.document() ?? null;
+      return record === undefined ? null : chargedDocument(record, context);
     });
     let next = 0;
     for (const [i, row] of batch.entries()) {

@@ -1,20 +1,28 @@
 import type { Value } from '@themisdb/base';
 import type { StoredRecord } from '@themisdb/storage';
-import type { Batches, Operator } from './operator.ts';
+import type { Batches, Operator, Run } from './operator.ts';
+import type { EvaluationContext } from '../runtime/contract.ts';
 
 /** Late materialization: decodes documents that have been passed along as encoded records. */
 export function makeMaterialize(nodeId: number, record: number, document: number): Operator {
-  return { nodeId, open: (input) => decodeRows(input, record, document) };
+  return { nodeId, open: (input, run) => decodeRows(input, record, document, run) };
 }
 
-async function* decodeRows(input: Batches, record: number, document: number): Batches {
+async function* decodeRows(input: Batches, record: number, document: number, run: Run): Batches {
   for await (const batch of input) {
     for (const row of batch) {
-      row[document] = (row[record] as unknown as StoredRecord).document();
+      row[document] = chargedDocument(row[record] as unknown as StoredRecord, run.context);
       row[record] = null;
     }
+    run.memory.takeTransient();
     yield batch;
   }
+}
+
+/** Decodes a record, and charges its memory first. */
+export function chargedDocument(record: StoredRecord, context: EvaluationContext): Value {
+  context.charge(2 * record.byteLength);
+  return record.document();
 }
 
 /** Stores an encoded record in a register. Expressions never read such a register. */

@@ -68,7 +68,8 @@ export class Meter implements MemoryMeter {
     const bytes = this.#held + this.#transient;
     if (bytes > this.#peak) this.#peak = bytes;
     if (bytes > this.#limit) throw overLimit(this.#limit);
-    if (this.#pool.isOverdrawn) throw memoryExhausted(this.#pool);
+    if (!this.#pool.isOverdrawn) return;
+    throw this.#pool.isDominant ? overLimit(this.#limit) : memoryExhausted(this.#pool);
   }
 }
 

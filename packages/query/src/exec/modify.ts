@@ -217,11 +217,14 @@ export function finishRow(
     );
   }
   const after = skipped ? outcome.before : outcome.after;
-  if (registers.old !== undefined) row[registers.old] = documentIn(outcome.before);
-  if (registers.new !== undefined) row[registers.new] = documentIn(after);
+  if (registers.old !== undefined) row[registers.old] = documentIn(outcome.before, run);
+  if (registers.new !== undefined) row[registers.new] = documentIn(after, run);
   return row;
 }
 
-function documentIn(record: StoredRecord | undefined): Value {
-  return record === undefined ? null : record.document();
+function documentIn(record: StoredRecord | undefined, run: Run): Value {
+  if (record === undefined) return null;
+  // The transaction keeps the record, and the record its decoded document, until the query ends.
+  run.memory.charge(record.byteLength);
+  return record.document();
 }

@@ -3,11 +3,13 @@ import type { QueryEngineOptions, QueryIdentity } from '../contract/query-engine
 
 /**
  * Schedules an engine's queries in round-robin time slices. It yields to the event loop between any two slices, so the
- * latency of other work does not grow with the number of queries.
+ * latency of other work does not grow with the number of queries. Users take turns, so that one user's many queries
+ * do not slow down another user's.
  */
 export class QueryScheduler {
   readonly #timers: Pick<Timers, 'yield'>;
-  readonly #waiting: (() => void)[] = [];
+  /** The waiting queries of each user. The first user is served next. */
+  readonly #waiting = new Map<string, (() => void)[]>();
   readonly #onTimeSlice: QueryEngineOptions['onTimeSlice'];
   #isDispatching = false;
   #running: QueryIdentity | undefined;
@@ -32,18 +34,23 @@ export class QueryScheduler {
   }
 
   /** Ends the current time slice, and resolves when the caller's next one begins. */
-  next(): Promise<void> {
+  next(user = ''): Promise<void> {
     this.end();
-    const turn = new Promise<void>((resolve) => this.#waiting.push(resolve));
+    const queue = this.#waiting.get(user) ?? [];
+    this.#waiting.set(user, queue);
+    const turn = new Promise<void>((resolve) => queue.push(resolve));
     if (!this.#isDispatching) void this.#dispatch();
     return turn;
   }
 
   async #dispatch(): Promise<void> {
     this.#isDispatching = true;
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.size > 0) {
       await this.#timers.yield();
-      this.#waiting.shift()!();
+      const [user, queue] = this.#waiting.entries().next().value!;
+      queue.shift()!();
+      this.#waiting.delete(user);
+      if (queue.length > 0) this.#waiting.set(user, queue);
     }
     this.#isDispatching = false;
   }

@@ -24,6 +24,7 @@ export function recordReader(fields: readonly Field[]): Reader<StoredRecord> {
   return {
     early: readFields(fields.filter((field) => field.early)),
     late: readFields(fields.filter((field) => !field.early)),
+    bytesOf: (record) => record.byteLength,
   };
 }
 

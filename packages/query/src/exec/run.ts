@@ -105,8 +105,8 @@ export class Execution implements Run {
   }
 
   async pause(): Promise<void> {
-    const { env, scheduler } = this.#options;
-    await scheduler.next();
+    const { env, scheduler, holder } = this.#options;
+    await scheduler.next(holder?.user);
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
     this.pausable.beginTimeSlice();
     this.#check();
@@ -215,6 +215,20 @@ export function pastDeadline(maxRuntimeMs: number): Error {
   return themisError('QUERY_TIMEOUT', {
     message: `The query ran longer than the ${maxRuntimeMs} ms allowed.`,
     details: { maxRuntimeMs },
+  });
+}
+
+/**
+ * Translates V8's errors for a value that is too deep for the call stack or too long for a string. Queries can build
+ * such values step by step, and checking every step would slow down all of them.
+ */
+export function asQueryError(error: unknown): unknown {
+  if (!(error instanceof RangeError) || !/call stack|string length/.test(error.message))
+    return error;
+  return themisError('LIMIT_EXCEEDED', {
+    message: 'A value of the query is nested too deeply, or is too large to process.',
+    details: { limit: 'value' },
+    cause: error,
   });
 }
 

@@ -27,6 +27,8 @@ export interface Reader<Item> {
   early(item: Item, row: Row): void;
   /** Reads the remaining fields, for rows that pass the filters. */
   late(item: Item, row: Row): void;
+  /** The encoded size of an item, if items can be large. */
+  bytesOf?(item: Item): number;
 }
 
 export interface ScanDeps<Item> {
@@ -36,6 +38,9 @@ export interface ScanDeps<Item> {
   /** The number of rows needed from the whole stream. */
   readonly limit: Evaluate | undefined;
 }
+
+/** A batch ends early at this many encoded bytes, because its rows are decoded before they are charged. */
+const batchBytesMax = 1024 * 1024;
 
 /** FOR over a collection: for every outer row, the items that pass the filters. */
 export function makeScan<Item>(nodeId: number, deps: ScanDeps<Item>): Operator {
@@ -51,25 +56,33 @@ async function* scanRows<Item>(
   const { pausable } = run;
   let missing = limit === undefined ? Infinity : await limitValue(limit, origin, run);
   let out: Batch = [];
+  let bytes = 0;
   outer: for await (const batch of input) {
     for (const outer of batch) {
       if (missing <= 0) break outer;
       const enough = test === undefined && missing < Infinity ? missing : undefined;
       for await (const items of source.open(outer, run, enough)) {
-        const before = out.length;
+        let found = 0;
         let row = outer.slice();
         for (let i = 0; i < items.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
+          if (bytes > batchBytesMax) {
+            if (found >= missing) break;
+            if (out.length > 0) yield out;
+            out = [];
+            bytes = 0;
+          }
           try {
             reader.early(items[i]!, row);
             if (test !== undefined && !test(row, pausable)) continue;
             reader.late(items[i]!, row);
             out.push(row);
+            found++;
+            bytes += reader.bytesOf?.(items[i]!) ?? 0;
             row = outer.slice();
           } catch (error) {
             run.interrupted(error);
           }
         }
-        const found = out.length - before;
         run.counters.filtered += items.length - found;
         missing -= found;
         if (missing < 0) out.length += missing;
@@ -78,11 +91,13 @@ async function* scanRows<Item>(
         if (out.length < (source.isEager === true ? 1 : run.batchRows)) continue;
         yield out;
         out = [];
+        bytes = 0;
       }
       // Small outputs are accumulated until they fill half a batch.
       if (out.length >= run.batchRows / 2) {
         yield out;
         out = [];
+        bytes = 0;
       }
     }
   }

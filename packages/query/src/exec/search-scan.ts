@@ -81,6 +81,7 @@ export function hitReader(
       records.early(record, row);
     },
     late: ({ record }, row) => records.late(record, row),
+    bytesOf: ({ record }) => record.byteLength,
   };
 }
 

@@ -1,7 +1,7 @@
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { compareValues, type Value } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { isContainer } from '../runtime/large-value.ts';
+import { isContainer, weighed } from '../runtime/large-value.ts';
 import { limitValue } from './limit.ts';
 import { estimateBatchBytes, HeldMemory } from './memory.ts';
 import { MergeSorter, type Order } from '../runtime/merge-sort.ts';
@@ -139,8 +139,8 @@ function entryBytes(keys: readonly SortKeyCode[]): number {
 }
 
 function entryOf(row: Row, keys: readonly SortKeyCode[], context: EvaluationContext): Entry {
-  if (keys.length === 1) return { row, keys: [keys[0]!.value(row, context)] };
-  return { row, keys: keys.map((key) => key.value(row, context)) };
+  if (keys.length === 1) return { row, keys: [weighed(keys[0]!.value(row, context), context)] };
+  return { row, keys: keys.map((key) => weighed(key.value(row, context), context)) };
 }
 
 function orderOf(keys: readonly SortKeyCode[]): Order<Entry> {

@@ -14,7 +14,7 @@ export function truthy(value: Value): boolean {
 }
 
 // The syntax of strtod in the C locale, without "inf" and "nan", with optional surrounding white space.
-const decimalText = /^[ \t\r\n\f\v]*([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)[ \t\r\n\f\v]*$/;
+const decimalText = /^[ \t\r\n\f\v]*([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)[ \t\r\n\f\v]*$/;
 const hexText = /^[ \t\r\n\f\v]*([+-]?)(0[xX][0-9a-fA-F]+)[ \t\r\n\f\v]*$/;
 
 /** TO_NUMBER of a string, or undefined when it does not hold a number. */

@@ -1,31 +1,56 @@
 import { compareStrings, compareValues, isArray, isObject, type Value } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
 import { settle, type Steps } from './steps.ts';
+import { valueBytes } from './value-bytes.ts';
 
 // Time-sliced comparison of large values. Small values, the common case, take a direct fast path.
 
 const smallMax = 500;
 
-/** Whether a value contains at most a few hundred nested values, and no long strings. */
+/** Whether a value contains at most a few hundred nested values, where 64 characters count as one. */
 export function isSmall(value: Value): boolean {
   return roomLeft(value, smallMax) >= 0;
 }
 
 /** Subtracts the number of nested values from `room`. Stops once the result is negative. */
 function roomLeft(value: Value, room: number): number {
-  if (typeof value !== 'object' || value === null) return room - 1;
+  if (typeof value !== 'object' || value === null) return room - 1 - textUnits(value);
   const items = isArray(value) ? value : Object.values(value);
   let left = room - items.length;
   for (let i = 0; i < items.length && left >= 0; i++) {
     const item = items[i]!;
-    if (typeof item === 'string') left -= item.length >> 8;
-    else if (isContainer(item)) left = roomLeft(item, left);
+    left = isContainer(item) ? roomLeft(item, left) : left - textUnits(item);
   }
   return left;
 }
 
+/** The work of comparing or hashing a value, if it is a string. */
+export function textUnits(value: Value): number {
+  return typeof value === 'string' ? value.length >> 6 : 0;
+}
+
 export function isContainer(value: Value): boolean {
   return typeof value === 'object' && value !== null;
+}
+
+/** The size limit of a value that is compared or hashed without a pause. */
+const atOnceBytesMax = 64 * 1024 * 1024;
+
+/**
+ * Counts the work for a value that an operator is about to compare or hash in one piece, and returns the value.
+ *
+ * @throws LIMIT_EXCEEDED if that would block the event loop for too long.
+ */
+export function weighed(value: Value, context: EvaluationContext): Value {
+  if (typeof value === 'number' || isSmall(value)) return value;
+  const bytes = valueBytes(value);
+  context.work(bytes);
+  if (bytes <= atOnceBytesMax) return value;
+  throw themisError('LIMIT_EXCEEDED', {
+    message: `A sort key or an input of an aggregate takes more than the ${atOnceBytesMax} bytes allowed: use a part of the value.`,
+    details: { limit: 'value', max: atOnceBytesMax },
+  });
 }
 
 /** A time-sliced `compareValues`. */
@@ -44,8 +69,8 @@ export function* compareInSteps(a: Value, b: Value, context: EvaluationContext):
   if (isArray(a) && isArray(b)) {
     const length = Math.max(a.length, b.length);
     for (let i = 0; i < length; i++) {
-      if (context.work(1)) yield;
       const [x, y] = [a[i] ?? null, b[i] ?? null];
+      if (context.work(1 + 16 * textUnits(x))) yield;
       const order =
         isContainer(x) && isContainer(y)
           ? yield* compareInSteps(x, y, context)
@@ -57,7 +82,7 @@ export function* compareInSteps(a: Value, b: Value, context: EvaluationContext):
   if (isObject(a) && isObject(b)) {
     const names = [...new Set([...Object.keys(a), ...Object.keys(b)])].sort(compareStrings);
     for (const name of names) {
-      if (context.work(2)) yield;
+      if (context.work(2 + 16 * textUnits(a[name] ?? null))) yield;
       const order = yield* compareInSteps(a[name] ?? null, b[name] ?? null, context);
       if (order !== 0) return order;
     }

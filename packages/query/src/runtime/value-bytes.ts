@@ -1,4 +1,4 @@
-import { isArray, indexBytes, type Value } from '@themisdb/base';
+import { isArray, indexBytes, type Value, type ValueObject } from '@themisdb/base';
 
 // Sizes in V8 with 64-bit pointers.
 const pointer = 8;
@@ -8,8 +8,24 @@ const stringHeader = 24;
 const boxedNumber = 16;
 const bigInteger = 24;
 
-/** A conservative estimate of a value's heap size, in bytes. */
+/**
+ * The sizes of the large containers met in the current call. A value that repeats its parts can stand for
+ * exponentially many values, so each large part is walked only once.
+ */
+let measured: Map<object, number> | undefined;
+const measuredBytesMin = 16 * 1024;
+
+/** A conservative estimate of a value's heap size, in bytes. A part that occurs twice counts twice. */
 export function valueBytes(value: Value): number {
+  if (typeof value !== 'object') return bytesOf(value);
+  try {
+    return bytesOf(value);
+  } finally {
+    measured = undefined;
+  }
+}
+
+function bytesOf(value: Value): number {
   switch (typeof value) {
     case 'string':
       return textBytes(value);
@@ -17,25 +33,34 @@ export function valueBytes(value: Value): number {
       return (value | 0) === value ? 0 : boxedNumber;
     case 'bigint':
       return bigInteger;
-    case 'object': {
-      if (value === null) return 0;
-      let bytes = 0;
-      if (isArray(value)) {
-        for (const item of value) bytes += valueBytes(item);
-        return arrayHeader + value.length * pointer + bytes;
-      }
-      let indexed = 0;
-      // oxlint-disable-next-line typescript/no-for-in-array -- arrays were handled above; no keys array is made.
-      for (const name in value) {
-        bytes += pointer + valueBytes(value[name]!);
-        indexed = Math.max(indexed, indexBytes(name));
-      }
-      return objectHeader + indexed + bytes;
-    }
+    case 'object':
+      return value === null ? 0 : (measured?.get(value) ?? containerBytes(value));
     default:
       return 0;
   }
 }
+
+function containerBytes(value: readonly Value[] | ValueObject): number {
+  let bytes = 0;
+  if (isArray(value)) {
+    for (const item of value) bytes += bytesOf(item);
+    bytes += arrayHeader + value.length * pointer;
+  } else {
+    let indexed = 0;
+    // oxlint-disable-next-line typescript/no-for-in-array -- arrays were handled above; no keys array is made.
+    for (const name in value) {
+      bytes += pointer + bytesOf(value[name]!);
+      indexed = Math.max(indexed, indexBytes(name));
+    }
+    bytes += objectHeader + indexed;
+  }
+  // The cap keeps sums of sizes exact, so that releasing a charge restores the shared total.
+  bytes = Math.min(bytes, bytesMax);
+  if (bytes >= measuredBytesMin) (measured ??= new Map()).set(value, bytes);
+  return bytes;
+}
+
+const bytesMax = 2 ** 36;
 
 /** The extra bytes that an object needs for numeric attribute names. */
 export function numberedBytes(names: readonly string[]): number {

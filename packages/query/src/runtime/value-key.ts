@@ -1,12 +1,14 @@
+import { sha256 } from '@noble/hashes/sha2.js';
 import {
   compareStrings,
+  utf8Encode,
   isArray,
   type Numeric,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
-import { isContainer, isSmall } from './large-value.ts';
+import { isContainer, isSmall, textUnits } from './large-value.ts';
 import { settle, type Steps } from './steps.ts';
 
 /** A primitive that is equal for two values exactly when AQL's `==` holds: a key for Map and Set. */
@@ -18,19 +20,48 @@ const mark = '\u0000';
 export function valueKey(value: Value): ValueKey {
   switch (typeof value) {
     case 'object':
-      return value === null ? null : mark + encode(value);
+      return value === null ? null : shortened(mark + encode(value));
     case 'string':
-      return value.startsWith(mark) ? `${mark}s${value}` : value;
+      return shortened(value.startsWith(mark) ? `${mark}s${value}` : value);
     default:
       return value;
   }
 }
 
+/** V8 hashes longer strings by their length alone, which makes a set of them quadratic. */
+const hashedLengthMax = 16_383;
+
+/** Replaces a key that is too long for a hash table by its digest. */
+function shortened(key: string): string {
+  return key.length <= hashedLengthMax ? key : digestKey(sha256(utf8Encode(key)));
+}
+
+function digestKey(digest: Uint8Array): string {
+  return `${mark}h${String.fromCharCode(...digest)}`;
+}
+
+/** A time-sliced `shortened`. */
+function* shortenedInSteps(key: string, context: EvaluationContext): Steps<string> {
+  if (key.length <= hashedLengthMax) return key;
+  const hash = sha256.create();
+  const bytes = utf8Encode(key);
+  for (let from = 0; from < bytes.length; from += hashedLengthMax) {
+    hash.update(bytes.subarray(from, from + hashedLengthMax));
+    if (context.work(hashedLengthMax)) yield;
+  }
+  return digestKey(hash.digest());
+}
+
+/** Whether `valueKey` returns at once. */
+function isQuick(value: Value): boolean {
+  return typeof value === 'string'
+    ? value.length < hashedLengthMax
+    : !isContainer(value) || isSmall(value);
+}
+
 /** A time-sliced `valueKey` for values of any size. */
 export function keyOf(value: Value, context: EvaluationContext): ValueKey {
-  return !isContainer(value) || isSmall(value)
-    ? valueKey(value)
-    : settle(keyInSteps(value, context), context);
+  return isQuick(value) ? valueKey(value) : settle(keyInSteps(value, context), context);
 }
 
 /** A composite key for several values. */
@@ -43,14 +74,18 @@ export function* keysOf(list: readonly Value[], context: EvaluationContext): Ste
   const keys: ValueKey[] = [];
   context.charge(list.length * 8);
   for (const item of list) {
-    if (context.work(2)) yield;
-    keys.push(isContainer(item) ? yield* keyInSteps(item, context) : valueKey(item));
+    if (context.work(2 + 4 * textUnits(item))) yield;
+    keys.push(
+      !isContainer(item) && isQuick(item) ? valueKey(item) : yield* keyInSteps(item, context),
+    );
   }
   return keys;
 }
 
 function* keyInSteps(value: Value, context: EvaluationContext): Steps<ValueKey> {
-  return mark + (yield* encodeInSteps(value, context));
+  if (typeof value === 'string')
+    return yield* shortenedInSteps(value.startsWith(mark) ? `${mark}s${value}` : value, context);
+  return yield* shortenedInSteps(mark + (yield* encodeInSteps(value, context)), context);
 }
 
 /** A time-sliced `encode`. */

@@ -8,7 +8,7 @@ import { getU53 } from '../format/codec/integers.ts';
 import { rangeOf, space, type KeySpace } from '../format/keys.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
-import { findChange, withDocuments, type FoundChange } from './describe-changes.ts';
+import { findChange, changesPage, type FoundChange } from './describe-changes.ts';
 import { beforeAll, positionOfToken, tokenOfPosition, type LogPosition } from './log-position.ts';
 
 /** The maximum number of changes that one read examines, including those that its filter skips. */
@@ -120,10 +120,8 @@ export class ChangeLog {
     const found: FoundChange[] = [];
     let next = after;
     let looked = 0;
-    const page = async (hasMore: boolean): Promise<ChangesPage> => {
-      const changes = await withDocuments(this.#context, snapshot, found);
-      return { changes, next: tokenOfPosition(next), hasMore };
-    };
+    const page = (hasMore: boolean): Promise<ChangesPage> =>
+      changesPage(this.#context, snapshot, found, { next: tokenOfPosition(next), hasMore });
     const snapshot = view.snapshot();
     const options = { snapshot, batchEntries: Math.min(256, limit) };
     for await (const batch of engine.scan(range, options)) {

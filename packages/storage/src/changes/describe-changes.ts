@@ -3,7 +3,7 @@ import { formatUrn } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { Change, ChangesRequest } from '../contract/store.ts';
+import type { Change, ChangesRequest, ChangesPage } from '../contract/store.ts';
 import type { ChangeRecord } from '../format/change-codec.ts';
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { CommittedRecord } from '../format/record.ts';
@@ -35,22 +35,54 @@ export function findChange(
   return { change, collection: operation === 'remove' ? undefined : info };
 }
 
-/** Adds to each change the document version that it wrote, from the current records or from history. */
-export async function withDocuments(
-  { engine, keys }: Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> },
+type DocumentSource = Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> };
+
+/** A page ends with the change whose document brings it to this many encoded bytes. */
+const pageBytesMax = 2 * 1024 * 1024;
+
+/**
+ * Builds a page of changes with their documents. If the documents are large, the page ends early.
+ *
+ * @param end The end of the page if it holds all of `found`.
+ */
+export async function changesPage(
+  source: DocumentSource,
   snapshot: KvSnapshot,
   found: readonly FoundChange[],
-): Promise<Change[]> {
+  end: Omit<ChangesPage, 'changes'>,
+): Promise<ChangesPage> {
+  const changes: Change[] = [];
+  let bytes = 0;
+  while (changes.length < found.length) {
+    // The sizes so far predict how many more documents fit.
+    const count = bytes === 0 ? 32 : Math.ceil((changes.length * pageBytesMax) / bytes);
+    const part = found.slice(changes.length, changes.length + count);
+    const records = await readVersions(source, snapshot, part);
+    for (const [i, { change }] of part.entries()) {
+      if (bytes >= pageBytesMax) return { changes, next: changes.at(-1)!.token, hasMore: true };
+      const record = records[i];
+      changes.push(record === undefined ? change : { ...change, document: record.document() });
+      bytes += record?.byteLength ?? 0;
+    }
+  }
+  return { changes, ...end };
+}
+
+/** Reads the document version that each change wrote, from the current records or from history. */
+async function readVersions(
+  { engine, keys }: DocumentSource,
+  snapshot: KvSnapshot,
+  found: readonly FoundChange[],
+): Promise<(CommittedRecord | undefined)[]> {
   const wanted = found.flatMap(({ change, collection }, i) => {
     if (collection === undefined) return [];
     const uuid = change.uuid!;
     const key = keys.record(collection.id, tokenOf(collection, uuid), uuid);
     return [{ i, collection, key, version: change.timestamp }];
   });
-  const changes = found.map(({ change }) => change);
+  const records: (CommittedRecord | undefined)[] = [];
   const put = ({ i, collection, key }: (typeof wanted)[number], value: Uint8Array): void => {
-    const document = new CommittedRecord(collection, key, value).document();
-    changes[i] = { ...changes[i]!, document };
+    records[i] = new CommittedRecord(collection, key, value);
   };
   const current = await engine.multiGet(
     wanted.map(({ key }) => key),
@@ -62,7 +94,7 @@ export async function withDocuments(
     put(each, value);
     return false;
   });
-  if (superseded.length === 0) return changes;
+  if (superseded.length === 0) return records;
   const old = await engine.multiGet(
     superseded.map(({ key, version }) => keys.history(key, version)),
     { snapshot },
@@ -71,5 +103,5 @@ export async function withDocuments(
     const value = old[at];
     if (value !== undefined && !isTombstone(value)) put(each, value);
   });
-  return changes;
+  return records;
 }

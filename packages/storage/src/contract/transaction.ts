@@ -68,6 +68,8 @@ export type Timestamp = bigint;
 export interface StoredRecord {
   readonly uuid: Uuid;
   readonly version: Timestamp;
+  /** The size of the encoded document. */
+  readonly byteLength: number;
   /** The document with all system attributes, decoded on first use and kept. */
   document(): ValueObject;
   /** One attribute without decoding the rest; null when absent. Knows the derived attributes. */

@@ -36,6 +36,7 @@ abstract class EncodedRecord implements StoredRecord {
 
   abstract get uuid(): Uuid;
   abstract get version(): Timestamp;
+  abstract get byteLength(): number;
   /** `version` as text. */
   abstract revision(): string;
   /** Undefined where the version never changes. */
@@ -167,6 +168,10 @@ export class CommittedRecord extends EncodedRecord {
     return { collection, uuid, revision, bytes: this.#end - bodyStart };
   }
 
+  get byteLength(): number {
+    return this.#end - this.bodyStart;
+  }
+
   get recordKey(): Uint8Array {
     return this.#keySource.subarray(this.#keyStart, this.#keyStart + recordKeyBytes);
   }
@@ -223,6 +228,10 @@ export class BufferedRecord extends EncodedRecord {
     this.uuid = uuid;
     this.body = body;
     this.#cell = cell;
+  }
+
+  get byteLength(): number {
+    return this.body.length;
   }
 
   get version(): Timestamp {

@@ -7,7 +7,7 @@ import type { IndexEntry } from '../contract/transaction.ts';
 import { decodeValueAt } from '../format/codec/decode.ts';
 import { encodeValue } from '../format/codec/encode.ts';
 import { valueAt } from '../format/codec/path-reader.ts';
-import { ownedPrefixBytes, ownerBytes, space, type KeySpace } from '../format/keys.ts';
+import { ownedPrefixBytes, ownerBytes, space, keyText, type KeySpace } from '../format/keys.ts';
 import { defaultLimits } from '../format/limits.ts';
 
 /**
@@ -52,7 +52,13 @@ export class EntryEncoder {
 
   /** `owner` is the token and uuid from the record key. */
   entriesOf(document: Value, owner: Uint8Array): RawEntry[] {
-    const entries = this.#tuplesOf(document).map((values) => this.#entry(values, document, owner));
+    let bytes = 0;
+    const entries = this.#tuplesOf(document).map((values, i) => {
+      const entry = this.#entry(values, document, owner);
+      bytes += entry.key.length + entry.value.length;
+      if (i > 0 && (i >= entriesMax || bytes > entriesBytesMax)) throw tooManyEntries(this.index);
+      return entry;
+    });
     return entries.length < 2 ? entries : withoutTwins(entries, this.index);
   }
 
@@ -98,6 +104,17 @@ export class EntryEncoder {
   }
 }
 
+/** The limits on the entries of one document in an array index, each of which repeats the other fields. */
+const entriesMax = 65_536;
+const entriesBytesMax = 16 * 1024 * 1024;
+
+function tooManyEntries({ name }: IndexInfo): Error {
+  return themisError('LIMIT_EXCEEDED', {
+    message: `the document would have more than ${entriesMax} entries or ${entriesBytesMax} bytes in index "${name}"; index a shorter array`,
+    details: { limit: 'index entries', max: entriesMax, index: name },
+  });
+}
+
 function keptByKey(value: Value): boolean {
   if (typeof value === 'number') return !Object.is(value, -0);
   return typeof value !== 'object' || value === null;
@@ -105,7 +122,7 @@ function keptByKey(value: Value): boolean {
 
 /** Merges equal tuples of one document. In a unique index without `deduplicate`, they are a violation. */
 function withoutTwins(entries: readonly RawEntry[], index: IndexInfo): RawEntry[] {
-  const byKey = new Map(entries.map((entry) => [entry.key.join(), entry]));
+  const byKey = new Map(entries.map((entry) => [keyText(entry.key), entry]));
   if (index.unique && !index.deduplicate && byKey.size < entries.length)
     throw themisError('UNIQUE_VIOLATION', {
       message: `an array holds equal elements, which unique index "${index.name}" without deduplicate forbids`,

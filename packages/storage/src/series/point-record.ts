@@ -23,6 +23,10 @@ export class PointRecord implements StoredRecord {
     this.value = value;
   }
 
+  get byteLength(): number {
+    return 16;
+  }
+
   get uuid(): Uuid {
     return this.#series.uuid;
   }

@@ -70,6 +70,9 @@ interface DraftOptions extends InsertOptions {
   readonly isAbsent?: boolean;
 }
 
+const draftSliceMs = 20;
+const uncheckedDraftBytes = 1024 * 1024;
+
 const noneStored: ReadonlyMap<KeyText, Uint8Array | undefined> = new Map();
 
 /** The writing half of a transaction. */
@@ -106,9 +109,10 @@ export class TransactionWriter {
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
     const rules = this.#state.context.rulesOf(collection);
-    const drafts = documents.map((document) =>
-      attempt(() => this.#draftInsert(collection, rules, document, options)),
-    );
+    const draftOf = (document: ValueObject): Draft | { readonly error: unknown } =>
+      attempt(() => this.#draftInsert(collection, rules, document, options));
+    const drafts =
+      documents.length === 1 ? [draftOf(documents[0]!)] : await this.#draftAll(documents, draftOf);
     const stored = await this.#readStored(drafts);
     const results: (WriteResult | { readonly error: unknown })[] = [];
     for (const draft of drafts) {
@@ -118,6 +122,38 @@ export class TransactionWriter {
       else results.push(await attemptLater(() => this.#bufferWithRules(draft, stored, rules)));
     }
     return results;
+  }
+
+  /**
+   * Drafts many documents in time slices, because rules and indexes can make each one expensive.
+   *
+   * @throws TRANSACTION_TOO_LARGE or TOO_MANY_REQUESTS as soon as the drafts exceed the available memory.
+   */
+  async #draftAll(
+    documents: readonly ValueObject[],
+    draftOf: (document: ValueObject) => Draft | { readonly error: unknown },
+  ): Promise<(Draft | { readonly error: unknown })[]> {
+    const state = this.#state;
+    const { clock, timers } = state.context.env;
+    const drafts: (Draft | { readonly error: unknown })[] = [];
+    let sliceEndMs = clock.monotonicMs() + draftSliceMs;
+    let bytes = 0;
+    let entries = 0;
+    for (const document of documents) {
+      const draft = draftOf(document);
+      drafts.push(draft);
+      if (!('error' in draft)) {
+        bytes += draft.body!.length;
+        for (const { key, value } of draft.changes) bytes += key.length + (value?.length ?? 0);
+        entries += draft.changes.length;
+        if (bytes > uncheckedDraftBytes) state.mustFit(bytes, entries);
+      }
+      if (clock.monotonicMs() < sliceEndMs) continue;
+      await state.waitFor(timers.yield());
+      state.mustBeOpen();
+      sliceEndMs = clock.monotonicMs() + draftSliceMs;
+    }
+    return drafts;
   }
 
   readonly #createSeries: CreateSeries = (collection, documents) =>

@@ -1,5 +1,5 @@
 import { andThen, type Awaitable } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, chargeBody } from '@themisdb/protocol';
 import type { z } from 'zod';
 import { jsonType } from '../transport/media-type.ts';
 import type { RequestContext } from './request-context.ts';
@@ -35,7 +35,10 @@ export function readInput(
   if (spec === undefined || spec.kind === 'stream') {
     return { params, query, body: undefined } as unknown as Input;
   }
-  return andThen(readBody(spec, ctx), (body) => ({ params, query, body }) as unknown as Input);
+  return andThen(readBody(spec, ctx), (body) => {
+    if (spec.heapBytes !== undefined) chargeBody(ctx.memory, spec.heapBytes(body));
+    return { params, query, body } as unknown as Input;
+  });
 }
 
 export function decodeParams(

@@ -70,6 +70,8 @@ export interface BodySpec<Body extends z.ZodType> {
   /** Default `application/json`. */
   readonly mediaTypes?: readonly string[];
   readonly isOptional?: boolean;
+  /** The memory that handling the body takes, if that is much more than the parsed body. */
+  heapBytes?(body: z.output<Body>): number;
   /**
    * `json` (default): the body is read, parsed and validated. `value`: it is read and parsed; any JSON is
    * passed to the handler as a `Value`. `stream`: the handler reads it.

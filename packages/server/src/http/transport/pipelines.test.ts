@@ -15,7 +15,7 @@ function sendAtOnce(text: string): Promise<string> {
     const socket = connect(server.running.port, '127.0.0.1');
     let received = '';
     socket.on('data', (chunk) => (received += chunk.toString()));
-    socket.on('close', () => resolve(received));
+    socket.on('close', () => resolve(received)).on('error', () => undefined);
     socket.write(text);
   });
 }
@@ -60,4 +60,11 @@ test('an invalid timeout header is rejected even by routes without a deadline', 
       'X-Request-Timeout',
     ]);
   }
+});
+
+test('a connection that pipelines without end is closed, and others can still pipeline', async () => {
+  const waiting = 'GET /changefeed?after=now&wait_ms=60000 HTTP/1.1\r\nhost: localhost\r\n\r\n';
+  expect(await sendAtOnce(waiting + put(1).repeat(6000))).toBe('');
+  const received = await sendAtOnce(put(3) + get().repeat(100) + get('connection: close\r\n'));
+  expect(received.match(/"n":3/g)).toHaveLength(101);
 });

@@ -1,6 +1,7 @@
 import {
   fromDouble,
   makeObject,
+  indexBytes,
   type MutableObject,
   type Numeric,
   type Value,
@@ -163,9 +164,23 @@ function readMap(count: number): Value {
 function readInto(out: MutableObject, count: number): MutableObject {
   for (let i = 0; i < count; i++) {
     const name = readName();
+    if (name.charCodeAt(0) <= 0x39 && indexBytes(name) > denseBytesMax) makeSparse(out);
     out[name] = read();
   }
   return out;
+}
+
+const denseBytesMax = 400;
+
+/**
+ * Makes V8 keep numbered attributes in a hash table. Otherwise `{"1000": 0}` takes 12 kB, and a document of
+ * a few megabytes fills the heap.
+ */
+function makeSparse(object: MutableObject): void {
+  const index = 2 ** 30;
+  if (index in object) return;
+  object[index] = null;
+  Reflect.deleteProperty(object, index);
 }
 
 function readName(): string {

@@ -4,6 +4,7 @@ import { getEntities, removeEntities, writeEntities } from '@themisdb/database';
 import {
   stringifyJson,
   themisError,
+  memoryExhausted,
   type BatchDeleteRequest,
   type BatchPutRequest,
 } from '@themisdb/protocol';
@@ -18,7 +19,7 @@ import {
   reference,
   rev,
 } from '../../routing/schemas.ts';
-import { validate } from '../../routing/validate.ts';
+import { validateLong } from '../../routing/validate.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { keyedReference } from './entity.ts';
@@ -167,7 +168,7 @@ function mustItems(ctx: RequestContext, body: Value): readonly string[] {
 
 /** Throws the error that the schema reports for an invalid body. */
 function getRequestFault(body: Value): never {
-  validate(getRequest, body, 'body');
+  validateLong(getRequest, body, 100_000);
   throw themisError('INVALID_FIELD', { message: 'body field items must be an array of strings' });
 }
 
@@ -180,8 +181,24 @@ function checkCount(ctx: RequestContext, count: number): void {
   });
 }
 
+/** Charges the memory in which the records are decoded and serialized. */
+function mustFitResponse(
+  { memory }: RequestContext,
+  results: Awaited<ReturnType<typeof getEntities>>,
+): void {
+  let bytes = 0;
+  for (const result of results) if (!('error' in result)) bytes += 4 * result.byteLength;
+  if (memory.tryAdd(bytes)) return;
+  if (memory.used + bytes <= memory.quota.leaseMax) throw memoryExhausted(memory);
+  throw themisError('LIMIT_EXCEEDED', {
+    message: `the entities of this batch have ${bytes / 4} bytes, which is too much for one response; ask for fewer at a time`,
+    details: { limit: 'response' },
+  });
+}
+
 async function batchGet(ctx: RequestContext, items: readonly string[]): Promise<HttpResponse> {
   const results = await getEntities(ctx.session, items);
+  mustFitResponse(ctx, results);
   let found = 0;
   const parts = results.map((result, i) => {
     const head = `{"ref":${JSON.stringify(items[i])},`;

@@ -1,7 +1,7 @@
 import type { ValueObject } from '@themisdb/base';
 import { themisError, type QueryOptionsBody } from '@themisdb/protocol';
 import type { SessionQuery } from '@themisdb/database';
-import type { QueryOptions } from '@themisdb/query';
+import { planBytesPerCharacter, type QueryOptions } from '@themisdb/query';
 import { timestampOfMs, tryTimestamp, type Timestamp } from '@themisdb/storage';
 import { z } from 'zod';
 import { consistencyLevels } from '../../routing/consistency.ts';
@@ -95,4 +95,9 @@ function momentOf(asOf: string | number): Timestamp {
 /** The last timestamp of a millisecond, which includes everything written in it. */
 function millis(ms: number): Timestamp | undefined {
   return Number.isFinite(ms) && ms >= 0 ? timestampOfMs(ms) + 0xffffn : undefined;
+}
+
+/** The memory of a query's syntax tree and plan. */
+export function planBytes({ query }: { readonly query: string }): number {
+  return query.length * planBytesPerCharacter;
 }

@@ -12,7 +12,13 @@ import { empty, json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { pagesOrStream } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
-import { queryErrors, queryRequest, requestOf, type QueryBody } from './query-request.ts';
+import {
+  queryErrors,
+  queryRequest,
+  requestOf,
+  planBytes,
+  type QueryBody,
+} from './query-request.ts';
 import { pageResponse } from './query-response.ts';
 
 export const queryWarning: z.ZodObject = z.object({
@@ -46,7 +52,7 @@ export const queryRoutes: readonly Route[] = [
     description:
       'A query that modifies data runs as one transaction, which commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
     headers: ['Accept', 'Idempotency-Key', 'X-Themis-Transaction'],
-    body: { schema: queryRequest },
+    body: { schema: queryRequest, heapBytes: planBytes },
     responses: {
       200: {
         description: 'The first page, or the stream.',
@@ -63,7 +69,7 @@ export const queryRoutes: readonly Route[] = [
     path: '/query/aql/explain',
     runs: currentCatalog,
     summary: 'Plan a query without running it.',
-    body: { schema: queryRequest },
+    body: { schema: queryRequest, heapBytes: planBytes },
     responses: { 200: { description: 'The plan, as data and as text.', schema: anyJson } },
     errors: queryErrors,
     handle(ctx, { body }) {
@@ -86,7 +92,7 @@ export const queryRoutes: readonly Route[] = [
     runs: placementOfQuery,
     summary: 'Run a query and measure each of its operators.',
     headers: ['Idempotency-Key', 'X-Themis-Transaction'],
-    body: { schema: queryRequest },
+    body: { schema: queryRequest, heapBytes: planBytes },
     responses: { 200: { description: 'The first page, with `profile`.', schema: queryResponse } },
     errors: queryErrors,
     handle: (ctx, { body }) => run(ctx, body, { profile: true }),
@@ -97,7 +103,10 @@ export const queryRoutes: readonly Route[] = [
     path: '/query/aql/parse',
     runs: here,
     summary: 'Parse a query: its tree, collections and bind parameters.',
-    body: { schema: z.strictObject({ query: z.string() }).meta({ id: 'ParseRequest' }) },
+    body: {
+      schema: z.strictObject({ query: z.string() }).meta({ id: 'ParseRequest' }),
+      heapBytes: planBytes,
+    },
     responses: { 200: { description: 'The syntax tree.', schema: anyJson } },
     errors: ['AQL_PARSE'],
     async handle(ctx, { body }) {

@@ -10,19 +10,22 @@ import { responseToWrite } from '../../transport/write-response.ts';
 import { refreshShardMap } from '../admin/topology.ts';
 import { wholeFormat } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
-import { queryErrors, queryOptions, queryParams, queryText, requestOf } from './query-request.ts';
+import {
+  queryErrors,
+  queryOptions,
+  queryParams,
+  queryText,
+  requestOf,
+  planBytes,
+} from './query-request.ts';
 import { textOrTooLong } from './query-response.ts';
 import { queryWarning } from './query.ts';
 import { shardOfKey } from './shards.ts';
 
-const shardKey = z
-  .string()
-  .min(1)
-  .max(2000)
-  .meta({
-    description:
-      'The value of a shard key, or an entity as a uuid, a URN or `collection/key`. The entity need not exist.',
-  });
+const shardKey = z.string().min(1).max(2000).meta({
+  description:
+    'The value of a shard key, or an entity as a uuid, a URN or `collection/key`. The entity need not exist.',
+});
 
 const request = z
   .strictObject({
@@ -62,7 +65,7 @@ export const shardKeyRoutes: readonly Route[] = [
     description:
       'Returns all rows in one response. It runs on the leader of the shard that owns the key, which the response names, but the query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
     headers: ['Idempotency-Key', 'X-Themis-Transaction'],
-    body: { schema: request },
+    body: { schema: request, heapBytes: planBytes },
     responses: {
       200: {
         description: 'All rows.',

@@ -1,0 +1,33 @@
+import { Quota } from '@themisdb/base';
+import { expect, test } from 'vitest';
+import { parseJson, parseJsonInSteps } from './json.ts';
+import { chargeBody } from './memory-errors.ts';
+
+function parseWithin(quota: Quota, text: string): unknown {
+  const memory = quota.lease();
+  const steps = parseJsonInSteps(text, undefined, (bytes) => chargeBody(memory, bytes));
+  for (let next = steps.next(); ; next = steps.next()) if (next.done === true) return next.value;
+}
+
+test.each([
+  ['nested arrays', `[${'[[]],'.repeat(200_000)}0]`],
+  ['numbered attributes', `[${'{"1000":0},'.repeat(1000)}0]`],
+])('%s are charged by their size in memory', (_, text) => {
+  expect(() => parseWithin(new Quota(16e6), text)).toThrow(
+    expect.objectContaining({ code: 'BODY_TOO_LARGE' }),
+  );
+});
+
+test('a body that fits only on an idle server is refused as retryable', () => {
+  const quota = new Quota(16e6);
+  const text = `"${'a'.repeat(3e6)}"`;
+  expect(parseWithin(quota, text)).toHaveLength(3e6);
+  expect(() => parseWithin(quota, text)).toThrow(
+    expect.objectContaining({ code: 'TOO_MANY_REQUESTS' }),
+  );
+});
+
+test.each([4095, 4096, 10_000])('a string of %i escapes reads back', (count) => {
+  const text = `${'ä\n'.repeat(count)}end`;
+  expect(parseJson(JSON.stringify(text))).toBe(text);
+});

@@ -81,7 +81,7 @@ function masked(text: string): string {
     .replaceAll(/"stats":\{[^}]*\}/g, '"stats":{}')
     .replaceAll(/"selectivity":[\d.]+/g, '"selectivity":0')
     .replaceAll(/"bytes":\d+/g, '"bytes":0')
-    .replaceAll(/"(token|next)":"\d+\.\d+"/g, '"$1":"TOKEN"')
+    .replaceAll(/"(token|next)":"[\da-f]{16}(\.\d+)?"/g, '"$1":"TOKEN"')
     .replaceAll(/"expires":"[^"]*"/g, '"expires":"LATER"');
 }
 

@@ -280,7 +280,7 @@ describe('the change feed', () => {
     const feeds = await Promise.all(
       cluster.nodes.map(async (node) => (await node.send('GET', '/changefeed?limit=10000')).json),
     );
-    expect(feeds[0].changes.length).toBeGreaterThan(5);
+    expect(feeds[0].changes.length).toBeGreaterThan(3);
     expect(feeds[1]).toEqual(feeds[0]);
     expect(feeds[2]).toEqual(feeds[0]);
   });

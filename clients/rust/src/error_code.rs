@@ -286,6 +286,8 @@ pub enum ErrorCode {
     StoreFailed,
     /// The server is shutting down. Retry later or on another node.
     ShuttingDown,
+    /// A restore into the data folder did not finish. Delete the folder and restore again.
+    RestoreIncomplete,
     /// The target folder must be empty. Nothing was written.
     FolderNotEmpty,
     /// Part of the backup is corrupt. Restore from another copy.
@@ -436,6 +438,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::DataLocked, "DATA_LOCKED", ErrorKind::Unavailable, false),
     (ErrorCode::StoreFailed, "STORE_FAILED", ErrorKind::Unavailable, false),
     (ErrorCode::ShuttingDown, "SHUTTING_DOWN", ErrorKind::Unavailable, true),
+    (ErrorCode::RestoreIncomplete, "RESTORE_INCOMPLETE", ErrorKind::Invalid, false),
     (ErrorCode::FolderNotEmpty, "FOLDER_NOT_EMPTY", ErrorKind::Invalid, false),
     (ErrorCode::BackupCorrupt, "BACKUP_CORRUPT", ErrorKind::Corruption, false),
     (ErrorCode::ConfigInvalid, "CONFIG_INVALID", ErrorKind::Invalid, false),

@@ -11,6 +11,7 @@ import {
   type CollectionInfo,
   type CollectionSpec,
   type GraphInfo,
+type GraphOptions,
   type GraphSpec,
   type IdempotencyRecord,
   type IndexInfo,
@@ -286,8 +287,8 @@ export class Coordinator implements Store {
     return this.#change((schema) => schema.dropIndex(collection, index));
   }
 
-  createGraph(namespace: string, spec: GraphSpec): Promise<GraphInfo> {
-    return this.#change((schema) => schema.createGraph(namespace, spec));
+  createGraph(namespace: string, spec: GraphSpec, options?: GraphOptions): Promise<GraphInfo> {
+    return this.#change((schema) => schema.createGraph(namespace, spec, options));
   }
 
   dropGraph(namespace: string, name: string): Promise<void> {

@@ -761,6 +761,11 @@ export const errorCatalog = {
     retryable: true,
     meaning: 'The server is shutting down. Retry later or on another node.',
   },
+  RESTORE_INCOMPLETE: {
+    kind: 'invalid',
+    status: 400,
+    meaning: 'A restore into the data folder did not finish. Delete the folder and restore again.',
+  },
   FOLDER_NOT_EMPTY: {
     kind: 'invalid',
     status: 400,

@@ -41,7 +41,7 @@ export { waitUntil } from './transaction/retry-priority.ts';
 export { mergeSorted } from './transaction/merge-sorted.ts';
 export { participantOf, preparedOn } from './store.ts';
 export { looksLikeSeconds, timeOf as pointTime } from './series/check-points.ts';
-export { isRetention } from './series/retention.ts';
+export { isRetention, oldestKept } from './series/retention.ts';
 export { positionOf } from './series/points.ts';
 export { addPoints, addTotals, emptyTotals, riseOver } from './series/totals.ts';
 export { PointRecord, type SeriesOfPoints } from './series/point-record.ts';

@@ -10,6 +10,7 @@ import type {
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
+GraphOptions,
   GraphSpec,
   IndexInfo,
   IndexSpec,
@@ -136,8 +137,8 @@ export class ShardStore implements Store {
     return this.schema.createIndex(collection, spec, onProgress);
   }
 
-  createGraph(namespace: string, spec: GraphSpec): Promise<GraphInfo> {
-    return this.schema.createGraph(namespace, spec);
+  createGraph(namespace: string, spec: GraphSpec, options?: GraphOptions): Promise<GraphInfo> {
+    return this.schema.createGraph(namespace, spec, options);
   }
 
   dropGraph(namespace: string, name: string): Promise<void> {

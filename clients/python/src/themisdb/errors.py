@@ -818,6 +818,12 @@ class ShuttingDown(UnavailableError):
     retryable = True
 
 
+class RestoreIncomplete(InvalidError):
+    """A restore into the data folder did not finish. Delete the folder and restore again."""
+
+    code = "RESTORE_INCOMPLETE"
+
+
 class FolderNotEmpty(InvalidError):
     """The target folder must be empty. Nothing was written."""
 
@@ -991,6 +997,7 @@ _classes: tuple[type[ThemisError], ...] = (
     DataLocked,
     StoreFailed,
     ShuttingDown,
+    RestoreIncomplete,
     FolderNotEmpty,
     BackupCorrupt,
     ConfigInvalid,
@@ -1117,6 +1124,7 @@ __all__ = [
     "RequestCancelled",
     "RequestReplayed",
     "RequestTimeout",
+    "RestoreIncomplete",
     "RoleInUse",
     "RoleNotFound",
     "RouteNotFound",

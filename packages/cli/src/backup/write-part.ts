@@ -1,10 +1,11 @@
-import { createHash } from 'node:crypto';
+
 import { closeSync, createWriteStream, fsyncSync, openSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { themisError } from '@themisdb/protocol';
+import type { FileProtection } from './encryption.ts';
 import type { BackupPart } from './manifest.ts';
 
 const tailBytes = 4096;
@@ -14,14 +15,13 @@ const tailBytes = 4096;
  * final name only after it is complete and synced. @throws BACKUP_CORRUPT if the stream is truncated.
  */
 export async function writePart(
-  folder: string,
-  number: number,
+  { folder, number, protection }: { readonly folder: string; readonly number: number; readonly protection: FileProtection },
   stream: AsyncIterable<Uint8Array>,
   onProgress: (documents: number, expected: number | undefined) => void,
 ): Promise<BackupPart> {
   const partial = join(folder, `${String(number).padStart(6, '0')}.partial`);
   const watch = new BackupStreamInspector(onProgress);
-  const hash = createHash('sha256');
+  const hash = protection.checksum();
   let bytes = 0;
   const count = new Transform({
     transform(chunk: Buffer, _, done) {
@@ -31,9 +31,13 @@ export async function writePart(
     },
   });
   try {
-    await pipeline(watch.pass(stream), createGzip(), count, createWriteStream(partial));
+    // A file that an interrupted backup left behind would keep its mode.
+rmSync(partial, { force: true });
+const output = createWriteStream(partial, { mode: 0o600 });
+await pipeline(watch.pass(stream), createGzip(), protection.cipher(), count, output);
+const { salt } = protection;
     const { head, end } = watch.ends();
-    const file = `${String(number).padStart(6, '0')}-${head.kind}.jsonl.gz`;
+    const file = `${String(number).padStart(6, '0')}-${head.kind}.jsonl.gz${salt === undefined ? '' : '.enc'}`;
     syncFile(partial);
     renameSync(partial, join(folder, file));
     const { kind, to, version } = head;
@@ -41,7 +45,7 @@ export async function writePart(
     const ms = Number(BigInt(`0x${version}`) >> 16n) || Date.now();
     const time = new Date(ms).toISOString();
     const sha256 = hash.digest('hex');
-    return { file, kind, to, version, time, count: end.count, bytes, sha256 };
+    return { file, kind, to, version, time, count: end.count, bytes, sha256, salt };
   } catch (error) {
     rmSync(partial, { force: true });
     throw error;

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
@@ -225,4 +225,25 @@ test('reports a target time that the backup does not reach', async () => {
   );
   expect(out).not.toContain('2999-');
   expect(err).toContain('does not have the changes from 20');
+});
+
+test('a backup is private to its owner, and can be encrypted', async () => {
+  const [secret, good, bad] = ['secret', 'good', 'bad'].map((name) => join(folder, name)) as [string, string, string];
+  writeFileSync(good, 'correct horse battery\n', { mode: 0o600 });
+  writeFileSync(bad, 'another horse battery\n', { mode: 0o600 });
+  expect((await run('backup', secret, '--passphrase-file', good)).out).toContain('.jsonl.gz.enc');
+  const modes = ['', ...readdirSync(secret)].map((name) => statSync(join(secret, name)).mode & 0o777);
+  if (process.platform !== 'win32') expect(modes).toEqual([0o700, 0o600, 0o600]);
+  expect((await run('backup', secret)).err).toContain('is encrypted');
+  const restore = ['restore', secret, '--data', join(folder, 'decrypted'), '--passphrase-file'];
+  expect((await run(...restore, bad)).err).toContain('the passphrase is wrong');
+  expect((await run(...restore, good)).code).toBe(0);
+}, 60_000);
+
+test('no server starts on a folder whose restore failed', async () => {
+  const [file, data] = [join(folder, 'cut.jsonl'), join(folder, 'half')];
+  const whole = await text(client.backup({}));
+  writeFileSync(file, whole.slice(0, whole.indexOf('{"$end"')));
+  expect((await run('restore', file, '--data', data)).err).toContain('BACKUP_CORRUPT');
+  await expect(open(data)).rejects.toMatchObject({ code: 'RESTORE_INCOMPLETE' });
 });

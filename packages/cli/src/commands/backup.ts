@@ -1,6 +1,10 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { hasCode } from '@themisdb/base';
-import { readManifest, writeManifest, type BackupPart } from '../backup/manifest.ts';
+import { themisError } from '@themisdb/protocol';
+import { passphraseOption, protectionOf, readPassphrase } from '../backup/encryption.ts';
+import { partsUpTo, readManifest, writeManifest, type BackupPart, type Manifest } from '../backup/manifest.ts';
+import { readPart } from '../backup/read-part.ts';
 import { writePart } from '../backup/write-part.ts';
 import { cannotWrite } from '../output/target.ts';
 import { connect, type ConnectionFlags } from '../connection.ts';
@@ -11,13 +15,15 @@ import type { Setup } from './index.ts';
 
 interface BackupFlags extends ConnectionFlags {
   readonly full: boolean;
+readonly passphraseFile?: string;
 }
 
 export const setupBackup: Setup = (command, terminal) => {
   command
     .option('-u, --url <url>', 'address of the server (or THEMIS_URL)')
     .option('--full', 'take a full backup even if an incremental one is possible', false)
-    .addHelpText(
+    .option(passphraseOption, 'encrypt the backup with the passphrase in this file')
+.addHelpText(
       'after',
       `
 The first backup in a folder is a full backup; later ones are incremental. Reads and writes continue meanwhile.
@@ -41,16 +47,19 @@ async function backUpInto(
   terminal: Terminal,
 ): Promise<BackupPart> {
   try {
-    mkdirSync(folder, { recursive: true });
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
   } catch (error) {
     throw cannotWrite(folder, error as NodeJS.ErrnoException);
   }
   const manifest = readManifest(folder);
+  const passphrase = readPassphrase(flags.passphraseFile);
+  const after = flags.full ? undefined : await endOfChain(folder, manifest, passphrase);
   const client = connect(flags, terminal);
   const copy = async (after: string | undefined): Promise<BackupPart> => {
     const progress = new Progress(progressSink(terminal), 'documents');
     const number = manifest.parts.length + 1;
-    const part = await writePart(folder, number, client.backup({ after }), (count, expected) =>
+    const target = { folder, number, protection: protectionOf(passphrase) };
+const part = await writePart(target, client.backup({ after }), (count, expected) =>
       progress.update(count, expected === undefined ? undefined : Math.min(1, count / expected)),
     );
     progress.end();
@@ -58,7 +67,7 @@ async function backUpInto(
     return part;
   };
   try {
-    const after = flags.full ? undefined : manifest.parts.at(-1)?.to;
+    
     try {
       return await copy(after);
     } catch (error) {
@@ -71,4 +80,21 @@ async function backUpInto(
   } finally {
     await client.close();
   }
+}
+
+/**
+ * Returns the token at which an incremental backup continues, after checking that it could be restored:
+ * the earlier files are present, and use the same passphrase.
+ */
+async function endOfChain(folder: string, { parts }: Manifest, passphrase: string | undefined): Promise<string | undefined> {
+  const last = parts.at(-1);
+  if (last === undefined) return undefined;
+  for (const { file, bytes } of partsUpTo(folder, undefined)) {
+    if (statSync(join(folder, file), { throwIfNoEntry: false })?.size === bytes) continue;
+    throw themisError('BACKUP_CORRUPT', {
+      message: `${join(folder, file)} is missing or truncated: take a new full backup with --full`,
+    });
+  }
+  if (passphrase !== undefined || last.salt !== undefined) await readPart(folder, last, passphrase);
+  return last.to;
 }

@@ -1,10 +1,12 @@
-import { createHash } from 'node:crypto';
+
 import { createReadStream, statSync } from 'node:fs';
-import { join } from 'node:path';
-import { createGunzip } from 'node:zlib';
+
+
 import { themisError } from '@themisdb/protocol';
 import { InvalidArgumentError } from 'commander';
-import { partsUpTo, type BackupPart } from '../backup/manifest.ts';
+import { passphraseOption, readPassphrase } from '../backup/encryption.ts';
+import { partsUpTo } from '../backup/manifest.ts';
+import { readPart } from '../backup/read-part.ts';
 import { Progress } from '../render/progress.ts';
 import { plural } from '../render/words.ts';
 import { progressSink } from '../terminal.ts';
@@ -15,6 +17,7 @@ interface RestoreFlags {
   readonly data: string;
   readonly to?: Date;
   readonly shards?: number;
+readonly passphraseFile?: string;
 }
 
 export const setupRestore: Setup = (command, terminal) => {
@@ -26,7 +29,8 @@ export const setupRestore: Setup = (command, terminal) => {
       'number of shards of the restored database, independent of the original (default: 1)',
       whole(1, 1024),
     )
-    .addHelpText(
+    .option(passphraseOption, 'file with the passphrase of an encrypted backup')
+.addHelpText(
       'after',
       `
 Every file is verified before anything is written. Afterwards, start a server on the data folder.
@@ -39,7 +43,7 @@ Example:
       const isFile = statSync(folder, { throwIfNoEntry: false })?.isFile() === true;
       const { streams, expected, time } = isFile
         ? fromFile(folder, flags.to)
-        : await fromFolder(folder, flags.to);
+        : await fromFolder(folder, flags);
       // Imported lazily, because other commands do not need the server.
       const { restoreInto, timestampOfMs, formatTimestamp } = await import('@themisdb/server');
       const progress = new Progress(progressSink(terminal), 'documents');
@@ -51,7 +55,8 @@ Example:
         upTo,
         shards: flags.shards,
         onProgress: (done) => progress.update(done, expected && Math.min(1, done / expected)),
-        onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
+        onExpired: (name, points) => terminal.stderr.write(`${name}: left out ${plural(points, 'expired point')}\n`),
+onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
       });
       progress.end();
       const wanted = flags.to?.toISOString() ?? time;
@@ -69,12 +74,14 @@ interface Source {
   readonly time?: string;
 }
 
-async function fromFolder(folder: string, to: Date | undefined): Promise<Source> {
+async function fromFolder(folder: string, { to, passphraseFile }: RestoreFlags): Promise<Source> {
   const parts = partsUpTo(folder, to);
-  for (const part of parts) await check(folder, part);
+  const passphrase = readPassphrase(passphraseFile);
+const streams = [];
+for (const part of parts) streams.push(await readPart(folder, part, passphrase));
   const reached = parts.at(-1)!.time;
   return {
-    streams: parts.map((part) => read(folder, part)),
+    streams,
     expected: parts.reduce((sum, { count }) => sum + count, 0),
     time: to !== undefined && to < new Date(reached) ? to.toISOString() : reached,
   };
@@ -94,23 +101,3 @@ function parseTime(text: string): Date {
   throw new InvalidArgumentError('Give a date and time, for example 2026-12-17T18:00:00Z.');
 }
 
-function read(folder: string, { file }: BackupPart): AsyncIterable<Uint8Array> {
-  return createReadStream(join(folder, file)).pipe(createGunzip());
-}
-
-/** Verifies a file against its checksum in the manifest. @throws BACKUP_CORRUPT */
-async function check(folder: string, { file, sha256 }: BackupPart): Promise<void> {
-  const hash = createHash('sha256');
-  try {
-    for await (const chunk of createReadStream(join(folder, file))) hash.update(chunk as Buffer);
-  } catch (error) {
-    throw themisError('BACKUP_CORRUPT', {
-      message: `${join(folder, file)} cannot be read`,
-      cause: error,
-    });
-  }
-  if (hash.digest('hex') === sha256) return;
-  throw themisError('BACKUP_CORRUPT', {
-    message: `${join(folder, file)} is damaged: its checksum differs. Restore from another copy`,
-  });
-}

@@ -15,6 +15,7 @@
 // a change.
 // B2. Documents are copied as stored, so encrypted attributes stay encrypted.
 // B3. Every document line has a `_key`, which distinguishes it from control lines.
+// B4. A part describes only finished work: an index that is still being built may yet be refused.
 
 import { assert, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
@@ -22,6 +23,7 @@ import {
   formatTimestamp,
   vectorSpecOf,
   type Change,
+type ChangesRequest,
   type ResumeToken,
   type CollectionInfo,
   type Store,
@@ -68,7 +70,9 @@ async function* chunksOf(session: Session, after: ResumeToken | undefined): Asyn
   const transaction = await store.beginSnapshot({ readOnly: true });
   try {
     const to = await store.changesEnd(transaction);
-    const collections = allCollections(transaction);
+    
+    if (after !== undefined) await mustBeReplayable(store, after, to);
+const collections = allCollections(transaction);
     yield line({ $backup: headOf(store, transaction, { collections, after, to }) });
     const count = yield* after === undefined
       ? documentsOf(transaction, collections)
@@ -137,7 +141,7 @@ function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollec
       shardKey,
       disjoint,
     },
-    indexes: collection.indexes.map((index) => ({
+    indexes: collection.indexes.filter(({ state }) => state === 'ready').map((index) => ({
       name: index.name,
       type: index.type,
       fields: index.fields,
@@ -207,23 +211,42 @@ function withoutDerived(document: ValueObject): ValueObject {
 /** The URN prefix of time series. Their changes are skipped, because every part contains all points. */
 const series = 'urn:themis:timeseries:';
 
-async function* changesOf(
-  store: Store,
-  after: ResumeToken,
-  to: ResumeToken,
-): AsyncGenerator<string, number> {
+async function* changesOf(store: Store, after: ResumeToken, upTo: ResumeToken): AsyncGenerator<string, number> {
   let count = 0;
-  for (let token = after; ;) {
-    const { changes, next, hasMore } = await store.readChanges({
-      after: token,
-      upTo: to,
-      limit: changesPerRead,
-    });
-    const own = changes.filter((change) => change.urn?.startsWith(series) !== true);
-    if (own.length > 0) yield own.map((change) => line({ $change: changeOf(change) })).join('');
-    count += own.length;
-    if (!hasMore) return count;
-    token = next;
+  for await (const changes of pagesOf(store, { after, upTo })) {
+    if (changes.length > 0) yield changes.map((change) => line({ $change: changeOf(change) })).join('');
+    count += changes.length;
+  }
+  return count;
+}
+
+async function* pagesOf(store: Store, request: Omit<ChangesRequest, 'limit'>): AsyncGenerator<readonly Change[]> {
+  for (let { after } = request; ; ) {
+    const { changes, next, hasMore } = await store.readChanges({ ...request, after, limit: changesPerRead });
+    yield changes.filter((change) => change.urn?.startsWith(series) !== true);
+    if (!hasMore) return;
+    after = next;
+  }
+}
+
+/**
+ * Checks that the change log can bring a restored database up to date. This runs before the header is
+ * written, because an error in the middle of a response cannot tell the client to take a full backup.
+ *
+ * @throws CHANGES_TRIMMED
+ */
+async function mustBeReplayable(store: Store, after: ResumeToken, upTo: ResumeToken): Promise<void> {
+  const written = new Set<string>();
+  for await (const changes of pagesOf(store, { after, upTo, omitsDocuments: true })) {
+    for (const { namespace, collection, operation, uuid } of changes) {
+      const name = `${namespace}/${collection}`;
+      if (operation === 'insert' || operation === 'update') written.add(name);
+      // Clearing a collection also deletes the versions that its earlier changes refer to.
+      if (uuid === undefined && written.has(name))
+        throw themisError('CHANGES_TRIMMED', {
+          message: `the changes of ${name} before its ${operation} are no longer kept: make a full backup`,
+        });
+    }
   }
 }
 

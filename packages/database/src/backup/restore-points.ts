@@ -1,6 +1,7 @@
 import { objectFrom } from '@themisdb/base';
 import {
-  runTransaction,
+  oldestKept,
+runTransaction,
   type CollectionInfo,
   type SeriesWrite,
   type Store,
@@ -43,7 +44,7 @@ export class RestorePoints {
 
   add({ tags, times, values }: BackedUpPoints): void {
     if (!this.#isSkipping)
-      this.#sections.at(-1)!.series.push({ tags: objectFrom(tags), times, values });
+      this.#sections.at(-1)!.series.push({ tags: objectFrom(tags), times, values, isVerbatim: true });
   }
 
   /** Returns the number of points written. */
@@ -64,4 +65,17 @@ export class RestorePoints {
     this.#sections = last === undefined ? [] : [{ ...last, replacesAll: false, series: [] }];
     return count;
   }
+}
+
+/** Counts the points of a collection without a retention that `retention` would expire at `nowMs`. */
+export async function countExpired(store: Store, collection: CollectionInfo, { retention, nowMs }: { readonly retention: string; readonly nowMs: number }): Promise<number> {
+  const to = oldestKept({ ...collection, retention }, nowMs) - 1;
+  const { result } = await runTransaction(store, { readOnly: true }, async (transaction) => {
+    let count = 0;
+    for await (const batch of transaction.scan(collection))
+      for (const { uuid } of batch)
+        for await (const { times } of transaction.readPoints(collection, uuid, { to })) count += times.length;
+    return count;
+  });
+  return result;
 }

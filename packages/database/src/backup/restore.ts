@@ -1,10 +1,10 @@
 // Restore and point-in-time recovery from a logical backup (see `backup.ts`).
 //
-// 1. Create the collections of the full part, without their secondary indexes, and bulk-import the
-// documents.
+// 1. Create the collections of the full part, without their indexes, constraints and retention, and
+// bulk-import the documents.
 // 2. Replay the changes of each incremental part in log order, skipping those newer than `upTo`.
 // Replace the time series points with those of each part that ends at or before `upTo`.
-// 3. In `finish`, create the analyzers, apply the latest collection definitions, build the indexes and
+// 3. In `finish`, create the analyzers, build the indexes, apply the latest collection definitions and
 // create the graphs.
 //
 // A restore has no single commit point. It commits in many transactions, and the database is usable
@@ -14,12 +14,14 @@
 // R1. A part is accepted only if it has its `$end` line; otherwise `read` throws BACKUP_CORRUPT.
 // R2. No change newer than `upTo` is applied.
 // R3. When `read` resolves, every document and change of that part has been written.
+// R4. Stored data is never judged by the rules for new data. Changes are replayed one by one, so even a
+// unique value may be held twice until the end.
 
 import { assert, concatBytes, hasCode, utf8Decode } from '@themisdb/base';
 import {
   NdjsonReader,
   parseJson,
-  stringifyJson,
+  
   themisError,
   type NdjsonLine,
   type NdjsonSink,
@@ -29,15 +31,16 @@ import {
   runTransaction,
   type AlterableSpec,
   type CollectionInfo,
-  type IndexSpec,
-  type Store,
+  type CollectionSpec,
+type IndexSpec,
+  
   type Transaction,
 } from '@themisdb/storage';
 import { targetOfKey } from '../lookup/reference.ts';
 import { writeIn } from '../entities/write-entity.ts';
 import { Importer } from '../import/importer.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
-import { RestorePoints } from './restore-points.ts';
+import { countExpired, RestorePoints } from './restore-points.ts';
 import {
   backupFormat,
   type BackedUpChange,
@@ -49,6 +52,8 @@ import {
 
 const lineBytesMax: number = 512 * 1024 * 1024;
 const changesPerCommit = 1000;
+/** A change or a header wraps a document or a schema, which may be at the limits for requests itself. */
+const limits = { depthMax: 1000, attributesMax: Infinity };
 const newline = 10;
 /** The third byte of lines that are not documents: they begin with `{"$`. */
 const dollar = 0x24;
@@ -58,6 +63,8 @@ export interface RestoreOptions {
   readonly upTo?: string | undefined;
   /** Called with the number of documents and changes written so far. */
   readonly onProgress?: ((count: number) => void) | undefined;
+  /** Called for each collection with points that have expired since the backup, and are left out. */
+  readonly onExpired?: ((collection: string, count: number) => void) | undefined;
 }
 
 /**
@@ -106,7 +113,7 @@ export class Restore implements NdjsonSink {
     if (isWhole) this.#earlier = head;
     if (head.kind === 'full')
       for (const declared of head.collections) await this.#declare(declared);
-    const reader = new NdjsonReader({ lineBytesMax });
+    const reader = new NdjsonReader({ lineBytesMax, limits });
     reader.pushTo(this, rest);
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {
       reader.pushTo(this, next.value);
@@ -130,21 +137,20 @@ export class Restore implements NdjsonSink {
     const { collections, graphs, analyzers = [] } = this.#declarations();
     for (const { namespace, name, definition } of analyzers)
       await store.createAnalyzer(namespace, name, definition);
-    for (const declared of collections) {
-      const { namespace, spec, indexes } = declared;
-      const found = this.#find(namespace, spec.name);
-      // The collection was created after `upTo`.
-      if (found === undefined) continue;
-      const collection = await bringUpToDate(store, found, declared);
+    // The others were created after `upTo`.
+    const restored = collections.filter(({ namespace, spec }) => this.#find(namespace, spec.name));
+    for (const { namespace, spec, indexes } of restored) {
       for (const index of indexes) {
         onIndex?.(`${spec.name}.${index.name}`);
-        await this.#createIndex(collection, index);
+        await this.#createIndex(this.#find(namespace, spec.name)!, index);
       }
     }
+    // Foreign keys need the unique indexes of their targets.
+    for (const declared of restored) await this.#bringUpToDate(declared);
     for (const { namespace, ...spec } of graphs) {
       const names = spec.edgeDefinitions.map(({ collection }) => collection);
-      if (names.every((name) => this.#find(namespace, name) !== undefined))
-        await store.createGraph(namespace, spec);
+      const isLater = this.#earlier !== this.#head && names.some((name) => !this.#find(namespace, name));
+      if (!isLater) await store.createGraph(namespace, spec, { isRestored: true });
     }
     return this.#count;
   }
@@ -165,6 +171,28 @@ export class Restore implements NdjsonSink {
       graphs: lastOfEach([...earlier.graphs, ...later.graphs], nameOf),
       analyzers: lastOfEach([...(earlier.analyzers ?? []), ...(later.analyzers ?? [])], nameOf),
     };
+  }
+
+  async #bringUpToDate({ namespace, spec }: BackedUpCollection): Promise<void> {
+    const { store, env } = this.#database;
+    const collection = this.#find(namespace, spec.name)!;
+    const { schema, retention, encryption } = spec;
+    if (retention !== undefined) {
+      const count = await countExpired(store, collection, { retention, nowMs: env.clock.nowMs() });
+      this.#count -= count;
+      if (count > 0) this.#options.onExpired?.(nameOf(collection), count);
+    }
+    const earlier = this.#earlier!.collections.find((one) => one.namespace === namespace && one.spec.name === spec.name);
+    // Keys may have been rotated since the first part. Ignore the keyring of a newer collection with the
+    // same name, which cannot decrypt these documents.
+    const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
+    const wanted = {
+      schema,
+      retention,
+      ...constraintsThatHold(collection, spec, earlier?.spec),
+      ...(isSameRing && { encryption: withAllTokenKeys(encryption) }),
+    };
+    if (Object.values(wanted).some((each) => each !== undefined)) await store.alterCollection(collection, wanted);
   }
 
   async #createIndex(collection: CollectionInfo, index: IndexSpec): Promise<void> {
@@ -283,10 +311,11 @@ export class Restore implements NdjsonSink {
     return this.#database.store.catalog().find(namespace, name);
   }
 
+  /** Finds a collection, or creates it with nothing that could refuse or expire a record (R4). */
   async #declare({ namespace, spec }: BackedUpCollection): Promise<CollectionInfo> {
-    return (
-      this.#find(namespace, spec.name) ?? this.#database.store.createCollection(namespace, spec)
-    );
+    const columns = spec.columns?.map((column) => ({ ...column, unique: false }));
+    const bare = { ...spec, columns, schema: undefined, foreignKeys: undefined, retention: undefined };
+    return this.#find(namespace, spec.name) ?? this.#database.store.createCollection(namespace, bare);
   }
 
   #addProgress(count: number): void {
@@ -319,7 +348,7 @@ async function readHead(
     const end = next.value.indexOf(newline);
     pieces.push(end === -1 ? next.value : next.value.subarray(0, end));
     if (end === -1) continue;
-    const value = parseJson(utf8Decode(concatBytes(...pieces))) as unknown as {
+    const value = parseJson(utf8Decode(concatBytes(...pieces)), limits) as unknown as {
       readonly $backup?: BackupHead;
     };
     const head = value.$backup;
@@ -345,21 +374,22 @@ async function applyIn(transaction: Transaction, change: BackedUpChange): Promis
   await writeIn(transaction, target, value, { mode: 'put' });
 }
 
-async function bringUpToDate(
-  store: Store,
-  collection: CollectionInfo,
-  { spec }: BackedUpCollection,
-): Promise<CollectionInfo> {
-  // Keys may have been rotated since the first part. Ignore the keyring of a newer collection with the
-  // same name, which cannot decrypt these documents.
-  const { encryption } = spec;
-  const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
-  const wanted = {
-    ...alterable(spec),
-    ...(isSameRing ? { encryption: withAllTokenKeys(encryption) } : {}),
+/**
+ * Returns the columns and foreign keys to declare. Between two parts, a constraint is known to hold only if
+ * both parts have it, or if its unique index could be built.
+ */
+function constraintsThatHold({ indexes }: CollectionInfo, later: CollectionSpec, earlier: CollectionSpec = later): AlterableSpec {
+  const isUnique = (name: string): boolean => indexes.some(({ unique, fields }) => unique && fields.join() === name);
+  const wasNotNull = (name: string): boolean => earlier.columns?.some((old) => old.name === name && old.notNull) === true;
+  const oldKeys = new Set(earlier.foreignKeys?.map((key) => JSON.stringify(key)));
+  return {
+    columns: later.columns?.map((column) => ({
+      ...column,
+      ...(column.unique && { unique: isUnique(column.name) }),
+      ...(column.notNull && { notNull: wasNotNull(column.name) }),
+    })),
+    foreignKeys: later.foreignKeys?.filter((key) => oldKeys.has(JSON.stringify(key))),
   };
-  const isEqual = stringifyJson(wanted as never) === stringifyJson(alterable(collection) as never);
-  return isEqual ? collection : store.alterCollection(collection, wanted);
 }
 
 /**
@@ -371,10 +401,6 @@ function withAllTokenKeys(encryption: AlterableSpec['encryption']): AlterableSpe
   if (keyring?.tokenKeys === undefined || keyring.state === 'destroyed') return encryption;
   const tokenKeys = Array.from({ length: keyring.tokenKeys.at(-1)! }, (_, n) => n + 1);
   return { ...encryption!, keyring: { ...keyring, tokenKeys, state: 'rewriting' } };
-}
-
-function alterable({ schema, columns, foreignKeys, retention }: AlterableSpec): AlterableSpec {
-  return { schema, columns, foreignKeys, retention };
 }
 
 function damaged(why: string, cause?: unknown): Error {

@@ -1,11 +1,11 @@
-import { makeMemoryEngine } from '@themisdb/kv';
+import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { checkCollectionSpec, collectionRules, indexKinds } from '@themisdb/models';
 import { RootKeys } from '@themisdb/pki';
 import { defaultNamespace } from '@themisdb/protocol';
 import { makeQueryEngine } from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator';
-import { openStore, type OpenStoreOptions, type Store } from '@themisdb/storage';
+import { openStore, type OpenStoreOptions, type RulesFactory, type Store } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
@@ -22,25 +22,38 @@ export interface TestDatabaseOptions {
   readonly shards?: number;
   readonly rootKeys?: () => RootKeys;
   readonly isAllowed?: Authorizer;
+  /** The files of a database that was closed, to open it again. */
+  readonly files?: TestFiles;
+  /** Replaces the rules of all collections, as a restore does. */
+  readonly rules?: RulesFactory;
+}
+
+export interface TestFiles {
+  readonly engine: KvEngine;
+  readonly directory: string;
 }
 
 export interface TestDatabase {
   readonly env: SimEnv;
   readonly open: OpenDatabase;
+  readonly files: TestFiles;
   /** The embedded API for the default namespace, with every permission. */
   readonly database: Database;
 }
 
-/** Opens an empty database on the simulated `Env`. Call it inside `env.run`. */
+/** Opens a database on the simulated `Env`. Call it inside `env.run`. */
 export async function openTestDatabase(
   env: SimEnv,
-  { shards = 1, rootKeys, isAllowed }: TestDatabaseOptions = {},
+  { shards = 1, rootKeys, isAllowed, ...options }: TestDatabaseOptions = {},
 ): Promise<TestDatabase> {
   const cipher = new DocumentCipher(rootKeys);
-  const wal = await openWal(env, { directory: `wal-${env.prng.between(0, 1e9)}` });
-  const rules = cipher.rules(collectionRules);
+  const {
+    files = { engine: makeMemoryEngine(), directory: `wal-${env.prng.between(0, 1e9)}` },
+    rules = cipher.rules(collectionRules),
+  } = options;
+  const wal = await openWal(env, { directory: files.directory });
   const storage = await openShards(
-    { env, wal, engine: makeMemoryEngine(), rules, indexKinds },
+    { env, wal, engine: files.engine, rules, indexKinds },
     shards,
   );
   const { store } = storage;
@@ -68,7 +81,7 @@ export async function openTestDatabase(
       isAllowed,
     },
   );
-  return { env, open, database: makeDatabase(open, defaultNamespace) };
+  return { env, open, files, database: makeDatabase(open, defaultNamespace) };
 }
 
 /** Runs `body` in simulated time with an empty database, which is closed afterwards. */

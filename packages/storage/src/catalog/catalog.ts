@@ -59,7 +59,8 @@ export class CatalogView implements Catalog {
   }
 
   namespaces(): readonly string[] {
-    const names = new Set(this.#sorted.map(({ namespace }) => namespace));
+    const { graphs, analyzers } = this.#named;
+const names = new Set([...this.#sorted, ...graphs, ...analyzers].map(({ namespace }) => namespace));
     return [...names.add(defaultNamespace)].sort();
   }
 

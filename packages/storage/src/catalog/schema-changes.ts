@@ -6,6 +6,7 @@ import type {
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
+GraphOptions,
   GraphSpec,
   IndexInfo,
   IndexSpec,
@@ -213,9 +214,9 @@ export class SchemaChanges {
     );
   }
 
-  createGraph(namespace: string, spec: GraphSpec): Promise<GraphInfo> {
+  createGraph(namespace: string, spec: GraphSpec, options?: GraphOptions): Promise<GraphInfo> {
     return this.#exclusive(async () => {
-      const graph = defineGraph(namespace, spec, this.#catalog);
+      const graph = defineGraph(namespace, spec, this.#catalog, options);
       const existing = this.#catalog.findGraph(namespace, spec.name);
       if (existing === undefined)
         await this.#putGraphs([...this.#catalog.named.graphs, graph], graph);

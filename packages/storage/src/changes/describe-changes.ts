@@ -19,7 +19,7 @@ export interface FoundChange {
 /** Converts a change record to its public form. Returns undefined if the request filters it out. */
 export function findChange(
   catalog: CatalogView,
-  request: Pick<ChangesRequest, 'namespace' | 'collection'>,
+  request: Pick<ChangesRequest, 'namespace' | 'collection' | 'omitsDocuments'>,
   { operation, collectionId, uuid, previousVersion }: ChangeRecord,
   at: Pick<Change, 'token' | 'timestamp'>,
 ): FoundChange | undefined {
@@ -32,7 +32,8 @@ export function findChange(
   if (uuid === undefined) return { change: shared, collection: undefined };
   const urn = formatUrn({ model, namespace, collection: name, uuid });
   const change = { ...shared, uuid, urn, previousVersion };
-  return { change, collection: operation === 'remove' ? undefined : info };
+  const hasDocument = operation !== 'remove' && request.omitsDocuments !== true;
+return { change, collection: hasDocument ? info : undefined };
 }
 
 type DocumentSource = Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> };

@@ -190,6 +190,11 @@ export interface GraphSpec {
   readonly orphanCollections?: readonly string[] | undefined;
 }
 
+export interface GraphOptions {
+  /** Whether the graph comes from a backup, where it may name collections that had been dropped. */
+  readonly isRestored?: boolean | undefined;
+}
+
 export interface EdgeDefinition {
   /** An edge collection. */
   readonly collection: string;

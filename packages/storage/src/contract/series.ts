@@ -17,6 +17,11 @@ export interface SeriesWrite {
   readonly times: readonly Value[];
   /** One value per time. */
   readonly values: readonly Value[];
+  /**
+   * Whether the points were read from a store, so that neither the checks of client input nor the retention
+   * apply. Their times must ascend. The value NaN removes a point.
+   */
+  readonly isVerbatim?: boolean | undefined;
 }
 
 export interface SeriesWritten {

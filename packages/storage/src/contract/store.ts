@@ -7,6 +7,7 @@ import type {
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
+GraphOptions,
   GraphSpec,
   IndexInfo,
   IndexSpec,
@@ -79,7 +80,7 @@ export interface Store {
    * Creates a named graph, or returns the existing one if it is equal. @throws INVALID_GRAPH,
    * GRAPH_EXISTS
    */
-  createGraph(namespace: string, spec: GraphSpec): Promise<GraphInfo>;
+  createGraph(namespace: string, spec: GraphSpec, options?: GraphOptions): Promise<GraphInfo>;
   /** Drops a named graph, but not its collections. @throws GRAPH_NOT_FOUND */
   dropGraph(namespace: string, name: string): Promise<void>;
   /**
@@ -138,6 +139,8 @@ export interface ChangesRequest {
   readonly limit: number;
   readonly namespace?: string | undefined;
   readonly collection?: string | undefined;
+  /** Whether to leave out the changed documents, which saves reading them. */
+  readonly omitsDocuments?: boolean | undefined;
 }
 
 export interface Change {

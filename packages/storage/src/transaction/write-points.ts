@@ -54,6 +54,11 @@ export async function putPoints(
     const pieces: Points[] = [];
     let mayMerge = write.times.some(isRounded);
     for (const [from, to] of slicesOf(write)) {
+      if (write.isVerbatim === true) {
+        const column = (all: readonly Value[]): Float64Array => Float64Array.from(all.slice(from, to) as number[]);
+        if (to > from) pieces.push({ times: column(write.times), values: column(write.values) });
+        continue;
+      }
       const points = inSeries(series, () => pointsOf(write, from, to));
       const kept = between(points, oldest, Infinity);
       const last = pieces.at(-1)?.times.at(-1) ?? -Infinity;

@@ -30,6 +30,7 @@ import {
 import { openWal, type Wal } from '@themisdb/wal';
 import { makeNodeEnv } from '../../env/index.ts';
 import { mustFitProcesses } from './process-folders.ts';
+import { mustNotBeHalfRestored } from './restore-marker.ts';
 import { openNew, openOrRebuild, openWhole } from './damaged-state.ts';
 import { makeMemoryWal } from './memory-wal.ts';
 import { NodeShards, type ShardMember } from './node-shards.ts';
@@ -62,6 +63,8 @@ export interface OpenDataOptions extends OpenOptions {
   readonly member?: MemberOptions | undefined;
   /** The longest time that the catalog may take to catch up. Default 5000. */
   readonly leaderWaitMs?: number | undefined;
+  /** Only a restore may open a folder that is marked as half restored. */
+  readonly isRestoring?: boolean | undefined;
   /**
    * The number of shards, which cannot be reduced. Default: the existing number, or one in a new folder.
    */
@@ -119,6 +122,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const options = { ...given, rules: given.rules ?? cipher.rules(collectionRules) };
   const isMemory = options.engine === 'memory';
   const machine = envOf(path, options);
+if (!isMemory && options.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
   const disk = isMemory ? undefined : machine.disk;
   const clock = options.clock ?? (await ClusterClock.open({ env: machine, disk }));
   const env = { ...machine, clock };

@@ -1,5 +1,6 @@
 import { readTextFile, replaceTextFile, type Disk } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { mustNotBeHalfRestored } from './restore-marker.ts';
 
 /**
  * Records the folder's layout, such as `4 processes of node 1`. A single-process folder does not have
@@ -42,7 +43,8 @@ export async function prepareProcessFolders(
   disk: Disk,
   { processes, node }: ProcessLayout,
 ): Promise<void> {
-  await mustFitProcesses(disk, processes);
+  await mustNotBeHalfRestored(disk);
+await mustFitProcesses(disk, processes);
   const folders = Array.from({ length: processes }, (_, n) => processFolder(n + 1));
   const kept = await readLayout(disk);
   if (kept === undefined) {

@@ -1,9 +1,10 @@
 import { readdir } from 'node:fs/promises';
-import { silentLog } from '@themisdb/base';
+import { silentLog, type Env } from '@themisdb/base';
 import { Restore, type RestoreOptions } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { EmbeddedMetadata } from '../cluster/embedded-metadata.ts';
-import { embedded, openData } from './open.ts';
+import { embedded, envOf, openData } from './open.ts';
+import { whileRestoring } from './restore-marker.ts';
 
 export interface RestoreIntoOptions extends RestoreOptions {
   /** The number of shards of the new database, which may differ from the original's. Default 1. */
@@ -18,16 +19,21 @@ export interface RestoreIntoOptions extends RestoreOptions {
  * @param parts A full backup followed by its incremental backups in order, each as the bytes that the
  * server sent.
  * @returns The number of documents and changes written.
- * @throws FOLDER_NOT_EMPTY, BACKUP_CORRUPT. Data written before the error stays in the folder.
+ * @throws FOLDER_NOT_EMPTY, BACKUP_CORRUPT. After an error, no server starts on the folder.
  */
 export async function restoreInto(
   folder: string,
   parts: Iterable<AsyncIterable<Uint8Array>>,
-  { onIndex, shards, ...options }: RestoreIntoOptions = {},
+  options: RestoreIntoOptions = {},
 ): Promise<number> {
   await mustBeEmpty(folder);
+  const env = envOf(folder, { log: silentLog });
+  return whileRestoring(env.disk, () => restoreOn(env, parts, options));
+}
+
+async function restoreOn(env: Env, parts: Iterable<AsyncIterable<Uint8Array>>, { onIndex, shards, ...options }: RestoreIntoOptions): Promise<number> {
   // Documents are not validated again: they were valid when they were written.
-  const data = await openData(folder, { log: silentLog, rules: () => undefined, shards });
+  const data = await openData('', { env, isRestoring: true, rules: () => undefined, shards });
   const database = embedded(data);
   try {
     const restore = new Restore(database, options);

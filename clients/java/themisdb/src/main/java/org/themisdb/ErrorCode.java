@@ -467,6 +467,9 @@ public enum ErrorCode {
   /** The server is shutting down. Retry later or on another node. */
   SHUTTING_DOWN(ErrorKind.UNAVAILABLE, true),
 
+  /** A restore into the data folder did not finish. Delete the folder and restore again. */
+  RESTORE_INCOMPLETE(ErrorKind.INVALID, false),
+
   /** The target folder must be empty. Nothing was written. */
   FOLDER_NOT_EMPTY(ErrorKind.INVALID, false),
 

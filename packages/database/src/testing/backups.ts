@@ -1,0 +1,44 @@
+import { utf8Encode } from '@themisdb/base';
+import { embeddedCaller } from '../access/caller.ts';
+import { unrestricted } from '../access/principal.ts';
+import { backUp } from '../backup/backup.ts';
+import type { BackupHead } from '../backup/format.ts';
+import { Restore } from '../backup/restore.ts';
+import { Session } from '../session/session.ts';
+import { openTestDatabase, type TestDatabase, type TestDatabaseOptions } from './test-database.ts';
+
+/** The chunks of one part of a backup. */
+export type Part = readonly string[];
+
+/** Takes a backup that continues `parts`. Like the command line, it starts anew if the server asks for that. */
+export async function takeBackup({ open }: TestDatabase, parts: readonly Part[] = []): Promise<readonly Part[]> {
+  const session = new Session(open, embeddedCaller('default', unrestricted));
+  const last = parts.at(-1)?.[0];
+  const after = last && (JSON.parse(last) as { $backup: BackupHead }).$backup.to;
+  const part: string[] = [];
+  try {
+    for await (const chunk of backUp(session, after)) part.push(chunk);
+  } catch (error) {
+    // Over HTTP, an error reaches the client only before the first line.
+    if (after === undefined || part.length > 0) throw error;
+    return takeBackup({ open } as TestDatabase);
+  }
+  return [...parts, part];
+}
+
+/** Restores a backup into a new database, and opens that database. */
+export async function restoreBackup(env: TestDatabase['env'], parts: readonly Part[], options: TestDatabaseOptions = {}): Promise<TestDatabase> {
+  const { open, files } = await openTestDatabase(env, { ...options, rules: () => undefined });
+  try {
+    const restore = new Restore(open);
+    for (const part of parts) await restore.read(bytesOf(part));
+    await restore.finish();
+  } finally {
+    await open.close();
+  }
+  return openTestDatabase(env, { ...options, files });
+}
+
+async function* bytesOf(part: Part): AsyncGenerator<Uint8Array> {
+  for (const chunk of part) yield await Promise.resolve(utf8Encode(chunk));
+}

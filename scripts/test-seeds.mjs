@@ -1,4 +1,4 @@
-// `npm run test:seeds [-- 200]`: runs the simulator's tests with many more seeds than `npm test` does.
+// `npm run test:seeds [-- 200]`: runs the simulator and the model-based test with many more seeds.
 import { join } from 'node:path';
 import { checkNode, install, root, run } from './lib/prepare.mjs';
 
@@ -7,7 +7,11 @@ install();
 const seeds = process.argv[2] ?? '200';
 const vitest = join(root, 'node_modules/vitest/vitest.mjs');
 process.exit(
-  run(process.execPath, [vitest, 'run', 'packages/simulator/src/seeds'], {
-    env: { ...process.env, THEMIS_SEEDS: seeds },
-  }),
+  run(
+    process.execPath,
+    [vitest, 'run', 'packages/simulator/src/seeds', 'packages/database/src/model.test.ts'],
+    {
+      env: { ...process.env, THEMIS_SEEDS: seeds },
+    },
+  ),
 );

@@ -197,6 +197,8 @@ pub enum ErrorCode {
     AqlTooDeep,
     /// A number in the query, or a computed result, is out of range.
     AqlNumberOutOfRange,
+    /// A query, an index or a schema change names a column that the relational collection lacks.
+    UnknownColumn,
     /// A name is neither a variable in scope nor a collection.
     AqlUnknownVariable,
     /// A variable with this name is already in scope.
@@ -395,6 +397,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::AqlEmpty, "AQL_EMPTY", ErrorKind::Invalid, false),
     (ErrorCode::AqlTooDeep, "AQL_TOO_DEEP", ErrorKind::Invalid, false),
     (ErrorCode::AqlNumberOutOfRange, "AQL_NUMBER_OUT_OF_RANGE", ErrorKind::Invalid, false),
+    (ErrorCode::UnknownColumn, "UNKNOWN_COLUMN", ErrorKind::Invalid, false),
     (ErrorCode::AqlUnknownVariable, "AQL_UNKNOWN_VARIABLE", ErrorKind::Invalid, false),
     (ErrorCode::AqlVariableRedeclared, "AQL_VARIABLE_REDECLARED", ErrorKind::Invalid, false),
     (ErrorCode::AqlCollectionInExpression, "AQL_COLLECTION_IN_EXPRESSION", ErrorKind::Invalid, false),

@@ -74,7 +74,7 @@ pub struct SearchHit {
 pub struct Change {
     pub token: String,
     pub timestamp: String,
-    /// `insert`, `update`, `remove`, `truncate` or `drop`.
+    /// `insert`, `update`, `remove`, `truncate`, `drop` or `rewrite`.
     pub operation: String,
     pub namespace: String,
     pub collection: String,

@@ -513,6 +513,15 @@ export class ThemisClient extends Scope {
     return (await this.request<{ namespaces: string[] }>('GET', '/namespaces')).namespaces;
   }
 
+  /**
+   * Drops a namespace with all its collections, graphs and analyzers.
+   *
+   * @param name - The namespace to drop.
+   */
+  async dropNamespace(name: string): Promise<void> {
+    await this.namespace(name).request('DELETE', `/namespaces/${encodeURIComponent(name)}`);
+  }
+
   /** Lists the collections in the namespace. */
   async collections(): Promise<readonly CollectionBody[]> {
     const response = await this.session.call({

@@ -2,6 +2,7 @@ import type {
   BatchPutItem,
   BatchWriteResponse,
   CollectionBody,
+  CollectionChangeBody,
   ImportResponse,
   IndexBody,
   IndexSpecBody,
@@ -246,6 +247,28 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
       isRepeatable: false,
       ...options,
     });
+  }
+
+  /**
+   * Changes the name, columns or constraints atomically. Existing documents are converted and validated
+   * while writers wait. The call times out after ten minutes.
+   *
+   * @param change - What to change: `addColumns`, `renameColumns`, `name` and so on.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @example
+   * await people.alter({ renameColumns: { mail: 'email' }, dropColumns: ['fax'] });
+   */
+  async alter(change: CollectionChangeBody, options?: CallOptions): Promise<CollectionBody> {
+    const response = await this.#session.call({
+      method: 'PATCH',
+      path: this.#path,
+      json: change,
+      isWrite: true,
+      isRepeatable: false,
+      timeoutMs: 600_000,
+      ...options,
+    });
+    return response.body as CollectionBody;
   }
 
   /**

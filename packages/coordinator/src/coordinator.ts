@@ -11,12 +11,13 @@ import {
   type CollectionInfo,
   type CollectionSpec,
   type GraphInfo,
-type GraphOptions,
+  type GraphOptions,
   type GraphSpec,
   type IdempotencyRecord,
   type IndexInfo,
   type IndexSpec,
   type IndexStatistics,
+  type Migration,
   type PriorityLock,
   type ResumeToken,
   type RowEncoder,
@@ -130,7 +131,12 @@ export class Coordinator implements Store {
     );
     this.#schema = this.#makeSchema(new SchemaCommitter({ env, shards, first, snapshots }));
     this.#changes = new ChangeWatch(shards);
-    this.#resolver = new Resolver({ env, shards, stores: this.#replicas });
+    this.#resolver = new Resolver({
+      env,
+      shards,
+      stores: this.#replicas,
+      recoverSchema: () => this.#schema.migrations.recover(),
+    });
     this.fragments = new Fragments({
       shardCount: () => this.shardMap.shards.length,
       beginOn: (states, catalog) => {
@@ -265,6 +271,10 @@ export class Coordinator implements Store {
 
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
     return this.#change((schema) => schema.alterCollection(collection, change));
+  }
+
+  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
+    return this.#change((schema) => schema.migrations.run(collection, migration));
   }
 
   dropCollection(collection: CollectionInfo): Promise<void> {
@@ -482,7 +492,7 @@ export class Coordinator implements Store {
       // Each shard applies its own key filters.
       keyFilters: new KeyFilters(),
       encoderOf: (index) => home.encoderOf(index),
-      rulesOf: (collection) => home.rulesOf(collection),
+      rulesOf: (collection, catalog) => home.rulesOf(collection, catalog),
       shard: undefined,
       mustBeAlive: () => home.mustBeAlive(),
       visibleUpTo: () => undefined,

@@ -4,7 +4,7 @@ export { SchemaWork } from './document/schema-work.ts';
 export { compileDocumentSchema, type ValidateDocument } from './document/schema-rules.ts';
 export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';
-export { collectionRules } from './rules/collection-rules.ts';
+export { collectionRules, restoreRules } from './rules/collection-rules.ts';
 export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
 export { envelopeOf } from './geo/envelope.ts';
 export {
@@ -56,3 +56,8 @@ export type { Point } from './timeseries/counters.ts';
 export { bucketSizeOf, bucketStart, nextBucket, type BucketSize } from './timeseries/buckets.ts';
 export { mustZone, toLocal, toUtc, zoneNames, zoneUnits, type Zone } from './timeseries/zone.ts';
 export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timeseries/functions.ts';
+export { columnRules, mustHaveColumn } from './relational/column-rules.ts';
+export { convertValue } from './relational/convert-value.ts';
+export { checkReferences } from './relational/foreign-keys.ts';
+export { tryStoredTimestamp } from './relational/timestamps.ts';
+export { schemaRules } from './document/schema-rules.ts';

@@ -190,6 +190,27 @@ export interface RunningQueryBody {
   readonly state: 'running' | 'killed';
 }
 
+/**
+ * The body of PATCH /collections/{name}. Omitted properties stay as they are. Columns are dropped, renamed,
+ * replaced, altered and added in that order, so the later properties use the new names.
+ */
+export interface CollectionChangeBody {
+  readonly name?: string;
+  readonly dropColumns?: readonly string[];
+  /** The new name by the old one. */
+  readonly renameColumns?: Readonly<Record<string, string>>;
+  /** Replaces all columns. Those that are missing from the list are dropped with their values. */
+  readonly columns?: readonly ColumnBody[];
+  /** The properties to change in each named column. `default: null` removes the default. */
+  readonly alterColumns?: readonly (Partial<ColumnBody> & Pick<ColumnBody, 'name'>)[];
+  readonly addColumns?: readonly ColumnBody[];
+  /** Replaces all foreign keys. */
+  readonly foreignKeys?: readonly ForeignKeyBody[];
+  readonly addForeignKeys?: readonly ForeignKeyBody[];
+  readonly schema?: SchemaBody | null;
+  readonly retention?: string | null;
+}
+
 /** A collection definition: the body of POST /collections. */
 export interface CollectionSpecBody {
   readonly name: string;
@@ -550,7 +571,7 @@ export interface ChangefeedResponse {
 export interface ChangeBody {
   readonly token: string;
   readonly timestamp: string;
-  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop';
+  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop' | 'rewrite';
   readonly namespace: string;
   readonly collection: string;
   readonly urn?: string;

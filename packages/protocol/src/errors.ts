@@ -509,6 +509,12 @@ export const errorCatalog = {
     arango: 1504,
     meaning: 'A number in the query, or a computed result, is out of range.',
   },
+  UNKNOWN_COLUMN: {
+    kind: 'invalid',
+    status: 400,
+    meaning:
+      'A query, an index or a schema change names a column that the relational collection lacks.',
+  },
   AQL_UNKNOWN_VARIABLE: {
     kind: 'invalid',
     status: 400,

@@ -69,3 +69,6 @@ export { idempotencyToken } from './changes/idempotency-records.ts';
 export { isFarAhead } from './format/timestamp.ts';
 export { wholeRing } from './format/owned-ranges.ts';
 export { revealsState } from './contract/errors.ts';
+export { columnIndexes } from './catalog/definition.ts';
+export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
+export { hasTarget, referencesTo } from './catalog/references.ts';

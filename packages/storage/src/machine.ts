@@ -152,6 +152,8 @@ export class ShardMachine implements StateMachine {
   async #removeUnfinishedIndexes(): Promise<void> {
     const { views, env } = this.#context;
     for (const collection of views.current.catalog.all()) {
+      // `Migrations.recover` removes those of a migration.
+      if (collection.state !== undefined) continue;
       for (const index of collection.indexes) {
         if (index.state === 'ready') continue;
         env.log.write('warn', 'removing an index whose build was interrupted', {

@@ -10,11 +10,12 @@ import type {
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
-GraphOptions,
+  GraphOptions,
   GraphSpec,
   IndexInfo,
   IndexSpec,
   IndexStatistics,
+  Migration,
 } from './contract/catalog.ts';
 import type {
   ChangesPage,
@@ -39,6 +40,8 @@ import type { Participant } from './participant/participant.ts';
 import { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 import { waitUntil, type PriorityHolder } from './transaction/retry-priority.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
+
+const lockPollMs = 20;
 
 /** Implements `Store` for one shard by delegating to the components that `openMachine` creates. */
 export class ShardStore implements Store {
@@ -87,14 +90,28 @@ export class ShardStore implements Store {
     return undefined;
   }
 
-  acquirePriority(
+  async acquirePriority(
     conflicted: Transaction,
     before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock> {
-    const { footprint } = conflicted as StoreTransaction;
+    const { footprint, awaitedLock } = conflicted as StoreTransaction;
+    if (awaitedLock !== undefined) {
+      before?.end();
+      await this.#unlocked(awaitedLock, signal?.());
+      return this.context.retryPriority.take(footprint, undefined, waitUntil(signal));
+    }
     const holder = before as PriorityHolder | undefined;
     return this.context.retryPriority.take(footprint, holder, waitUntil(signal));
+  }
+
+  /** Waits until no migration locks the collection. */
+  async #unlocked(collectionId: number, signal: AbortSignal | undefined): Promise<void> {
+    while (this.catalog().byId(collectionId)?.state === 'locked') {
+      await this.context.env.timers.sleep(lockPollMs);
+      signal?.throwIfAborted();
+      this.context.pipeline.mustTakeMore();
+    }
   }
 
   /** @throws SNAPSHOT_IN_FUTURE, SNAPSHOT_TOO_OLD */
@@ -119,6 +136,10 @@ export class ShardStore implements Store {
 
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
     return this.schema.alterCollection(collection, change);
+  }
+
+  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
+    return this.schema.migrations.run(collection, migration);
   }
 
   dropCollection(collection: CollectionInfo): Promise<void> {

@@ -79,7 +79,7 @@ class Change(TypedDict):
 
     token: str
     timestamp: str
-    operation: Literal["insert", "update", "remove", "truncate", "drop"]
+    operation: Literal["insert", "update", "remove", "truncate", "drop", "rewrite"]
     namespace: str
     collection: str
     urn: NotRequired[str]

@@ -553,6 +553,12 @@ class AqlNumberOutOfRange(InvalidError):
     code = "AQL_NUMBER_OUT_OF_RANGE"
 
 
+class UnknownColumn(InvalidError):
+    """A query, an index or a schema change names a column that the relational collection lacks."""
+
+    code = "UNKNOWN_COLUMN"
+
+
 class AqlUnknownVariable(InvalidError):
     """A name is neither a variable in scope nor a collection."""
 
@@ -954,6 +960,7 @@ _classes: tuple[type[ThemisError], ...] = (
     AqlEmpty,
     AqlTooDeep,
     AqlNumberOutOfRange,
+    UnknownColumn,
     AqlUnknownVariable,
     AqlVariableRedeclared,
     AqlCollectionInExpression,
@@ -1146,6 +1153,7 @@ __all__ = [
     "Unauthenticated",
     "UnavailableError",
     "UniqueViolation",
+    "UnknownColumn",
     "UnknownField",
     "UnknownOutcome",
     "UnsafeBind",

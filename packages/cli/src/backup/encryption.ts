@@ -2,7 +2,14 @@
 // from a passphrase with scrypt and a salt that is new for each file, so the counter can start at zero. GCM
 // is not used, because it limits one message to 64 GiB.
 
-import { createCipheriv, createHash, createHmac, randomBytes, scryptSync, type Hash } from 'node:crypto';
+import {
+  createCipheriv,
+  createHash,
+  createHmac,
+  randomBytes,
+  scryptSync,
+  type Hash,
+} from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { PassThrough, type Transform } from 'node:stream';
 import { themisError } from '@themisdb/protocol';
@@ -23,9 +30,16 @@ const passphraseLengthMin = 12;
 const scryptCost = { N: 2 ** 17, r: 8, p: 1, maxmem: 2 ** 28 };
 
 /** Returns the protection of a file. Without `salt`, it is that of a new file. */
-export function protectionOf(passphrase: string | undefined, salt: string = randomBytes(16).toString('hex')): FileProtection {
+export function protectionOf(
+  passphrase: string | undefined,
+  salt: string = randomBytes(16).toString('hex'),
+): FileProtection {
   if (passphrase === undefined)
-    return { salt: undefined, cipher: () => new PassThrough(), checksum: () => createHash('sha256') };
+    return {
+      salt: undefined,
+      cipher: () => new PassThrough(),
+      checksum: () => createHash('sha256'),
+    };
   const keys = scryptSync(passphrase, salt, 64, scryptCost);
   return {
     salt,
@@ -41,7 +55,10 @@ export function readPassphrase(path: string | undefined): string | undefined {
   try {
     passphrase = readFileSync(path, 'utf8').split(/\r?\n/, 1)[0]!;
   } catch (cause) {
-    throw themisError('INVALID_FIELD', { message: `--passphrase-file: ${path} cannot be read`, cause });
+    throw themisError('INVALID_FIELD', {
+      message: `--passphrase-file: ${path} cannot be read`,
+      cause,
+    });
   }
   mustBePrivate('--passphrase-file', path);
   if (passphrase.length >= passphraseLengthMin) return passphrase;

@@ -15,9 +15,9 @@ export interface BackupPart {
   readonly count: number;
   readonly bytes: number;
   /** The checksum of the file: an HMAC if the file is encrypted. */
-readonly sha256: string;
-/** The salt of the key derivation, if the file is encrypted. */
-readonly salt?: string | undefined;
+  readonly sha256: string;
+  /** The salt of the key derivation, if the file is encrypted. */
+  readonly salt?: string | undefined;
 }
 
 export interface Manifest {
@@ -43,7 +43,10 @@ export function readManifest(folder: string): Manifest {
 /** Replaces the manifest atomically: a crash leaves either the old one or the new one. */
 export function writeManifest(folder: string, manifest: Manifest): void {
   const path = join(folder, name);
-  writeFileSync(`${path}.new`, `${JSON.stringify(manifest, undefined, 2)}\n`, { mode: 0o600, flush: true });
+  writeFileSync(`${path}.new`, `${JSON.stringify(manifest, undefined, 2)}\n`, {
+    mode: 0o600,
+    flush: true,
+  });
   renameSync(`${path}.new`, path);
 }
 

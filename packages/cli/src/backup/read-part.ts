@@ -9,10 +9,17 @@ import type { BackupPart } from './manifest.ts';
  * Verifies a file against its checksum in the manifest, and returns its contents, which are read on demand.
  * @throws BACKUP_CORRUPT, or INVALID_FIELD unless there is a passphrase exactly if the file is encrypted.
  */
-export async function readPart(folder: string, { file, sha256, salt }: BackupPart, passphrase: string | undefined): Promise<AsyncIterable<Uint8Array>> {
+export async function readPart(
+  folder: string,
+  { file, sha256, salt }: BackupPart,
+  passphrase: string | undefined,
+): Promise<AsyncIterable<Uint8Array>> {
   const path = join(folder, file);
   if ((salt === undefined) !== (passphrase === undefined)) {
-    const way = salt === undefined ? 'is not encrypted: leave out --passphrase-file' : 'is encrypted: give its passphrase with --passphrase-file';
+    const way =
+      salt === undefined
+        ? 'is not encrypted: leave out --passphrase-file'
+        : 'is encrypted: give its passphrase with --passphrase-file';
     throw themisError('INVALID_FIELD', { message: `${path} ${way}` });
   }
   const protection = protectionOf(passphrase, salt);

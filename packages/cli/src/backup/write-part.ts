@@ -1,4 +1,3 @@
-
 import { closeSync, createWriteStream, fsyncSync, openSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Transform } from 'node:stream';
@@ -15,7 +14,11 @@ const tailBytes = 4096;
  * final name only after it is complete and synced. @throws BACKUP_CORRUPT if the stream is truncated.
  */
 export async function writePart(
-  { folder, number, protection }: { readonly folder: string; readonly number: number; readonly protection: FileProtection },
+  {
+    folder,
+    number,
+    protection,
+  }: { readonly folder: string; readonly number: number; readonly protection: FileProtection },
   stream: AsyncIterable<Uint8Array>,
   onProgress: (documents: number, expected: number | undefined) => void,
 ): Promise<BackupPart> {
@@ -32,10 +35,10 @@ export async function writePart(
   });
   try {
     // A file that an interrupted backup left behind would keep its mode.
-rmSync(partial, { force: true });
-const output = createWriteStream(partial, { mode: 0o600 });
-await pipeline(watch.pass(stream), createGzip(), protection.cipher(), count, output);
-const { salt } = protection;
+    rmSync(partial, { force: true });
+    const output = createWriteStream(partial, { mode: 0o600 });
+    await pipeline(watch.pass(stream), createGzip(), protection.cipher(), count, output);
+    const { salt } = protection;
     const { head, end } = watch.ends();
     const file = `${String(number).padStart(6, '0')}-${head.kind}.jsonl.gz${salt === undefined ? '' : '.enc'}`;
     syncFile(partial);

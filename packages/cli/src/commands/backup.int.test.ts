@@ -228,11 +228,17 @@ test('reports a target time that the backup does not reach', async () => {
 });
 
 test('a backup is private to its owner, and can be encrypted', async () => {
-  const [secret, good, bad] = ['secret', 'good', 'bad'].map((name) => join(folder, name)) as [string, string, string];
+  const [secret, good, bad] = ['secret', 'good', 'bad'].map((name) => join(folder, name)) as [
+    string,
+    string,
+    string,
+  ];
   writeFileSync(good, 'correct horse battery\n', { mode: 0o600 });
   writeFileSync(bad, 'another horse battery\n', { mode: 0o600 });
   expect((await run('backup', secret, '--passphrase-file', good)).out).toContain('.jsonl.gz.enc');
-  const modes = ['', ...readdirSync(secret)].map((name) => statSync(join(secret, name)).mode & 0o777);
+  const modes = ['', ...readdirSync(secret)].map(
+    (name) => statSync(join(secret, name)).mode & 0o777,
+  );
   if (process.platform !== 'win32') expect(modes).toEqual([0o700, 0o600, 0o600]);
   expect((await run('backup', secret)).err).toContain('is encrypted');
   const restore = ['restore', secret, '--data', join(folder, 'decrypted'), '--passphrase-file'];

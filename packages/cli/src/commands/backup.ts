@@ -3,7 +3,13 @@ import { join } from 'node:path';
 import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { passphraseOption, protectionOf, readPassphrase } from '../backup/encryption.ts';
-import { partsUpTo, readManifest, writeManifest, type BackupPart, type Manifest } from '../backup/manifest.ts';
+import {
+  partsUpTo,
+  readManifest,
+  writeManifest,
+  type BackupPart,
+  type Manifest,
+} from '../backup/manifest.ts';
 import { readPart } from '../backup/read-part.ts';
 import { writePart } from '../backup/write-part.ts';
 import { cannotWrite } from '../output/target.ts';
@@ -15,7 +21,7 @@ import type { Setup } from './index.ts';
 
 interface BackupFlags extends ConnectionFlags {
   readonly full: boolean;
-readonly passphraseFile?: string;
+  readonly passphraseFile?: string;
 }
 
 export const setupBackup: Setup = (command, terminal) => {
@@ -23,7 +29,7 @@ export const setupBackup: Setup = (command, terminal) => {
     .option('-u, --url <url>', 'address of the server (or THEMIS_URL)')
     .option('--full', 'take a full backup even if an incremental one is possible', false)
     .option(passphraseOption, 'encrypt the backup with the passphrase in this file')
-.addHelpText(
+    .addHelpText(
       'after',
       `
 The first backup in a folder is a full backup; later ones are incremental. Reads and writes continue meanwhile.
@@ -59,7 +65,7 @@ async function backUpInto(
     const progress = new Progress(progressSink(terminal), 'documents');
     const number = manifest.parts.length + 1;
     const target = { folder, number, protection: protectionOf(passphrase) };
-const part = await writePart(target, client.backup({ after }), (count, expected) =>
+    const part = await writePart(target, client.backup({ after }), (count, expected) =>
       progress.update(count, expected === undefined ? undefined : Math.min(1, count / expected)),
     );
     progress.end();
@@ -67,7 +73,6 @@ const part = await writePart(target, client.backup({ after }), (count, expected)
     return part;
   };
   try {
-    
     try {
       return await copy(after);
     } catch (error) {
@@ -86,7 +91,11 @@ const part = await writePart(target, client.backup({ after }), (count, expected)
  * Returns the token at which an incremental backup continues, after checking that it could be restored:
  * the earlier files are present, and use the same passphrase.
  */
-async function endOfChain(folder: string, { parts }: Manifest, passphrase: string | undefined): Promise<string | undefined> {
+async function endOfChain(
+  folder: string,
+  { parts }: Manifest,
+  passphrase: string | undefined,
+): Promise<string | undefined> {
   const last = parts.at(-1);
   if (last === undefined) return undefined;
   for (const { file, bytes } of partsUpTo(folder, undefined)) {

@@ -42,6 +42,17 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Generate TypeScript types for the documents of all collections.',
     load: async () => (await import('./types.ts')).setupTypes,
   },
+  alter: {
+    usage: 'alter <collection> <change>',
+    description:
+      'Rename a collection, or add, drop, rename and change its columns and constraints.',
+    load: async () => (await import('./alter.ts')).setupAlter,
+  },
+  'drop-namespace': {
+    usage: 'drop-namespace <name>',
+    description: 'Drop a namespace with all its collections, graphs and analyzers.',
+    load: async () => (await import('./alter.ts')).setupDropNamespace,
+  },
   backup: {
     usage: 'backup <folder>',
     description: 'Take a consistent full or incremental backup of a running server.',

@@ -1,6 +1,4 @@
-
 import { createReadStream, statSync } from 'node:fs';
-
 
 import { themisError } from '@themisdb/protocol';
 import { InvalidArgumentError } from 'commander';
@@ -17,7 +15,7 @@ interface RestoreFlags {
   readonly data: string;
   readonly to?: Date;
   readonly shards?: number;
-readonly passphraseFile?: string;
+  readonly passphraseFile?: string;
 }
 
 export const setupRestore: Setup = (command, terminal) => {
@@ -30,7 +28,7 @@ export const setupRestore: Setup = (command, terminal) => {
       whole(1, 1024),
     )
     .option(passphraseOption, 'file with the passphrase of an encrypted backup')
-.addHelpText(
+    .addHelpText(
       'after',
       `
 Every file is verified before anything is written. Afterwards, start a server on the data folder.
@@ -55,8 +53,9 @@ Example:
         upTo,
         shards: flags.shards,
         onProgress: (done) => progress.update(done, expected && Math.min(1, done / expected)),
-        onExpired: (name, points) => terminal.stderr.write(`${name}: left out ${plural(points, 'expired point')}\n`),
-onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
+        onExpired: (name, points) =>
+          terminal.stderr.write(`${name}: left out ${plural(points, 'expired point')}\n`),
+        onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
       });
       progress.end();
       const wanted = flags.to?.toISOString() ?? time;
@@ -77,8 +76,8 @@ interface Source {
 async function fromFolder(folder: string, { to, passphraseFile }: RestoreFlags): Promise<Source> {
   const parts = partsUpTo(folder, to);
   const passphrase = readPassphrase(passphraseFile);
-const streams = [];
-for (const part of parts) streams.push(await readPart(folder, part, passphrase));
+  const streams = [];
+  for (const part of parts) streams.push(await readPart(folder, part, passphrase));
   const reached = parts.at(-1)!.time;
   return {
     streams,
@@ -100,4 +99,3 @@ function parseTime(text: string): Date {
   if (!Number.isNaN(time.getTime())) return time;
   throw new InvalidArgumentError('Give a date and time, for example 2026-12-17T18:00:00Z.');
 }
-

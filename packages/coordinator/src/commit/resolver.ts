@@ -7,6 +7,8 @@ export interface ResolverOptions {
   readonly shards: ReadonlyMap<number, Shard>;
   /** This node's replicas. */
   readonly stores: ReadonlyMap<number, ShardStore>;
+  /** Undoes abandoned schema changes. Called in each round in which this node leads shard 1. */
+  recoverSchema(): Promise<void>;
 }
 
 /** A transaction that is found in two consecutive rounds counts as abandoned. */
@@ -64,6 +66,8 @@ export class Resolver {
       for (const [id, decision] of prepared.decisions)
         visit(`${shard} decided ${id}`, () => this.#complete(shard, id, decision));
     }
+    if (this.#options.stores.get(1)?.context.pipeline.isLeading === true)
+      void this.#attempt('schema', () => this.#options.recoverSchema());
     this.#seenBefore = seen;
   }
 

@@ -21,15 +21,15 @@ import { assert, makeObject, type Value, type ValueObject } from '@themisdb/base
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import {
   formatTimestamp,
-  vectorSpecOf,
   type Change,
-type ChangesRequest,
+  type ChangesRequest,
   type ResumeToken,
   type CollectionInfo,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
 import { mustHaveReached } from '../changes/changes.ts';
+import { indexSpecOf, specOf } from '../collections/declarations.ts';
 import type { Session } from '../session/session.ts';
 import {
   backupFormat,
@@ -70,9 +70,9 @@ async function* chunksOf(session: Session, after: ResumeToken | undefined): Asyn
   const transaction = await store.beginSnapshot({ readOnly: true });
   try {
     const to = await store.changesEnd(transaction);
-    
+
     if (after !== undefined) await mustBeReplayable(store, after, to);
-const collections = allCollections(transaction);
+    const collections = allCollections(transaction);
     yield line({ $backup: headOf(store, transaction, { collections, after, to }) });
     const count = yield* after === undefined
       ? documentsOf(transaction, collections)
@@ -123,34 +123,10 @@ function headOf(
 }
 
 function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollection {
-  const { namespace, name, model, type, schema, columns, foreignKeys } = collection;
-  const { retention, encryption, shardKey, disjoint } = collection;
-  const vector = vectorSpecOf(collection);
   return {
-    namespace,
-    spec: {
-      name,
-      model,
-      type,
-      schema,
-      columns,
-      foreignKeys,
-      vector,
-      retention,
-      encryption,
-      shardKey,
-      disjoint,
-    },
-    indexes: collection.indexes.filter(({ state }) => state === 'ready').map((index) => ({
-      name: index.name,
-      type: index.type,
-      fields: index.fields,
-      unique: index.unique,
-      sparse: index.sparse,
-      deduplicate: index.deduplicate,
-      storedValues: index.storedValues,
-      params: index.params,
-    })),
+    namespace: collection.namespace,
+    spec: specOf(collection),
+    indexes: collection.indexes.filter(({ state }) => state === 'ready').map(indexSpecOf),
     count: store.approximateCount(collection),
   };
 }
@@ -211,18 +187,30 @@ function withoutDerived(document: ValueObject): ValueObject {
 /** The URN prefix of time series. Their changes are skipped, because every part contains all points. */
 const series = 'urn:themis:timeseries:';
 
-async function* changesOf(store: Store, after: ResumeToken, upTo: ResumeToken): AsyncGenerator<string, number> {
+async function* changesOf(
+  store: Store,
+  after: ResumeToken,
+  upTo: ResumeToken,
+): AsyncGenerator<string, number> {
   let count = 0;
   for await (const changes of pagesOf(store, { after, upTo })) {
-    if (changes.length > 0) yield changes.map((change) => line({ $change: changeOf(change) })).join('');
+    if (changes.length > 0)
+      yield changes.map((change) => line({ $change: changeOf(change) })).join('');
     count += changes.length;
   }
   return count;
 }
 
-async function* pagesOf(store: Store, request: Omit<ChangesRequest, 'limit'>): AsyncGenerator<readonly Change[]> {
-  for (let { after } = request; ; ) {
-    const { changes, next, hasMore } = await store.readChanges({ ...request, after, limit: changesPerRead });
+async function* pagesOf(
+  store: Store,
+  request: Omit<ChangesRequest, 'limit'>,
+): AsyncGenerator<readonly Change[]> {
+  for (let { after } = request; ;) {
+    const { changes, next, hasMore } = await store.readChanges({
+      ...request,
+      after,
+      limit: changesPerRead,
+    });
     yield changes.filter((change) => change.urn?.startsWith(series) !== true);
     if (!hasMore) return;
     after = next;
@@ -235,14 +223,18 @@ async function* pagesOf(store: Store, request: Omit<ChangesRequest, 'limit'>): A
  *
  * @throws CHANGES_TRIMMED
  */
-async function mustBeReplayable(store: Store, after: ResumeToken, upTo: ResumeToken): Promise<void> {
+async function mustBeReplayable(
+  store: Store,
+  after: ResumeToken,
+  upTo: ResumeToken,
+): Promise<void> {
   const written = new Set<string>();
   for await (const changes of pagesOf(store, { after, upTo, omitsDocuments: true })) {
     for (const { namespace, collection, operation, uuid } of changes) {
       const name = `${namespace}/${collection}`;
       if (operation === 'insert' || operation === 'update') written.add(name);
       // Clearing a collection also deletes the versions that its earlier changes refer to.
-      if (uuid === undefined && written.has(name))
+      if (operation === 'rewrite' || (uuid === undefined && written.has(name)))
         throw themisError('CHANGES_TRIMMED', {
           message: `the changes of ${name} before its ${operation} are no longer kept: make a full backup`,
         });
@@ -252,6 +244,7 @@ async function mustBeReplayable(store: Store, after: ResumeToken, upTo: ResumeTo
 
 function changeOf(change: Change): BackedUpChange {
   const { namespace, collection, timestamp, operation, uuid, document } = change;
+  assert(operation !== 'rewrite', 'a rewrite requires a full backup');
   const isWrite = operation === 'insert' || operation === 'update';
   if (isWrite && document === undefined) {
     throw themisError('CHANGES_TRIMMED', {

@@ -1,7 +1,7 @@
 import { objectFrom } from '@themisdb/base';
 import {
   oldestKept,
-runTransaction,
+  runTransaction,
   type CollectionInfo,
   type SeriesWrite,
   type Store,
@@ -44,7 +44,9 @@ export class RestorePoints {
 
   add({ tags, times, values }: BackedUpPoints): void {
     if (!this.#isSkipping)
-      this.#sections.at(-1)!.series.push({ tags: objectFrom(tags), times, values, isVerbatim: true });
+      this.#sections
+        .at(-1)!
+        .series.push({ tags: objectFrom(tags), times, values, isVerbatim: true });
   }
 
   /** Returns the number of points written. */
@@ -68,13 +70,18 @@ export class RestorePoints {
 }
 
 /** Counts the points of a collection without a retention that `retention` would expire at `nowMs`. */
-export async function countExpired(store: Store, collection: CollectionInfo, { retention, nowMs }: { readonly retention: string; readonly nowMs: number }): Promise<number> {
+export async function countExpired(
+  store: Store,
+  collection: CollectionInfo,
+  { retention, nowMs }: { readonly retention: string; readonly nowMs: number },
+): Promise<number> {
   const to = oldestKept({ ...collection, retention }, nowMs) - 1;
   const { result } = await runTransaction(store, { readOnly: true }, async (transaction) => {
     let count = 0;
     for await (const batch of transaction.scan(collection))
       for (const { uuid } of batch)
-        for await (const { times } of transaction.readPoints(collection, uuid, { to })) count += times.length;
+        for await (const { times } of transaction.readPoints(collection, uuid, { to }))
+          count += times.length;
     return count;
   });
   return result;

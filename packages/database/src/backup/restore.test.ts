@@ -6,7 +6,11 @@ import { withDatabase, type TestDatabase } from '../testing/test-database.ts';
 const dayMs = 86_400_000;
 
 /** Restores the parts, and returns what `read` finds in the restored database. */
-async function restored<Result>({ env }: TestDatabase, parts: readonly Part[], read: (copy: TestDatabase) => Result | Promise<Result>): Promise<Result> {
+async function restored<Result>(
+  { env }: TestDatabase,
+  parts: readonly Part[],
+  read: (copy: TestDatabase) => Result | Promise<Result>,
+): Promise<Result> {
   const copy = await restoreBackup(env, parts);
   try {
     return await read(copy);
@@ -21,35 +25,66 @@ test('a unique index that is still being built, and will fail, is not part of a 
   withDatabase({}, async (source) => {
     const big = await source.database.createCollection({ name: 'big' });
     await source.database.query('FOR i IN 0..3000 INSERT { m: i % 3000 } INTO big').all();
-    const building = big.createIndex({ type: 'persistent', fields: ['m'], unique: true }).catch(() => 'refused');
+    const building = big
+      .createIndex({ type: 'persistent', fields: ['m'], unique: true })
+      .catch(() => 'refused');
     while (big.info().indexes.length === 0) await source.env.timers.yield();
     const parts = await takeBackup(source);
     expect(await building).toBe('refused');
-    expect(await restored(source, parts, ({ database }) => database.collections()[0]!.indexes)).toEqual([]);
+    expect(
+      await restored(source, parts, ({ database }) => database.collections()[0]!.indexes),
+    ).toEqual([]);
   }));
 
 test('points come back whatever their time, under the retention of the last part', () =>
   withDatabase({}, async (source) => {
     const { database, open, env } = source;
-    const meter = await database.createCollection({ name: 'meter', model: 'timeseries', retention: 'P1D' });
+    const meter = await database.createCollection({
+      name: 'meter',
+      model: 'timeseries',
+      retention: 'P1D',
+    });
     const full = await takeBackup(source);
     await open.store.alterCollection(meter.info(), { retention: undefined });
     const times = [19 * dayMs, env.clock.nowMs() - 5 * dayMs];
-    await database.query('FOR t IN @times INSERT { time: DATE_ISO8601(t), value: 1 } INTO meter', { times }).all();
-    expect(await restored(source, await takeBackup(source, full), rowsOf('FOR p IN meter RETURN p.time'))).toEqual(times);
+    await database
+      .query('FOR t IN @times INSERT { time: DATE_ISO8601(t), value: 1 } INTO meter', { times })
+      .all();
+    expect(
+      await restored(
+        source,
+        await takeBackup(source, full),
+        rowsOf('FOR p IN meter RETURN p.time'),
+      ),
+    ).toEqual(times);
   }));
 
 test('a unique value that was held twice in the order of the changes does not stop a restore', () =>
   withDatabase({}, async (source) => {
     const columns = [{ name: 'n', type: 'int', unique: true }] as const;
-    const seats = await source.database.createCollection({ name: 'seats', model: 'relational', columns });
-    await seats.insertMany([{ _key: 'a', n: 1 }, { _key: 'b', n: 2 }]);
+    const seats = await source.database.createCollection({
+      name: 'seats',
+      model: 'relational',
+      columns,
+    });
+    await seats.insertMany([
+      { _key: 'a', n: 1 },
+      { _key: 'b', n: 2 },
+    ]);
     const full = await takeBackup(source);
     await source.database.transaction(async (transaction) => {
-      for (const [key, n] of [['a', 0], ['b', 1], ['a', 2]] as const) await transaction.collection('seats').put(key, { n });
+      for (const [key, n] of [
+        ['a', 0],
+        ['b', 1],
+        ['a', 2],
+      ] as const)
+        await transaction.collection('seats').put(key, { n });
     });
     const parts = await takeBackup(source, full);
-    expect(await restored(source, parts, rowsOf('FOR s IN seats SORT s.n RETURN s._key'))).toEqual(['b', 'a']);
+    expect(await restored(source, parts, rowsOf('FOR s IN seats SORT s.n RETURN s._key'))).toEqual([
+      'b',
+      'a',
+    ]);
   }));
 
 test('a document at the limit of nesting is restored from an incremental part', () =>
@@ -57,16 +92,23 @@ test('a document at the limit of nesting is restored from an incremental part', 
     const deep = await source.database.createCollection({ name: 'deep' });
     const full = await takeBackup(source);
     await deep.put('a', { v: Array.from({ length: 127 }).reduce<Value>((inner) => [inner], 1) });
-    expect(await restored(source, await takeBackup(source, full), rowsOf('RETURN LENGTH(deep)'))).toEqual([1]);
+    expect(
+      await restored(source, await takeBackup(source, full), rowsOf('RETURN LENGTH(deep)')),
+    ).toEqual([1]);
   }));
 
 test('a graph whose collection was dropped, and an analyzer in an empty namespace, come back', () =>
   withDatabase({}, async (source) => {
     const { database, open } = source;
-    await database.createGraph({ name: 'g', edgeDefinitions: [{ collection: 'e', from: ['v'], to: ['v'] }] });
+    await database.createGraph({
+      name: 'g',
+      edgeDefinitions: [{ collection: 'e', from: ['v'], to: ['v'] }],
+    });
     await database.collection('v').drop();
     await open.store.createAnalyzer('empty', 'same', objectFrom({ type: 'identity' }));
-    const catalog = await restored(source, await takeBackup(source), (copy) => copy.open.store.catalog());
+    const catalog = await restored(source, await takeBackup(source), (copy) =>
+      copy.open.store.catalog(),
+    );
     expect([catalog.graphs('default').length, catalog.analyzers('empty').length]).toEqual([1, 1]);
   }));
 

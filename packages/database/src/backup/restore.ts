@@ -17,23 +17,22 @@
 // R4. Stored data is never judged by the rules for new data. Changes are replayed one by one, so even a
 // unique value may be held twice until the end.
 
-import { assert, concatBytes, hasCode, utf8Decode } from '@themisdb/base';
+import { assert, concatBytes, hasCode, retentionNowMs, utf8Decode } from '@themisdb/base';
 import {
   NdjsonReader,
   parseJson,
-  
   themisError,
   type NdjsonLine,
   type NdjsonSink,
   type Uuid,
 } from '@themisdb/protocol';
 import {
+  hasTarget,
   runTransaction,
   type AlterableSpec,
   type CollectionInfo,
   type CollectionSpec,
-type IndexSpec,
-  
+  type IndexSpec,
   type Transaction,
 } from '@themisdb/storage';
 import { targetOfKey } from '../lookup/reference.ts';
@@ -149,7 +148,8 @@ export class Restore implements NdjsonSink {
     for (const declared of restored) await this.#bringUpToDate(declared);
     for (const { namespace, ...spec } of graphs) {
       const names = spec.edgeDefinitions.map(({ collection }) => collection);
-      const isLater = this.#earlier !== this.#head && names.some((name) => !this.#find(namespace, name));
+      const isLater =
+        this.#earlier !== this.#head && names.some((name) => !this.#find(namespace, name));
       if (!isLater) await store.createGraph(namespace, spec, { isRestored: true });
     }
     return this.#count;
@@ -178,21 +178,32 @@ export class Restore implements NdjsonSink {
     const collection = this.#find(namespace, spec.name)!;
     const { schema, retention, encryption } = spec;
     if (retention !== undefined) {
-      const count = await countExpired(store, collection, { retention, nowMs: env.clock.nowMs() });
+      const count = await countExpired(store, collection, {
+        retention,
+        nowMs: retentionNowMs(env.clock),
+      });
       this.#count -= count;
       if (count > 0) this.#options.onExpired?.(nameOf(collection), count);
     }
-    const earlier = this.#earlier!.collections.find((one) => one.namespace === namespace && one.spec.name === spec.name);
+    const earlier = this.#earlier!.collections.find(
+      (one) => one.namespace === namespace && one.spec.name === spec.name,
+    );
     // Keys may have been rotated since the first part. Ignore the keyring of a newer collection with the
     // same name, which cannot decrypt these documents.
     const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
+    const { columns, foreignKeys } = constraintsThatHold(collection, spec, earlier?.spec);
     const wanted = {
       schema,
       retention,
-      ...constraintsThatHold(collection, spec, earlier?.spec),
+      columns,
+      // Older versions let the target of a foreign key be dropped.
+      foreignKeys: foreignKeys?.filter((key) =>
+        hasTarget(store.catalog(), { from: collection, key }),
+      ),
       ...(isSameRing && { encryption: withAllTokenKeys(encryption) }),
     };
-    if (Object.values(wanted).some((each) => each !== undefined)) await store.alterCollection(collection, wanted);
+    if (Object.values(wanted).some((each) => each !== undefined))
+      await store.alterCollection(collection, wanted);
   }
 
   async #createIndex(collection: CollectionInfo, index: IndexSpec): Promise<void> {
@@ -314,8 +325,16 @@ export class Restore implements NdjsonSink {
   /** Finds a collection, or creates it with nothing that could refuse or expire a record (R4). */
   async #declare({ namespace, spec }: BackedUpCollection): Promise<CollectionInfo> {
     const columns = spec.columns?.map((column) => ({ ...column, unique: false }));
-    const bare = { ...spec, columns, schema: undefined, foreignKeys: undefined, retention: undefined };
-    return this.#find(namespace, spec.name) ?? this.#database.store.createCollection(namespace, bare);
+    const bare = {
+      ...spec,
+      columns,
+      schema: undefined,
+      foreignKeys: undefined,
+      retention: undefined,
+    };
+    return (
+      this.#find(namespace, spec.name) ?? this.#database.store.createCollection(namespace, bare)
+    );
   }
 
   #addProgress(count: number): void {
@@ -378,9 +397,15 @@ async function applyIn(transaction: Transaction, change: BackedUpChange): Promis
  * Returns the columns and foreign keys to declare. Between two parts, a constraint is known to hold only if
  * both parts have it, or if its unique index could be built.
  */
-function constraintsThatHold({ indexes }: CollectionInfo, later: CollectionSpec, earlier: CollectionSpec = later): AlterableSpec {
-  const isUnique = (name: string): boolean => indexes.some(({ unique, fields }) => unique && fields.join() === name);
-  const wasNotNull = (name: string): boolean => earlier.columns?.some((old) => old.name === name && old.notNull) === true;
+function constraintsThatHold(
+  { indexes }: CollectionInfo,
+  later: CollectionSpec,
+  earlier: CollectionSpec = later,
+): AlterableSpec {
+  const isUnique = (name: string): boolean =>
+    indexes.some(({ unique, fields }) => unique && fields.join() === name);
+  const wasNotNull = (name: string): boolean =>
+    earlier.columns?.some((old) => old.name === name && old.notNull) === true;
   const oldKeys = new Set(earlier.foreignKeys?.map((key) => JSON.stringify(key)));
   return {
     columns: later.columns?.map((column) => ({

@@ -1,14 +1,13 @@
 import { hasCode, objectFrom } from '@themisdb/base';
+import { mustHaveColumn } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
-  vectorSpecOf,
-  type AlterableSpec,
+  parseAttributePath,
   type CollectionInfo,
   type CollectionSpec,
   type IndexInfo,
   type IndexSpec,
-  type SchemaSpec,
   type Store,
 } from '@themisdb/storage';
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
@@ -17,14 +16,8 @@ import { rewriteStale } from '../encryption/rewrite-stale.ts';
 import type { Session } from '../session/session.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { mustIndex } from '../lookup/must-index.ts';
-
-/** Changes to a collection. Omitted properties stay as they are; null removes what was declared. */
-export interface CollectionChange {
-  readonly schema?: SchemaSpec | null | undefined;
-  readonly columns?: CollectionSpec['columns'];
-  readonly foreignKeys?: CollectionSpec['foreignKeys'];
-  readonly retention?: string | null | undefined;
-}
+import { Alteration } from './alter-collection.ts';
+import type { CollectionChange } from './collection-change.ts';
 
 export interface CreateOptions {
   /**
@@ -88,21 +81,35 @@ export class Collections {
     }
   }
 
-  /** Changes the declaration. Existing entities are not validated again. */
+  /**
+   * Changes the declaration atomically. Existing entities are converted and validated, while writers wait.
+   *
+   * @throws UNKNOWN_COLUMN, INVALID_FIELD or COLLECTION_EXISTS; SCHEMA_VIOLATION, UNIQUE_VIOLATION or
+   * FOREIGN_KEY_VIOLATION with the key of an offending entity.
+   */
   async alter(name: string, change: CollectionChange): Promise<CollectionInfo> {
+    return await new Alteration(this.#beginChange(), this.get(name), change).run();
+  }
+
+  /**
+   * Drops all graphs, collections and analyzers of the namespace. After a failure, call it again to drop
+   * the rest. @throws NAMESPACE_NOT_FOUND
+   */
+  async dropAll(): Promise<void> {
     const { database, namespace } = this.#beginChange();
-    const collection = this.get(name);
-    const { model, type, encryption, shardKey } = collection;
-    const { schema = collection.schema, retention = collection.retention } = change;
-    const next: AlterableSpec = {
-      schema: schema ?? undefined,
-      columns: change.columns ?? collection.columns,
-      foreignKeys: change.foreignKeys ?? collection.foreignKeys,
-      retention: retention ?? undefined,
-    };
-    const vector = vectorSpecOf(collection);
-    database.checkSpec(namespace, { name, model, type, vector, encryption, shardKey, ...next });
-    return database.store.alterCollection(collection, next);
+    const { store } = database;
+    if (!store.catalog().namespaces().includes(namespace))
+      throw themisError('NAMESPACE_NOT_FOUND', { message: `there is no namespace ${namespace}` });
+    for (const { name } of store.catalog().graphs(namespace))
+      await store.dropGraph(namespace, name);
+    // Foreign keys may form a cycle, in which no collection could be dropped first.
+    for (const collection of store.catalog().collections(namespace))
+      if (collection.foreignKeys !== undefined)
+        await store.alterCollection(collection, { foreignKeys: undefined });
+    for (const collection of store.catalog().collections(namespace))
+      await store.dropCollection(collection);
+    for (const { name } of store.catalog().analyzers(namespace))
+      await store.dropAnalyzer(namespace, name);
   }
 
   async drop(name: string): Promise<void> {
@@ -124,6 +131,8 @@ export class Collections {
   ): Promise<{ readonly index: IndexInfo; readonly isNew: boolean }> {
     const { database } = this.#beginChange();
     const collection = this.get(name);
+    for (const path of [...spec.fields, ...(spec.storedValues ?? [])])
+      mustHaveColumn(collection, parseAttributePath(path).steps[0]!);
     const stored = encryptedIndex(collection, this.#withDefinition(spec));
     // Equal values have equal index tokens only after all entities are encrypted with the same key.
     if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);

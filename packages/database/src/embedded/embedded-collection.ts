@@ -73,6 +73,7 @@ export function makeCollection<T extends object>(session: Session, name: string)
     },
     createIndex: async (spec) => (await collections.createIndex(name, spec)).index,
     dropIndex: async (nameOrId) => collections.dropIndex(name, nameOrId),
+    alter: async (change) => collections.alter(name, change),
     truncate: async () => collections.truncate(name),
     drop: async () => collections.drop(name),
   };

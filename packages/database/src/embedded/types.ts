@@ -22,6 +22,7 @@ import type {
   Isolation,
 } from '@themisdb/storage';
 import type { Explanation, QueryOptions, QueryRun } from '@themisdb/query';
+import type { CollectionChange } from '../collections/collection-change.ts';
 import type { CreateOptions } from '../collections/collections.ts';
 
 /** A query with its bind parameters, as the `aql` tag creates it. */
@@ -67,6 +68,9 @@ export interface Database {
     spec: CollectionSpec,
     options?: CreateOptions,
   ): Promise<Collection<T>>;
+
+  /** Drops all collections, graphs and analyzers of this namespace. */
+  dropNamespace(): Promise<void>;
 
   /** All graphs, sorted by name. */
   graphs(): readonly GraphInfo[];
@@ -189,6 +193,8 @@ export interface Collection<T extends object = ValueObject> extends EntityOperat
   createIndex(spec: IndexSpec): Promise<IndexInfo>;
   /** Drops an index by name or id. @throws INDEX_NOT_FOUND */
   dropIndex(nameOrId: string | number): Promise<void>;
+  /** Changes the declaration atomically, converting and validating the existing entities. */
+  alter(change: CollectionChange): Promise<CollectionInfo>;
   truncate(): Promise<void>;
   drop(): Promise<void>;
 }

@@ -1,5 +1,6 @@
+import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
+import type { CollectionInfo, CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/storage';
 import { refuseTransaction } from '../collections/collections.ts';
 import type { Session } from '../session/session.ts';
 
@@ -42,9 +43,18 @@ export class Graphs {
       ({ name }) => store.catalog().find(namespace, name) === undefined,
     );
     for (const collection of missing) database.checkSpec(namespace, collection);
-    for (const collection of missing) await store.createCollection(namespace, collection);
     const isNew = store.catalog().findGraph(namespace, spec.name) === undefined;
-    return { graph: await store.createGraph(namespace, spec), isNew };
+    const created: CollectionInfo[] = [];
+    try {
+      for (const collection of missing)
+        created.push(await store.createCollection(namespace, collection));
+      return { graph: await store.createGraph(namespace, spec), isNew };
+    } catch (error) {
+      // A graph that is refused leaves no collections behind.
+      if (hasCode(error, 'INVALID_GRAPH', 'INVALID_NAME', 'GRAPH_EXISTS'))
+        for (const collection of created) await store.dropCollection(collection);
+      throw error;
+    }
   }
 
   /** Drops the graph but keeps its collections. @throws GRAPH_NOT_FOUND */

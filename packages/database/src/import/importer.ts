@@ -342,9 +342,10 @@ export class Importer implements NdjsonSink {
   }
 
   async #write(withoutAuthorization: Transaction, batch: ImportBatch): Promise<CommittedBatch> {
-    const { onDuplicate, ledger, authorize, collection } = this.#options;
+    const { onDuplicate, ledger, authorize } = this.#options;
     const transaction = authorize(withoutAuthorization);
-    const results = await this.#insert(transaction, batch);
+    const collection = this.#collectionIn(withoutAuthorization);
+    const results = await this.#insert(transaction, collection, batch);
     const outcomes: Outcome[] = [];
     for (let i = 0; i < batch.lines.length; i++) {
       const result = results[i];
@@ -362,14 +363,25 @@ export class Importer implements NdjsonSink {
     return done;
   }
 
-  #insert(transaction: Transaction, { documents }: ImportBatch): Promise<readonly InsertResult[]> {
+  /** A schema change during the import may have replaced the collection with a rewritten one. */
+  #collectionIn({ catalog }: Transaction): CollectionInfo {
+    const { collection } = this.#options;
+    return catalog.find(collection.namespace, collection.name) ?? collection;
+  }
+
+  #insert(
+    transaction: Transaction,
+    collection: CollectionInfo,
+    { documents }: ImportBatch,
+  ): Promise<readonly InsertResult[]> {
     return isEncoded(documents)
       ? transaction.insertRows(documents)
-      : transaction.insertMany(this.#options.collection, documents);
+      : transaction.insertMany(collection, documents);
   }
 
   async #overwrite(transaction: Transaction, document: ValueObject): Promise<Outcome> {
-    const { collection, onDuplicate } = this.#options;
+    const { onDuplicate } = this.#options;
+    const collection = this.#collectionIn(transaction);
     const uuid = uuidOfKey(collection, document['_key'] as string);
     try {
       await (onDuplicate === 'replace'
@@ -377,6 +389,7 @@ export class Importer implements NdjsonSink {
         : transaction.update(collection, uuid, document));
       return 'updated';
     } catch (error) {
+      if (hasCode(error, 'WRITE_CONFLICT')) throw error;
       return { error };
     }
   }

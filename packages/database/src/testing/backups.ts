@@ -1,4 +1,5 @@
-import { utf8Encode } from '@themisdb/base';
+import { hasCode, utf8Encode } from '@themisdb/base';
+import { restoreRules } from '@themisdb/models';
 import { embeddedCaller } from '../access/caller.ts';
 import { unrestricted } from '../access/principal.ts';
 import { backUp } from '../backup/backup.ts';
@@ -11,7 +12,10 @@ import { openTestDatabase, type TestDatabase, type TestDatabaseOptions } from '.
 export type Part = readonly string[];
 
 /** Takes a backup that continues `parts`. Like the command line, it starts anew if the server asks for that. */
-export async function takeBackup({ open }: TestDatabase, parts: readonly Part[] = []): Promise<readonly Part[]> {
+export async function takeBackup(
+  { open }: Pick<TestDatabase, 'open'>,
+  parts: readonly Part[] = [],
+): Promise<readonly Part[]> {
   const session = new Session(open, embeddedCaller('default', unrestricted));
   const last = parts.at(-1)?.[0];
   const after = last && (JSON.parse(last) as { $backup: BackupHead }).$backup.to;
@@ -20,15 +24,19 @@ export async function takeBackup({ open }: TestDatabase, parts: readonly Part[] 
     for await (const chunk of backUp(session, after)) part.push(chunk);
   } catch (error) {
     // Over HTTP, an error reaches the client only before the first line.
-    if (after === undefined || part.length > 0) throw error;
-    return takeBackup({ open } as TestDatabase);
+    if (after === undefined || part.length > 0 || !hasCode(error, 'CHANGES_TRIMMED')) throw error;
+    return takeBackup({ open });
   }
   return [...parts, part];
 }
 
 /** Restores a backup into a new database, and opens that database. */
-export async function restoreBackup(env: TestDatabase['env'], parts: readonly Part[], options: TestDatabaseOptions = {}): Promise<TestDatabase> {
-  const { open, files } = await openTestDatabase(env, { ...options, rules: () => undefined });
+export async function restoreBackup(
+  env: TestDatabase['env'],
+  parts: readonly Part[],
+  options: TestDatabaseOptions = {},
+): Promise<TestDatabase> {
+  const { open, files } = await openTestDatabase(env, { ...options, rules: restoreRules });
   try {
     const restore = new Restore(open);
     for (const part of parts) await restore.read(bytesOf(part));

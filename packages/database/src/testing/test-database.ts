@@ -52,10 +52,7 @@ export async function openTestDatabase(
     rules = cipher.rules(collectionRules),
   } = options;
   const wal = await openWal(env, { directory: files.directory });
-  const storage = await openShards(
-    { env, wal, engine: files.engine, rules, indexKinds },
-    shards,
-  );
+  const storage = await openShards({ env, wal, engine: files.engine, rules, indexKinds }, shards);
   const { store } = storage;
   cipher.keyrings.followCatalogOf(store);
   let ids = 0;

@@ -1,5 +1,5 @@
 import { attribute, makeObject, suggest, type Value, type ValueObject } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { CollectionInfo, CollectionRules, ColumnSpec } from '@themisdb/storage';
 import { columnTypes } from './column-types.ts';
 
@@ -16,10 +16,10 @@ export function columnRules(
 ): CollectionRules {
   const known = new Set([...systemAttributes, ...columns.map((column) => column.name)]);
   return {
-    prepare(document) {
+    prepare(document, { operation, before }) {
       const unknown = Object.keys(document).find((name) => !known.has(name));
       if (unknown !== undefined) throw unknownColumn(collection, columns, unknown);
-      return complete(collection, columns, document);
+      return complete(collection, columns, document, operation === 'update' ? before : undefined);
     },
   };
 }
@@ -29,17 +29,22 @@ function complete(
   collection: CollectionInfo,
   columns: readonly ColumnSpec[],
   document: ValueObject,
+  patched: ValueObject | undefined,
 ): ValueObject {
   const row = makeObject();
   for (const name of systemAttributes) {
     if (Object.hasOwn(document, name)) row[name] = document[name]!;
   }
   for (const column of columns) {
-    const value = Object.hasOwn(document, column.name)
-      ? attribute(document, column.name)
-      : (column.default ?? null);
+    // A row that is older than a column has null there, which a default declared later must not change.
+    const isOlder = patched !== undefined && !Object.hasOwn(patched, column.name);
+    const value =
+      Object.hasOwn(document, column.name) || isOlder
+        ? attribute(document, column.name)
+        : (column.default ?? null);
     checkColumn(collection, column, value);
-    row[column.name] = value;
+    row[column.name] =
+      value === null ? null : (columnTypes[column.type].normalize?.(value) ?? value);
   }
   return row;
 }
@@ -61,14 +66,26 @@ function columnError(collection: CollectionInfo, column: ColumnSpec, requirement
 }
 
 function unknownColumn(
-  collection: CollectionInfo,
+  collection: Pick<CollectionInfo, 'name'>,
   columns: readonly ColumnSpec[],
   name: string,
+  code: ErrorCode = 'SCHEMA_VIOLATION',
 ): Error {
   const names = columns.map((column) => column.name);
   const hint = suggest(name, names);
-  return themisError('SCHEMA_VIOLATION', {
-    message: `${collection.name} has no column ${JSON.stringify(name.slice(0, 100))}${hint ? `; did you mean "${hint}"?` : ''} Columns: ${names.join(', ')}`,
+  return themisError(code, {
+    message: `${collection.name} has no column ${JSON.stringify(name.slice(0, 100))}${hint ? `; did you mean "${hint}"?` : '.'} Columns: ${names.join(', ')}`,
     details: { collection: collection.name, pointer: `/${name}`, keyword: 'column' },
   });
+}
+
+/** @throws UNKNOWN_COLUMN if the collection has columns, and `name` is neither one nor a system attribute. */
+export function mustHaveColumn(
+  collection: Pick<CollectionInfo, 'name' | 'columns'>,
+  name: string,
+): void {
+  const { columns } = collection;
+  if (columns === undefined || systemAttributes.includes(name)) return;
+  if (!columns.some((column) => column.name === name))
+    throw unknownColumn(collection, columns, name, 'UNKNOWN_COLUMN');
 }

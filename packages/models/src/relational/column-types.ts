@@ -1,11 +1,14 @@
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
 import type { ColumnType } from '@themisdb/storage';
 import { formatChecks } from '../document/formats.ts';
+import { tryStoredTimestamp } from './timestamps.ts';
 
 interface ColumnTypeRule {
   readonly holds: (value: Value) => boolean;
   /** Describes the allowed values in error messages. */
   readonly requirement: string;
+  /** Returns the form in which a value that `holds` is stored. Default: the value itself. */
+  readonly normalize?: (value: Value) => Value;
 }
 
 const isText =
@@ -22,7 +25,8 @@ export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
   float: { holds: isNumber, requirement: 'a number' },
   bool: { holds: (v) => typeof v === 'boolean', requirement: 'true or false' },
   timestamp: {
-    holds: isText(formatChecks['date-time']!),
+    holds: isText((text) => tryStoredTimestamp(text) !== undefined),
+    normalize: (value) => tryStoredTimestamp(value as string)!,
     requirement: 'a string of the form 2026-01-31T12:00:00Z (RFC 3339)',
   },
   date: { holds: isText(formatChecks['date']!), requirement: 'a string of the form 2026-01-31' },

@@ -22,7 +22,7 @@ interface ForeignKey {
  * The rules for foreign keys from and to a collection. A referenced entity must exist. Removing it is
  * refused, removes the referring entities too, or sets their columns to null. Null never refers to
  * anything (SQL:2016 MATCH SIMPLE). All reads go through the writing transaction, so a concurrent
- * removal is a conflict at commit.
+ * removal is a conflict at commit, at any isolation level.
  */
 export function foreignKeyRules(
   collection: CollectionInfo,
@@ -46,9 +46,23 @@ export function foreignKeyRules(
   };
 }
 
+/**
+ * Checks the foreign keys of an existing row. `from` may be the hidden copy of a collection.
+ * @throws FOREIGN_KEY_VIOLATION
+ */
+export async function checkReferences(
+  transaction: Transaction,
+  from: CollectionInfo,
+  row: StoredRecord,
+): Promise<void> {
+  for (const key of keysOf(from, transaction.catalog))
+    await checkTarget(transaction, key, undefined, row);
+}
+
 function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {
   return (from.foreignKeys ?? []).flatMap((spec) => {
-    const to = catalog.find(from.namespace, spec.references.collection);
+    const { collection: name } = spec.references;
+    const to = name === from.name ? from : catalog.find(from.namespace, name);
     return to === undefined ? [] : [{ from, to, spec }];
   });
 }
@@ -84,7 +98,8 @@ async function targetExists(
   if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
   if (typeof value !== 'string') return false;
   const target = await transaction.get(key.to, uuidOfKey(key.to, value));
-  return target !== undefined && (match.size === 1 || matches(target, match));
+  // A UUID finds its entity in either case, but a removal would find only rows with the exact key.
+  return target !== undefined && matches(target, match);
 }
 
 /** The values that entities must have, by column. */

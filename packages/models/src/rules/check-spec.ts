@@ -219,6 +219,8 @@ function checkForeignKey(
       'foreignKeys',
       `includesShardKey requires a shardKey on both ${spec.name} and ${target}`,
     );
+  if (other?.model === 'timeseries')
+    throw invalid('foreignKeys', `${target} holds time series, which cannot be referenced`);
   const column = key.references.column ?? '_key';
   if (shardKey !== undefined && (key.column === spec.shardKey || column === shardKey))
     throw invalid(

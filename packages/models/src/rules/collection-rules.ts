@@ -1,9 +1,10 @@
-import type { ValueObject } from '@themisdb/base';
+import { makeObject, type ValueObject } from '@themisdb/base';
 import type { Catalog, CollectionInfo, CollectionRules, RulesFactory } from '@themisdb/storage';
 import { schemaRules } from '../document/schema-rules.ts';
 import { edgeRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRules } from '../relational/foreign-keys.ts';
+import { tryStoredTimestamp } from '../relational/timestamps.ts';
 
 /** The rules of a collection for its model, which storage runs on every write. */
 export const collectionRules: RulesFactory = (
@@ -12,6 +13,8 @@ export const collectionRules: RulesFactory = (
 ): CollectionRules | undefined => {
   const parts: CollectionRules[] = [];
   if (collection.columns !== undefined) parts.push(columnRules(collection, collection.columns));
+  // A migration copies rows in any order, and checks the other rules when all of them have arrived.
+  if (collection.state === 'hidden') return parts[0];
   if (collection.schema !== undefined) parts.push(schemaRules(collection, collection.schema));
   const edges = edgeRules(collection, catalog);
   if (edges !== undefined) parts.push(edges);
@@ -42,3 +45,22 @@ function chainAfterWrite(steps: readonly AfterWrite[]): AfterWrite {
     for (const step of steps) await step(transaction, write);
   };
 }
+
+/**
+ * The rules of a restore, which refuse nothing. They only convert the timestamps of backups from before
+ * such columns were stored in UTC.
+ */
+export const restoreRules: RulesFactory = ({ columns = [] }) => {
+  const names = columns.filter(({ type }) => type === 'timestamp').map(({ name }) => name);
+  if (names.length === 0) return undefined;
+  return {
+    prepare(document) {
+      const row = Object.assign(makeObject(), document);
+      for (const name of names) {
+        const value = row[name];
+        if (typeof value === 'string') row[name] = tryStoredTimestamp(value) ?? value;
+      }
+      return row;
+    },
+  };
+};

@@ -24,6 +24,10 @@ export class BindContext {
   readonly warnings: PlanWarning[] = [];
   /** The FOR loops over collections, keyed by loop variable. */
   readonly loops: Map<string, Loop> = new Map();
+  /** The variables that hold a row of a relational collection. */
+  readonly tables: Map<string, CollectionInfo> = new Map();
+  /** The variables that hold the value of a `timestamp` column. */
+  readonly timestamps: Set<string> = new Set();
   /** Parameters that are read at run time. Structural parameters, in contrast, are embedded in the plan. */
   readonly runtimeParams: Set<string> = new Set();
   readonly structuralParams: Set<string> = new Set();

@@ -26,6 +26,7 @@ import { withStoredVectorFirst } from '../plan/nearness.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { requireUndeclared, type BindSite } from './bind-site.ts';
 import { reference } from '../plan/build.ts';
+import { checkedColumn, comparedByType } from './bind-columns.ts';
 import { Scope } from './scope.ts';
 
 /**
@@ -56,13 +57,16 @@ export function bindExpression(node: Expression, site: BindSite): Expression {
       return bindTernary(node, site);
     case 'Binary':
       if (node.operator === '&&' || node.operator === '||') return bindLogic(node, site);
-      return {
-        ...node,
-        left: bindExpression(node.left, site),
-        right: hasFixedOperand(node.operator)
-          ? bindFixed(node.right, site)
-          : bindExpression(node.right, site),
-      };
+      return comparedByType(
+        {
+          ...node,
+          left: bindExpression(node.left, site),
+          right: hasFixedOperand(node.operator)
+            ? bindFixed(node.right, site)
+            : bindExpression(node.right, site),
+        },
+        site.context,
+      );
     case 'Expansion':
     case 'ArrayTest':
       return bindInline(node, site);
@@ -79,7 +83,7 @@ export function bindExpression(node: Expression, site: BindSite): Expression {
     case 'FunctionCall':
       return bindCall(node, site);
     default:
-      return bindOperands(node, site);
+      return checkedColumn(bindOperands(node, site), site.context);
   }
 }
 
@@ -257,7 +261,8 @@ function bindMember(node: BoundMember, site: BindSite): Expression {
     );
   }
   let object = bindExpression(node.object, site);
-  for (const name of steps) object = { type: 'Member', span: node.span, object, name };
+  for (const name of steps)
+    object = checkedColumn({ type: 'Member', span: node.span, object, name }, site.context);
   return object;
 }
 

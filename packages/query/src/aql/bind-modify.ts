@@ -9,6 +9,7 @@ import type {
 } from '@themisdb/aql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { valueToExpression } from '../expression/index.ts';
+import { checkedColumn, comparedByType } from './bind-columns.ts';
 import { bindExpression } from './bind-expression.ts';
 import { bindModifyOptions } from './bind-options.ts';
 import { scanAll } from '../plan/build.ts';
@@ -80,6 +81,8 @@ function declareOldAndNew(site: BindSite, hasOld: boolean): { old: string; new: 
 function bindUpsert(clause: Upsert, site: BindSite): void {
   const { context } = site;
   const candidate = context.names.declare('CURRENT');
+  const table = context.findCollection(context.collectionName(clause.collection));
+  if (table?.columns !== undefined) context.tables.set(candidate, table);
   const conditions = bindSearch(clause, candidate, site);
   const insert = bindExpression(clause.insert, site);
   const { hint, ...options } = bindModifyOptions(clause.options, 'UPSERT', context);
@@ -138,7 +141,9 @@ function bindSearch(clause: Upsert, candidate: string, site: BindSite): Expressi
       'UPSERT searches by an object literal or an object parameter, or by FILTER and a condition.',
     );
   }
-  return exampleConditions(example, reference(candidate, search.span), site);
+  return exampleConditions(example, reference(candidate, search.span), site).map((condition) =>
+    condition.type === 'Binary' ? comparedByType(condition, site.context) : condition,
+  );
 }
 
 function exampleOf(name: string, span: Span, site: BindSite): Expression {
@@ -171,7 +176,7 @@ function exampleConditions(
       property.type === 'NamedProperty'
         ? property.name
         : String(site.context.param(property.key.name, property.key.span, 'structural'));
-    const member: Expression = { type: 'Member', span, object, name };
+    const member = checkedColumn({ type: 'Member', span, object, name }, site.context);
     if (property.value.type === 'Object' && property.value.properties.length > 0) {
       return exampleConditions(property.value, member, site);
     }

@@ -15,6 +15,7 @@ import type {
 } from '@themisdb/aql';
 import { isNumber, type Value } from '@themisdb/base';
 import { bindCollect } from './bind-collect.ts';
+import { checkedColumn, noteColumnType } from './bind-columns.ts';
 import { BindContext, type BindInput } from './bind-context.ts';
 import { bindBranch, bindExpression, canWait, emitSubquery } from './bind-expression.ts';
 import { bindModification } from './bind-modify.ts';
@@ -153,6 +154,7 @@ function bindFor(clause: For, site: BindSite): void {
   bindTarget(clause.target, site, (variable) => {
     site.emit({ ...scanAll(context.id(), variable, collection), hint });
     context.loops.set(variable, { collection, searched: undefined });
+    if (collection.columns !== undefined) context.tables.set(variable, collection);
     if (clause.search === undefined) return;
     const { condition, searched } = bindSearch(clause.search, variable, site);
     context.loops.set(variable, { collection, searched });
@@ -251,6 +253,7 @@ function emitLet(variable: string, value: Expression, { context, emit }: BindSit
     (name) => isParameter(name) || constants.has(name),
   );
   if (isConstant) constants.set(variable, value);
+  noteColumnType(variable, checkedColumn(value, context), context);
   emit({ type: 'let', id: context.id(), variable, value });
 }
 

@@ -1,4 +1,5 @@
 import { isNumber, makeObject, objectFrom, type Value } from '@themisdb/base';
+import { tryStoredTimestamp } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import type { AqlFunction } from './contract.ts';
@@ -167,6 +168,11 @@ export const dateFunctions: readonly AqlFunction[] = [
     },
   ),
   define1(
+    'UTC_TIMESTAMP(date) → any',
+    'Converts a date, or each date in an array, to the form of `timestamp` columns: UTC with microseconds. Other values are returned unchanged.',
+    (value) => (Array.isArray(value) ? value.map(utcTimestamp) : utcTimestamp(value)),
+  ),
+  define1(
     'IS_DATESTRING(value) → bool',
     'Whether the value is a string that the date functions accept.',
     (value) => typeof value === 'string' && tryParseDate(value) !== undefined,
@@ -210,3 +216,11 @@ export const dateFunctions: readonly AqlFunction[] = [
   define('DATE_TIMEZONE() → string', 'The time zone of the server: always UTC.', () => 'UTC'),
   define('DATE_TIMEZONES() → array', 'The names of all supported time zones.', () => zoneNames()),
 ];
+
+function utcTimestamp(value: Value): Value {
+  const exact = typeof value === 'string' ? tryStoredTimestamp(value) : undefined;
+  if (exact !== undefined) return exact;
+  const instant = typeof value === 'string' ? tryParseDate(value) : value;
+  const iso = typeof instant === 'number' ? tryFormatIso(Math.floor(instant)) : undefined;
+  return (iso === undefined ? undefined : tryStoredTimestamp(iso)) ?? value;
+}

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/role-matrix.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 
@@ -13,3 +13,9 @@ afterAll(() => server.stop());
 test.each(builtInRoles)('%s can use the routes of its role, in its namespace', (role) =>
   expectRoutesOfRole(server, role),
 );
+
+test('an owner cannot drop a namespace other than the one in which it has its role', async () => {
+  const authorization = `Basic ${btoa('owner:correct horse')}`;
+  const headers = { authorization, 'x-themis-namespace': 'own' };
+  expect((await server.send('DELETE', '/namespaces/foreign', { headers })).status).toBe(403);
+});

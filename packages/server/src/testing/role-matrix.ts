@@ -43,7 +43,8 @@ export async function expectRoutesOfRole(server: TestClient, role: string): Prom
         headers,
         ...(method === 'GET' || method === 'DELETE' ? {} : { json: null }),
       };
-      const response = await server.open(method, path.replaceAll(/\{\w+\}/g, 'x'), sent);
+      const name = path.startsWith('/namespaces/') ? namespace : 'x';
+      const response = await server.open(method, path.replaceAll(/\{\w+\}/g, name), sent);
       response.on('error', () => undefined).destroy();
       const isOpen = permission === 'public';
       const isAboutAll = path === '/api/admin/verify';

@@ -15,11 +15,18 @@ import { indexInfo } from './index-info.ts';
 import { type ShardKeySpec } from './shard-key.ts';
 
 /** Encodes a catalog entry without the collection id, which is part of the key. */
-export function encodeEntry({ info, historyStart, isDropped }: CatalogEntry): Uint8Array {
+export function encodeEntry({
+  info,
+  historyStart,
+  isDropped,
+  publishedAt,
+}: CatalogEntry): Uint8Array {
   const { namespace, name, model, type, schemaVersion, indexes } = info;
   const stored: Record<string, Value> = { namespace, name, model, type, schemaVersion };
   stored['historyStart'] = formatTimestamp(historyStart);
   stored['isDropped'] = isDropped;
+  if (publishedAt !== undefined) stored['publishedAt'] = formatTimestamp(publishedAt);
+  if (info.state !== undefined) stored['state'] = info.state;
   stored['indexes'] = indexes.map(indexToValue);
   if (info.schema) stored['schema'] = plain(info.schema);
   if (info.columns) stored['columns'] = plain(info.columns);
@@ -56,9 +63,12 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     ),
     uuidNamespace: collectionUuidNamespace(namespace, name),
     schemaVersion: stored['schemaVersion'] as number,
+    state: stored['state'] as CollectionInfo['state'],
   };
   const historyStart = BigInt(`0x${stored['historyStart'] as string}`);
-  return { info, historyStart, isDropped: stored['isDropped'] === true };
+  const published = stored['publishedAt'] as string | undefined;
+  const publishedAt = published === undefined ? undefined : BigInt(`0x${published}`);
+  return { info, historyStart, isDropped: stored['isDropped'] === true, publishedAt };
 }
 
 function indexToValue(index: IndexInfo): Value {

@@ -4,6 +4,7 @@ import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionSpec } from '../contract/catalog.ts';
 import { allOf, doc, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
+import { columnIndexes } from './definition.ts';
 
 test('collections are found by namespace, name and id; ids are not used again', () =>
   withStore(1, async ({ store }) => {
@@ -59,7 +60,7 @@ describe('relational declarations', () => {
       { name: 'number', type: 'int', unique: true },
       { name: 'customer', type: 'string' },
     ],
-    foreignKeys: [{ column: 'customer', references: { collection: 'customers' } }],
+    foreignKeys: [{ column: 'customer', references: { collection: 'orders' } }],
   };
 
   test('unique columns and foreign keys get their indexes, also later ones', () =>
@@ -81,9 +82,16 @@ describe('relational declarations', () => {
           [1, 2].map((number) => doc({ number, code: number })),
         ),
       );
-      const altered = await store.alterCollection(made, {
+      const next: CollectionSpec = {
+        ...spec,
         columns: [...spec.columns!, { name: 'code', type: 'int', unique: true }],
-        foreignKeys: spec.foreignKeys,
+      };
+      const altered = await store.migrateCollection(made, {
+        spec: next,
+        indexes: columnIndexes(next),
+        keptColumns: new Map(),
+        rewrites: false,
+        prepare: undefined,
       });
       expect(altered.schemaVersion).toBeGreaterThan(made.schemaVersion);
       expect(brief()).toEqual([...first, ['unique_code', true, 'ready']]);
@@ -95,7 +103,7 @@ test('a change of one part of the declaration keeps the others', () =>
   withStore(4, async ({ store }) => {
     const schema = { rule: doc({ type: 'object' }), level: 'strict' } as const;
     const made = await store.createCollection('default', { name: 'c', schema });
-    const foreignKeys = [{ column: 'x', references: { collection: 'y' } }];
+    const foreignKeys = [{ column: 'x', references: { collection: 'c' } }];
     const next = await store.alterCollection(made, { foreignKeys });
     expect([next.schema, next.foreignKeys]).toEqual([schema, foreignKeys]);
   }));

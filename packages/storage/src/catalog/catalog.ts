@@ -16,6 +16,8 @@ export interface CatalogEntry {
   /** The timestamp of the last truncation. The collection cannot be read as of an earlier time. */
   readonly historyStart: Timestamp;
   readonly isDropped: boolean;
+  /** The timestamp at which it replaced a rewritten collection. Earlier changes only copied rows. */
+  readonly publishedAt?: Timestamp | undefined;
 }
 
 /** The named graphs and analyzers of all namespaces. */
@@ -33,6 +35,8 @@ export class CatalogView implements Catalog {
   readonly #byName = new Map<string, Map<string, CollectionInfo>>();
   readonly #sorted: readonly CollectionInfo[];
   readonly #named: NamedEntries;
+  /** The collections that are locked or hidden. */
+  readonly migrating: readonly CollectionInfo[];
   #indexMaps: Record<'byId' | 'byClaims', ReadonlyMap<number, IndexInfo>> | undefined;
   /** The ring tokens that this shard owns: the only part of the catalog that differs between shards. */
   readonly owned: OwnedRanges | undefined;
@@ -51,7 +55,9 @@ export class CatalogView implements Catalog {
       .filter(({ isDropped }) => !isDropped)
       .map(({ info }) => info)
       .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+    this.migrating = this.#sorted.filter(({ state }) => state !== undefined);
     for (const info of this.#sorted) {
+      if (info.state === 'hidden') continue;
       const names = this.#byName.get(info.namespace) ?? new Map<string, CollectionInfo>();
       assert(!names.has(info.name), 'two collections have the same name');
       this.#byName.set(info.namespace, names.set(info.name, info));
@@ -60,12 +66,14 @@ export class CatalogView implements Catalog {
 
   namespaces(): readonly string[] {
     const { graphs, analyzers } = this.#named;
-const names = new Set([...this.#sorted, ...graphs, ...analyzers].map(({ namespace }) => namespace));
+    const names = new Set(
+      [...this.#sorted, ...graphs, ...analyzers].map(({ namespace }) => namespace),
+    );
     return [...names.add(defaultNamespace)].sort();
   }
 
   collections(namespace: string): readonly CollectionInfo[] {
-    return this.#sorted.filter((info) => info.namespace === namespace);
+    return this.#sorted.filter((info) => info.namespace === namespace && info.state !== 'hidden');
   }
 
   find(namespace: string, name: string): CollectionInfo | undefined {

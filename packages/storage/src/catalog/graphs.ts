@@ -1,15 +1,26 @@
 import { equalValues, objectFrom, type Value } from '@themisdb/base';
 import { mustName, themisError } from '@themisdb/protocol';
-import type { Catalog, EdgeDefinition, GraphInfo, GraphOptions, GraphSpec } from '../contract/catalog.ts';
+import type {
+  Catalog,
+  EdgeDefinition,
+  GraphInfo,
+  GraphOptions,
+  GraphSpec,
+} from '../contract/catalog.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 
 /** Validates the declaration of a graph and fills in the defaults. @throws INVALID_NAME, INVALID_GRAPH */
-export function defineGraph(namespace: string, spec: GraphSpec, catalog: Catalog, { isRestored }: GraphOptions = {}): GraphInfo {
+export function defineGraph(
+  namespace: string,
+  spec: GraphSpec,
+  catalog: Catalog,
+  { isRestored }: GraphOptions = {},
+): GraphInfo {
   mustName(spec.name, 'graph');
   const { edgeDefinitions, orphanCollections = [] } = spec;
   if (edgeDefinitions.length === 0) refuse(spec, 'it has no edge definition');
   if (isRestored === true) return { ...spec, namespace, orphanCollections };
-const names = edgeDefinitions.map(({ collection }) => collection);
+  const names = edgeDefinitions.map(({ collection }) => collection);
   const twice = names.find((name, i) => names.indexOf(name) !== i);
   if (twice !== undefined) refuse(spec, `it defines the edges of ${twice} twice`);
   for (const { collection, from, to } of edgeDefinitions) {

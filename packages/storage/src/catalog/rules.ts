@@ -8,16 +8,12 @@ import type { CollectionRules, RulesFactory } from '../contract/store.ts';
 export function cachedRules(
   factory: RulesFactory | undefined,
   views: { readonly current: { readonly catalog: Catalog } },
-): (collection: CollectionInfo) => CollectionRules | undefined {
+): (collection: CollectionInfo, catalog?: Catalog) => CollectionRules | undefined {
   if (factory === undefined) return () => undefined;
-  let version = -1;
-  let made = new WeakMap<CollectionInfo, CollectionRules | undefined>();
-  return (collection) => {
-    const { catalog } = views.current;
-    if (catalog.version !== version) {
-      version = catalog.version;
-      made = new WeakMap();
-    }
+  const byCatalog = new WeakMap<Catalog, WeakMap<CollectionInfo, CollectionRules | undefined>>();
+  return (collection, catalog = views.current.catalog) => {
+    let made = byCatalog.get(catalog);
+    if (made === undefined) byCatalog.set(catalog, (made = new WeakMap()));
     if (!made.has(collection)) made.set(collection, factory(collection, catalog));
     return made.get(collection);
   };

@@ -6,7 +6,7 @@ import type {
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
-GraphOptions,
+  GraphOptions,
   GraphSpec,
   IndexInfo,
   IndexSpec,
@@ -24,7 +24,9 @@ import {
 } from './definition.ts';
 import { defineGraph, isSameGraph } from './graphs.ts';
 import type { IndexKinds } from './index-kinds.ts';
-import type { SchemaStep } from './schema-step.ts';
+import { Migrations, mustNotBeMigrating } from './migrations.ts';
+import { dependency, mustHaveTargets, referencesTo } from './references.ts';
+import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 
 /** The writes of a schema change in addition to the catalog entry. */
 export type SideEffects = Pick<Extract<SchemaStep, { type: 'collection' }>, 'clear' | 'change'>;
@@ -53,12 +55,18 @@ export interface SchemaChangesDeps {
  * commit index entries computed from an outdated definition.
  */
 export class SchemaChanges {
+  readonly migrations: Migrations;
   readonly #deps: SchemaChangesDeps;
   readonly #builds = new Map<number, Promise<IndexInfo>>();
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(deps: SchemaChangesDeps) {
     this.#deps = deps;
+    this.migrations = new Migrations({
+      ...deps,
+      exclusive: (run) => this.#exclusive(run),
+      build: (index) => this.#fill(index, undefined),
+    });
   }
 
   /** Resolves when all running index builds have ended, successfully or not. */
@@ -93,16 +101,7 @@ export class SchemaChanges {
       checkColumns(next, info.model);
       return { ...rest, info: next };
     });
-    for (const spec of this.#missingIndexes(collection)) await this.createIndex(collection, spec);
     return this.#catalog.byId(collection.id)!;
-  }
-
-  /** Returns the indexes that the collection's columns and foreign keys need but do not have yet. */
-  #missingIndexes(collection: CollectionInfo): IndexSpec[] {
-    const info = this.#mustFind(collection.id).info;
-    return columnIndexes(info).filter(
-      (spec) => !info.indexes.some((index) => isSameIndex(this.#deps.indexKinds, index, spec)),
-    );
   }
 
   async dropCollection(collection: CollectionInfo): Promise<void> {
@@ -113,10 +112,25 @@ export class SchemaChanges {
   }
 
   async truncateCollection(collection: CollectionInfo): Promise<void> {
-    await this.#alter(collection.id, (entry) => this.#withFreshClaims(entry), {
-      clear: 'collection',
-      change: 'truncate',
-    });
+    await this.#alter(
+      collection.id,
+      (entry) => this.#withFreshClaims(this.#mustBeUnreferenced(entry)),
+      {
+        clear: 'collection',
+        change: 'truncate',
+      },
+    );
+  }
+
+  #mustBeUnreferenced(entry: CatalogEntry): CatalogEntry {
+    const [reference] = referencesTo(this.#catalog, entry.info);
+    if (reference === undefined) return entry;
+    const { name } = entry.info;
+    throw dependency(
+      reference,
+      `forbids truncating ${name}`,
+      `run FOR row IN ${name} REMOVE row IN ${name} instead, or `,
+    );
   }
 
   /** Gives each unique index a new `claimsId`, so that values from before the truncation are free again. */
@@ -147,10 +161,7 @@ export class SchemaChanges {
 
   async #build(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<IndexInfo> {
     try {
-      const { indexKinds } = this.#deps;
-      if (indexKinds.checks(index) || !indexKinds.isInMemory(index))
-        await this.#deps.fillIndex(index, onProgress);
-      await this.#deps.indexLoaded(index);
+      await this.#fill(index, onProgress);
       return await this.#finishIndex(index);
     } catch (error) {
       const collection = this.#catalog.byId(index.collectionId);
@@ -159,6 +170,13 @@ export class SchemaChanges {
       if (isThere && this.#deps.isLeading()) await this.removeIndex(index);
       throw error;
     }
+  }
+
+  async #fill(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<void> {
+    const { indexKinds } = this.#deps;
+    if (indexKinds.checks(index) || !indexKinds.isInMemory(index))
+      await this.#deps.fillIndex(index, onProgress);
+    await this.#deps.indexLoaded(index);
   }
 
   async dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void> {
@@ -173,6 +191,7 @@ export class SchemaChanges {
   #addIndex(collection: CollectionInfo, spec: IndexSpec): Promise<IndexInfo> {
     return this.#exclusive(async () => {
       const entry = this.#mustFind(collection.id);
+      mustNotBeMigrating(entry.info);
       const { indexes } = entry.info;
       const same = indexes.find((index) => isSameIndex(this.#deps.indexKinds, index, spec));
       if (same !== undefined) return same;
@@ -182,7 +201,10 @@ export class SchemaChanges {
         });
       const id = await this.#deps.ids.take('index', 1);
       const identity = { id, collectionId: collection.id };
-      const index = defineIndex(this.#deps.indexKinds, spec, identity, entry.info);
+      // A restored index may have the default name of a new one.
+      let name = spec.name ?? `idx_${id}`;
+      while (indexes.some((other) => other.name === name)) name += '_';
+      const index = defineIndex(this.#deps.indexKinds, { ...spec, name }, identity, entry.info);
       await this.#put(withIndexes(entry, [...indexes, index]));
       return index;
     });
@@ -205,12 +227,19 @@ export class SchemaChanges {
       index.collectionId,
       (entry) => {
         mustHave(entry, index);
+        const implied = columnIndexes(entry.info).find(
+          (spec) => spec.unique && isSameIndex(this.#deps.indexKinds, index, spec),
+        );
+        if (implied !== undefined)
+          throw themisError('INVALID_INDEX', {
+            message: `index "${index.name}" keeps column ${implied.fields[0]} unique; to drop it, alter the column with "unique": false`,
+          });
         return withIndexes(
           entry,
           entry.info.indexes.filter(({ id }) => id !== index.id),
         );
       },
-      { clear: index.id },
+      { clear: [index.id] },
     );
   }
 
@@ -248,7 +277,7 @@ export class SchemaChanges {
       const existing = this.#catalog.findAnalyzer(namespace, name);
       const { analyzers } = this.#catalog.named;
       if (existing === undefined)
-        await this.#deps.commit({ type: 'analyzers', analyzers: [...analyzers, analyzer] });
+        await this.#commit({ type: 'analyzers', analyzers: [...analyzers, analyzer] });
       else if (!isSameAnalyzer(existing, analyzer))
         throw themisError('ANALYZER_EXISTS', {
           message: `namespace "${namespace}" has an analyzer "${name}" with another definition`,
@@ -268,7 +297,7 @@ export class SchemaChanges {
       // Any query of the namespace may name the analyzer.
       const names = this.#catalog.collections(namespace).map((each) => each.name);
       const related = this.#related(namespace, names);
-      await this.#deps.commit({ type: 'analyzers', analyzers, related });
+      await this.#commit({ type: 'analyzers', analyzers, related });
     });
   }
 
@@ -280,7 +309,7 @@ export class SchemaChanges {
       ...to,
     ]);
     const related = this.#related(namespace, [...names, ...orphanCollections]);
-    await this.#deps.commit({ type: 'graphs', graphs, related });
+    await this.#commit({ type: 'graphs', graphs, related });
   }
 
   get #catalog(): CatalogView {
@@ -313,6 +342,14 @@ export class SchemaChanges {
     });
   }
 
+  async #commit(step: SchemaStep): Promise<void> {
+    const catalog = this.#catalog;
+    for (const { info } of entriesOfStep(step)) mustNotBeMigrating(catalog.byId(info.id));
+    if (step.type === 'collection')
+      mustHaveTargets(catalogAfter(catalog, step), step.entry.info.namespace);
+    await this.#deps.commit(step);
+  }
+
   async #put(given: CatalogEntry, effects: SideEffects = {}): Promise<void> {
     const { id, namespace } = given.info;
     const before = this.#catalog.entry(id);
@@ -324,7 +361,7 @@ export class SchemaChanges {
     const isSame = JSON.stringify(old) === JSON.stringify(now);
     const targets = isSame ? [] : [...old!, ...now!].map(({ references }) => references.collection);
     const related = this.#related(namespace, targets).filter(({ info }) => info.id !== id);
-    await this.#deps.commit({ type: 'collection', entry, ...effects, related });
+    await this.#commit({ type: 'collection', entry, ...effects, related });
   }
 
   /** Returns the next version of each named collection that exists. */

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
 import type { AnalyzerInfo, GraphInfo } from '../contract/catalog.ts';
+import type { Timestamp } from '../contract/transaction.ts';
 import type { ChangeOperation } from '../format/change-codec.ts';
 import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
 import { decodeEntry, encodeEntry } from './catalog-codec.ts';
@@ -11,8 +12,9 @@ export type SchemaStep =
   | {
       readonly type: 'collection';
       readonly entry: CatalogEntry;
-      /** The data to delete: the whole collection, or only the index with this id. */
-      readonly clear?: 'collection' | number | undefined;
+      /** The data to delete: the whole collection, or only the indexes with these ids. */
+      readonly clear?: 'collection' | readonly number[] | undefined;
+      /** With `rewrite`, the first of `related` is the collection that replaces this one. */
       readonly change?: ChangeOperation | undefined;
       /** Other collections whose version rises, because the step changes rules that apply to them. */
       readonly related?: readonly CatalogEntry[] | undefined;
@@ -29,7 +31,7 @@ export type SchemaStep =
     };
 
 const kind = { collection: 1, graphs: 2, analyzers: 3 } as const;
-const changes: readonly ChangeOperation[] = ['truncate', 'drop'];
+const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite'];
 /** Ids of indexes start at 1. */
 const wholeCollection = 0;
 
@@ -53,8 +55,9 @@ export function encodeStep(step: SchemaStep): Uint8Array {
   const { entry, clear, change } = step;
   out.u32(entry.info.id);
   out.sized(encodeEntry(entry));
-  out.u8(clear === undefined ? 0 : 1);
-  out.u32(typeof clear === 'number' ? clear : wholeCollection);
+  const cleared = clear === 'collection' ? [wholeCollection] : (clear ?? []);
+  out.varint(cleared.length);
+  for (const id of cleared) out.u32(id);
   out.u8(change === undefined ? 0 : changes.indexOf(change) + 1);
   return out.slice();
 }
@@ -69,12 +72,11 @@ export function decodeStep(bytes: Uint8Array): SchemaStep {
   if (type === kind.analyzers)
     return { type: 'analyzers', analyzers: decodeAnalyzers(from.sized()), related };
   const entry = decodeEntry(from.u32(), from.sized());
-  const clears = from.u8() === 1;
-  const index = from.u32();
+  const cleared = Array.from({ length: from.varint() }, () => from.u32());
   return {
     type: 'collection',
     entry,
-    clear: clears ? (index === wholeCollection ? 'collection' : index) : undefined,
+    clear: cleared[0] === wholeCollection ? 'collection' : cleared,
     change: changes[from.u8() - 1],
     related,
   };
@@ -91,4 +93,15 @@ export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogVie
   const next = entriesOfStep(step).reduce((view, entry) => view.with(entry), catalog);
   if (step.type === 'graphs') return next.withNamed({ graphs: step.graphs });
   return step.type === 'analyzers' ? next.withNamed({ analyzers: step.analyzers }) : next;
+}
+
+/** Fills in the timestamps that a step gets from its commit. */
+export function stepAt(step: SchemaStep, version: Timestamp): SchemaStep {
+  if (step.type !== 'collection' || step.clear !== 'collection') return step;
+  const related = step.related?.map((entry, n) =>
+    step.change === 'rewrite' && n === 0
+      ? { ...entry, historyStart: version, publishedAt: version }
+      : entry,
+  );
+  return { ...step, entry: { ...step.entry, historyStart: version }, related };
 }

@@ -23,8 +23,8 @@ export function findChange(
   { operation, collectionId, uuid, previousVersion }: ChangeRecord,
   at: Pick<Change, 'token' | 'timestamp'>,
 ): FoundChange | undefined {
-  const info = catalog.entry(collectionId)?.info;
-  if (info === undefined) return undefined;
+  const { info, publishedAt = 0n } = catalog.entry(collectionId) ?? {};
+  if (info === undefined || info.state === 'hidden' || at.timestamp < publishedAt) return undefined;
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   if (request.collection !== undefined && request.collection !== name) return undefined;
@@ -33,7 +33,7 @@ export function findChange(
   const urn = formatUrn({ model, namespace, collection: name, uuid });
   const change = { ...shared, uuid, urn, previousVersion };
   const hasDocument = operation !== 'remove' && request.omitsDocuments !== true;
-return { change, collection: hasDocument ? info : undefined };
+  return { change, collection: hasDocument ? info : undefined };
 }
 
 type DocumentSource = Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> };

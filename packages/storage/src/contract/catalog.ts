@@ -53,6 +53,20 @@ export type AlterableSpec = Pick<
   'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption'
 >;
 
+/** A change of a collection's definition that may depend on its rows. See `Migrations`. */
+export interface Migration {
+  /** The definition afterwards. Another name requires `rewrites`. */
+  readonly spec: CollectionSpec;
+  /** All indexes afterwards, including those that the definition implies. */
+  readonly indexes: readonly IndexSpec[];
+  /** The name afterwards of each column that keeps its values, by its name before. */
+  readonly keptColumns: ReadonlyMap<string, string>;
+  /** Whether the rows move into a new collection, which `prepare` fills. */
+  readonly rewrites: boolean;
+  /** Copies or checks the rows while writers wait. Throws to refuse the change. */
+  readonly prepare: ((target: CollectionInfo) => Promise<void>) | undefined;
+}
+
 /** A vector index that is created and dropped with its collection. */
 export interface VectorSpec {
   /** Default `embedding`. */
@@ -111,6 +125,11 @@ export interface CollectionInfo {
   readonly uuidNamespace: Uint8Array;
   /** Incremented by every change to this entry. Part of the plan cache key. */
   readonly schemaVersion: number;
+  /**
+   * Set during a migration. Writers wait for a `locked` collection. A `hidden` one receives the rewritten
+   * rows, and can be found only by its id.
+   */
+  readonly state?: 'locked' | 'hidden' | undefined;
 }
 
 export interface IndexSpec {

@@ -7,11 +7,12 @@ import type {
   CollectionInfo,
   CollectionSpec,
   GraphInfo,
-GraphOptions,
+  GraphOptions,
   GraphSpec,
   IndexInfo,
   IndexSpec,
   IndexStatistics,
+  Migration,
 } from './catalog.ts';
 import type { FragmentRunner } from './shard.ts';
 import type {
@@ -58,16 +59,20 @@ export interface Store {
 
   /** @throws COLLECTION_EXISTS, INVALID_NAME, INVALID_FIELD */
   createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo>;
-  /**
-   * Changes the schema, columns, foreign keys, retention or encryption. Existing documents are not
-   * validated again.
-   */
+  /** Replaces parts of a definition without looking at rows or indexes. See `migrateCollection`. */
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo>;
+  /**
+   * Changes a definition together with its rows and indexes, atomically.
+   * @throws WRITE_CONFLICT if the definition is no longer `collection`, or another change is running.
+   */
+  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
+  /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
   dropCollection(collection: CollectionInfo): Promise<void>;
+  /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
   truncateCollection(collection: CollectionInfo): Promise<void>;
   /**
-   * Builds an index online, or returns the existing index with an equal definition. @throws
-   * INVALID_INDEX, INDEX_EXISTS, UNIQUE_VIOLATION
+   * Builds an index online, or returns the existing index with an equal definition.
+   * @throws INVALID_INDEX, INDEX_EXISTS, UNIQUE_VIOLATION
    */
   createIndex(
     collection: CollectionInfo,
@@ -146,7 +151,8 @@ export interface ChangesRequest {
 export interface Change {
   readonly token: ResumeToken;
   readonly timestamp: Timestamp;
-  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop';
+  /** `rewrite`: a schema change has replaced all entities, or renamed the collection. */
+  readonly operation: 'insert' | 'update' | 'remove' | 'truncate' | 'drop' | 'rewrite';
   readonly namespace: string;
   readonly collection: string;
   readonly uuid?: Uuid | undefined;
@@ -192,7 +198,7 @@ export interface CollectionRules {
   encrypt?(document: ValueObject, uuid: Uuid): ValueObject;
   /** Reverses `encrypt`, so that an update can be applied to the plaintext. */
   decrypt?(stored: ValueObject, uuid: Uuid): ValueObject;
-  /** Reads related entities (foreign keys) and may write more (cascade). */
+  /** Reads related entities (foreign keys) and may write more (cascade). Its reads are serializable. */
   afterWrite?(
     transaction: Transaction,
     write: {

@@ -47,7 +47,14 @@ export interface DecodedChanges extends ChangeExtras {
  */
 const headerBytes = 12;
 export const changeBytes = 29;
-const operations: readonly ChangeOperation[] = ['insert', 'update', 'remove', 'truncate', 'drop'];
+const operations: readonly ChangeOperation[] = [
+  'insert',
+  'update',
+  'remove',
+  'truncate',
+  'drop',
+  'rewrite',
+];
 const extrasMark = 0xff;
 const extrasHeaderBytes = 13;
 
@@ -139,7 +146,7 @@ export function decodeChanges(bytes: Uint8Array): DecodedChanges {
     const operation = operations[bytes[at]! - 1];
     assert(operation !== undefined, 'the change log knows five operations');
     const previous = getU64(bytes, at + 21);
-    const ofEntity = operation !== 'truncate' && operation !== 'drop';
+    const ofEntity = operation === 'insert' || operation === 'update' || operation === 'remove';
     changes.push({
       operation,
       collectionId: getU32(bytes, at + 1),

@@ -3,7 +3,7 @@ import { encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry } from '../catalog/catalog.ts';
 import { encodeGraphs } from '../catalog/graphs.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
-import { catalogAfter, entriesOfStep, type SchemaStep } from '../catalog/schema-step.ts';
+import { catalogAfter, entriesOfStep, stepAt, type SchemaStep } from '../catalog/schema-step.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { encodeChanges } from '../format/change-codec.ts';
@@ -50,10 +50,7 @@ export class SchemaWriter {
     given: SchemaStep,
     at: CommitTimestamps,
   ): Omit<BuiltCommand, 'command'> {
-    const isClearing = given.type === 'collection' && given.clear === 'collection';
-    const step = isClearing
-      ? { ...given, entry: { ...given.entry, historyStart: at.version } }
-      : given;
+    const step = stepAt(given, at.version);
     const written = this.#putDefinitions(command, step);
     const catalog = catalogAfter(this.#context.pipeline.catalog, step);
     if (step.type !== 'collection') return { written, catalog };
@@ -140,7 +137,7 @@ export class SchemaWriter {
   #clearedIndexes(id: number, clear: SideEffects['clear']): readonly IndexInfo[] {
     const indexes = this.#context.views.current.catalog.entry(id)?.info.indexes ?? [];
     if (clear === undefined || clear === 'collection') return clear === undefined ? [] : indexes;
-    return indexes.filter((index) => index.id === clear);
+    return indexes.filter((index) => clear.includes(index.id));
   }
 
   /** Starts Bloom filters for new collections and unique indexes, which are known to be empty. */

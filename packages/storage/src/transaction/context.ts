@@ -1,7 +1,7 @@
 import type { Env, Value } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, KvSnapshot, ScanOptions } from '@themisdb/kv';
 import type { IndexKinds } from '../catalog/index-kinds.ts';
-import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { CollectionRules } from '../contract/store.ts';
 import type {
   ScanRequest,
@@ -52,7 +52,8 @@ export interface TransactionContext {
   readonly indexReader: IndexReader;
   /** @throws NOT_IMPLEMENTED if this build does not know the index's kind. */
   encoderOf(index: IndexInfo): EntryEncoder;
-  rulesOf(collection: CollectionInfo): CollectionRules | undefined;
+  /** Returns the rules that `catalog` implies, by default the current one. */
+  rulesOf(collection: CollectionInfo, catalog?: Catalog): CollectionRules | undefined;
   /** The shard of a single-shard transaction; undefined for a distributed one. */
   readonly shard: ShardContext | undefined;
   /** This node's replica of the shard whose prefix `keys` has. */

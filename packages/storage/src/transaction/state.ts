@@ -24,7 +24,11 @@ export class TransactionState {
   readonly after: Timestamp;
   readonly writeBuffer: WriteBuffer = new WriteBuffer();
   /** Absent where reads are not validated. */
-  readonly reads: ReadSet | undefined;
+  reads: ReadSet | undefined;
+  /** The reads of constraint checks at snapshot isolation, which the commit validates. */
+  constraintReads: ReadSet | undefined;
+  /** The id of a collection that the transaction could not write, because a migration has locked it. */
+  awaitedLock: number | undefined;
   /** The writes to time series points, if any. */
   points: PendingPoints | undefined;
   /** Keys that must not have changed at commit, whatever the isolation. */

@@ -1,6 +1,7 @@
 import { assert, type Value, type ValueObject, type Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
+import { beingChanged } from '../catalog/migrations.ts';
 import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
@@ -263,6 +264,12 @@ export class StoreTransaction implements Transaction {
   async commit(): Promise<Timestamp> {
     const state = this.#state;
     state.mustBeOpen();
+    if (state.awaitedLock !== undefined) {
+      // A batch may have reported the conflict as the error of one item.
+      state.end('rolled-back');
+      throw beingChanged(state.view.catalog.byId(state.awaitedLock)!);
+    }
+    state.reads ??= state.constraintReads;
     if (
       state.writeBuffer.isEmpty &&
       state.points === undefined &&
@@ -301,6 +308,11 @@ export class StoreTransaction implements Transaction {
 
   chargeTo(memory: Lease): void {
     if (this.#state.status === 'open') this.#state.memory ??= memory;
+  }
+
+  /** The id of the locked collection for which a retry has to wait, if any. */
+  get awaitedLock(): number | undefined {
+    return this.#state.awaitedLock;
   }
 
   rollback(): void {

@@ -55,7 +55,8 @@ export async function putPoints(
     let mayMerge = write.times.some(isRounded);
     for (const [from, to] of slicesOf(write)) {
       if (write.isVerbatim === true) {
-        const column = (all: readonly Value[]): Float64Array => Float64Array.from(all.slice(from, to) as number[]);
+        const column = (all: readonly Value[]): Float64Array =>
+          Float64Array.from(all.slice(from, to) as number[]);
         if (to > from) pieces.push({ times: column(write.times), values: column(write.values) });
         continue;
       }

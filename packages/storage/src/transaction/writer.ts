@@ -1,4 +1,4 @@
-import { assert, equalBytes, type Value, type ValueObject } from '@themisdb/base';
+import { assert, equalBytes, hasCode, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { RowBatch } from './bulk/encoded-rows.ts';
@@ -30,6 +30,8 @@ import {
 } from './write-points.ts';
 import { bufferChanges, checkOwners, entryChanges, type EntryChange } from './index-changes.ts';
 import { PendingRecord } from './write-buffer.ts';
+import { beingChanged } from '../catalog/migrations.ts';
+import { ReadSet } from './read-set.ts';
 import { readRecord } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { recordKeyOf } from './value-taken.ts';
@@ -108,7 +110,7 @@ export class TransactionWriter {
     const collection = this.#current(given);
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
-    const rules = this.#state.context.rulesOf(collection);
+    const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
     const draftOf = (document: ValueObject): Draft | { readonly error: unknown } =>
       attempt(() => this.#draftInsert(collection, rules, document, options));
     const drafts =
@@ -252,7 +254,7 @@ export class TransactionWriter {
     { collection, uuid, before }: Found,
     change?: (before: ValueObject) => ValueObject,
   ): Promise<WriteResult> {
-    const rules = this.#state.context.rulesOf(collection);
+    const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
     const old = storedDocument(before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known) ?? known;
@@ -266,7 +268,7 @@ export class TransactionWriter {
 
   /** Buffers one draft, with the reads its index entries need. */
   async #finish(draft: Draft): Promise<WriteResult> {
-    const rules = this.#state.context.rulesOf(draft.collection);
+    const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
     const stored = await this.#readStored([draft]);
     return rules?.afterWrite === undefined
       ? this.#buffer(draft, stored)
@@ -279,6 +281,10 @@ export class TransactionWriter {
     if (this.#state.readOnly)
       throw themisError('BAD_REQUEST', { message: 'the transaction is read-only' });
     const current = this.#state.view.catalog.byId(given.id);
+    if (current?.state === 'locked') {
+      this.#state.awaitedLock = current.id;
+      throw beingChanged(current);
+    }
     if (current !== undefined) return current;
     throw themisError('COLLECTION_NOT_FOUND', {
       message: `collection "${given.name}" does not exist in this transaction's snapshot`,
@@ -435,7 +441,8 @@ export class TransactionWriter {
     const state = this.#state;
     const mark = state.writeBuffer.mark();
     const counts = new Map(state.counts);
-    const writes = state.writes;
+    const { writes, reads } = state;
+    state.reads ??= state.constraintReads ??= new ReadSet();
     try {
       const result = this.#buffer(draft, stored);
       const { before, after } = result;
@@ -448,6 +455,8 @@ export class TransactionWriter {
       for (const [id, count] of counts) state.counts.set(id, count);
       state.writes = writes;
       throw error;
+    } finally {
+      state.reads = reads;
     }
   }
 
@@ -533,6 +542,8 @@ async function attemptLater<T>(run: () => Promise<T>): Promise<T | { readonly er
   try {
     return await run();
   } catch (error) {
+    // A conflict concerns the whole transaction.
+    if (hasCode(error, 'WRITE_CONFLICT')) throw error;
     return { error };
   }
 }

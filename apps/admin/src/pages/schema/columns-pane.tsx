@@ -1,4 +1,4 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import type { CollectionBody, CollectionChangeBody, ColumnBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
 import { FormDialog } from '../../components/form-dialog.tsx';
@@ -9,14 +9,32 @@ import { useWords } from '../../i18n/language.ts';
 import { ColumnInputs } from './column-inputs.tsx';
 import { words } from './texts.ts';
 
+/** A column in the dialog. `oldName` tells a renamed column from a new one, so that it keeps its values. */
+type DraftColumn = ColumnBody & { readonly oldName?: string };
+
+function changeOf(
+  before: readonly ColumnBody[],
+  draft: readonly DraftColumn[],
+): CollectionChangeBody {
+  const kept = new Map(
+    draft.flatMap(({ oldName, name }) => (oldName === undefined ? [] : [[oldName, name] as const])),
+  );
+  return {
+    dropColumns: before.map(({ name }) => name).filter((name) => !kept.has(name)),
+    renameColumns: Object.fromEntries(kept),
+    columns: draft.map(({ oldName: _, ...column }) => column),
+  };
+}
+
 /** Shows the collection's declared columns. */
 export function Columns({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const text = useWords(words);
   const { columns = [], foreignKeys = [] } = collection;
-  const [draft, setDraft] = useState<typeof columns>();
+  const [draft, setDraft] = useState<readonly DraftColumn[]>();
   const save = async (): Promise<void> => {
-    const path = `/collections/${encodeURIComponent(collection.name)}`;
-    await clientOf(collection.namespace).request('PATCH', path, { json: { columns: draft } });
+    await clientOf(collection.namespace)
+      .collection(collection.name)
+      .alter(changeOf(columns, draft!));
     await collectionsChanged(collection.namespace);
     setDraft(undefined);
   };
@@ -29,7 +47,7 @@ export function Columns({ collection }: { readonly collection: CollectionBody })
           <GuardedButton
             needs="collection:manage"
             className="btn sm"
-            onClick={() => setDraft(columns)}
+            onClick={() => setDraft(columns.map((column) => ({ ...column, oldName: column.name })))}
           >
             {text.changeColumns}
           </GuardedButton>

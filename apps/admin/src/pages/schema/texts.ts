@@ -47,7 +47,7 @@ export const words = {
     overview: 'Fields and indexes',
     rule: 'Rule',
     ruleWhy:
-      'A JSON Schema. Writes that violate it are rejected. Existing documents are not validated.',
+      'A JSON Schema. Writes that violate it are rejected. At the strictest level, existing documents must match it too.',
     level: 'Applies to',
     levels: {
       none: 'nothing',
@@ -102,7 +102,8 @@ export const words = {
     disjoint: 'Both ends have the value of the edge (disjoint)',
     encryption: 'Encryption',
     changeColumns: 'Change the columns',
-    changeColumnsWhy: 'Existing rows are not changed.',
+    changeColumnsWhy:
+      'Existing rows are converted and validated. Removing a column deletes its values.',
   },
   de: {
     title: 'Schema',
@@ -153,7 +154,8 @@ export const words = {
     validation: 'Regel',
     overview: 'Felder und Indexe',
     rule: 'Regel',
-    ruleWhy: 'Ein JSON Schema. Was nicht passt, wird beim Schreiben abgelehnt; Vorhandenes bleibt.',
+    ruleWhy:
+      'Ein JSON Schema. Was nicht passt, wird beim Schreiben abgelehnt. Auf der strengsten Stufe müssen auch vorhandene Dokumente passen.',
     level: 'Gilt für',
     levels: {
       none: 'nichts',
@@ -210,6 +212,7 @@ export const words = {
     disjoint: 'Beide Enden haben den Wert der Kante (disjoint)',
     encryption: 'Verschlüsselung',
     changeColumns: 'Spalten ändern',
-    changeColumnsWhy: 'Vorhandene Zeilen bleiben, wie sie sind.',
+    changeColumnsWhy:
+      'Vorhandene Zeilen werden umgewandelt und geprüft. Das Entfernen einer Spalte löscht ihre Werte.',
   },
 };

@@ -100,6 +100,7 @@ export class Listener {
       if (found.type !== 'route') throw notRouted(found, ctx);
       target = found.target;
       ctx.takesStream = target.route.body?.kind === 'stream';
+      ctx.isLongRunning = target.route.isLongRunning === true;
       ctx.bodyBytesMax = target.bodyBytesMax;
       ctx.takesKey = target.route.headers?.includes('Idempotency-Key') === true;
       this.#checkServing(target.route);

@@ -94,6 +94,8 @@ export class RequestContext implements Caller {
    * listener.
    */
   takesStream = false;
+  /** See `isLongRunning` of a route. */
+  isLongRunning = false;
   /** The sender of the request. Set by the listener. */
   principal: Principal = anonymous;
   /** The permission that the route requires. Set once it has been granted. */
@@ -467,7 +469,10 @@ export class RequestContext implements Caller {
   }
 
   #readDeadline(): number {
-    const most = this.takesStream ? Infinity : this.services.config.limits.requestTimeoutMs;
+    const most =
+      this.takesStream || this.isLongRunning
+        ? Infinity
+        : this.services.config.limits.requestTimeoutMs;
     const given = this.header('x-request-timeout');
     if (given === undefined) return this.arrivedMs + most;
     if (!/^[1-9]\d{0,9}$/.test(given)) {

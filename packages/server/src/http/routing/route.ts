@@ -37,6 +37,8 @@ export interface Route<
   readonly responses: Readonly<Record<number, ResponseSpec>>;
   /** The audit event that is recorded before each request is executed. */
   readonly audit?: AuditEvent;
+  /** Whether only `X-Request-Timeout` limits the request, and not the setting `limits.requestTimeoutMs`. */
+  readonly isLongRunning?: boolean;
   /**
    * The capabilities that the signing operator needs; default `rebalance`. On a secured server, every
    * non-GET route

@@ -165,17 +165,17 @@ const columnTypes = [
   'object',
 ] as const;
 
-export const columns: z.ZodType<readonly ColumnBody[]> = typed(
-  z.array(
-    z.strictObject({
-      name: z.string(),
-      type: z.enum(columnTypes),
-      notNull: z.boolean().optional(),
-      unique: z.boolean().optional(),
-      default: anyJson.optional(),
-    }),
-  ),
-);
+const column = z.strictObject({
+  name: z.string(),
+  type: z.enum(columnTypes),
+  notNull: z.boolean().optional(),
+  unique: z.boolean().optional(),
+  default: anyJson.optional(),
+});
+
+export const columns: z.ZodType<readonly ColumnBody[]> = typed(z.array(column));
+
+export const columnChanges: z.ZodType = z.array(column.partial().extend({ name: z.string() }));
 
 export const foreignKeys: z.ZodType<readonly ForeignKeyBody[]> = typed(
   z.array(

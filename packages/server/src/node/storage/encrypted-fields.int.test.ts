@@ -100,7 +100,7 @@ test('a key rotation resumes after a restart, after which the old root key is no
   expect(await versions()).toEqual(new Set([1]));
   const full = (await server.send('GET', '/api/admin/backup')).text;
   // Entities that a later schema would refuse are rotated like all others.
-  const schema = { rule: { required: ['missing'] }, level: 'strict' };
+  const schema = { rule: { required: ['missing'] }, level: 'moderate' };
   expect((await server.send('PATCH', '/collections/people', { json: { schema } })).status).toBe(
     200,
   );

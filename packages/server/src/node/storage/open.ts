@@ -122,7 +122,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const options = { ...given, rules: given.rules ?? cipher.rules(collectionRules) };
   const isMemory = options.engine === 'memory';
   const machine = envOf(path, options);
-if (!isMemory && options.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
+  if (!isMemory && options.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
   const disk = isMemory ? undefined : machine.disk;
   const clock = options.clock ?? (await ClusterClock.open({ env: machine, disk }));
   const env = { ...machine, clock };

@@ -44,7 +44,7 @@ export async function prepareProcessFolders(
   { processes, node }: ProcessLayout,
 ): Promise<void> {
   await mustNotBeHalfRestored(disk);
-await mustFitProcesses(disk, processes);
+  await mustFitProcesses(disk, processes);
   const folders = Array.from({ length: processes }, (_, n) => processFolder(n + 1));
   const kept = await readLayout(disk);
   if (kept === undefined) {

@@ -5,7 +5,10 @@ import { themisError } from '@themisdb/protocol';
 const file = 'restore-incomplete';
 
 /** Runs a restore. Unless it succeeds, the folder stays marked as incomplete, even across a crash. */
-export async function whileRestoring<Result>(disk: Disk, restore: () => Promise<Result>): Promise<Result> {
+export async function whileRestoring<Result>(
+  disk: Disk,
+  restore: () => Promise<Result>,
+): Promise<Result> {
   await disk.makeDirectory('');
   await replaceTextFile(disk, file, 'A restore into this folder has not finished.\n');
   const result = await restore();

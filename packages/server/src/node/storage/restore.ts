@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { silentLog, type Env } from '@themisdb/base';
 import { Restore, type RestoreOptions } from '@themisdb/database';
+import { restoreRules } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import { EmbeddedMetadata } from '../cluster/embedded-metadata.ts';
 import { embedded, envOf, openData } from './open.ts';
@@ -31,9 +32,13 @@ export async function restoreInto(
   return whileRestoring(env.disk, () => restoreOn(env, parts, options));
 }
 
-async function restoreOn(env: Env, parts: Iterable<AsyncIterable<Uint8Array>>, { onIndex, shards, ...options }: RestoreIntoOptions): Promise<number> {
+async function restoreOn(
+  env: Env,
+  parts: Iterable<AsyncIterable<Uint8Array>>,
+  { onIndex, shards, ...options }: RestoreIntoOptions,
+): Promise<number> {
   // Documents are not validated again: they were valid when they were written.
-  const data = await openData('', { env, isRestoring: true, rules: () => undefined, shards });
+  const data = await openData('', { env, isRestoring: true, rules: restoreRules, shards });
   const database = embedded(data);
   try {
     const restore = new Restore(database, options);

@@ -35,7 +35,7 @@ const change = z
   .object({
     token: z.string(),
     timestamp: z.string(),
-    operation: z.enum(['insert', 'update', 'remove', 'truncate', 'drop']),
+    operation: z.enum(['insert', 'update', 'remove', 'truncate', 'drop', 'rewrite']),
     namespace: z.string(),
     collection: z.string(),
     urn: z.string().optional(),

@@ -4,10 +4,18 @@ import {
   Collections,
   describeCollection,
   describeIndex,
+  embeddedCaller,
+  mustBeAllowed,
+  Session,
   systemNamespace,
   type CollectionChange,
 } from '@themisdb/database';
-import type { CollectionSpecBody, SchemaBody } from '@themisdb/protocol';
+import {
+  mustName,
+  themisError,
+  type CollectionSpecBody,
+  type SchemaBody,
+} from '@themisdb/protocol';
 import type { CollectionInfo, CollectionSpec, SchemaSpec } from '@themisdb/storage';
 import { currentCatalog, leader } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -15,6 +23,7 @@ import { defineRoute, type Route } from '../../routing/route.ts';
 import {
   collectionResponse,
   collectionSpec,
+  columnChanges,
   columns,
   foreignKeys,
   indexResponse,
@@ -27,9 +36,22 @@ import { empty, json, type HttpResponse } from '../../transport/response.ts';
 
 const change = z
   .strictObject({
+    name: z.string().optional().meta({ description: 'The new name of the collection.' }),
+    dropColumns: z.array(z.string()).optional(),
+    renameColumns: z
+      .record(z.string(), z.string())
+      .optional()
+      .meta({ description: 'The new name by the old one.' }),
+    columns: columns.optional().meta({
+      description: 'Replaces all columns. Those that are missing are dropped with their values.',
+    }),
+    alterColumns: columnChanges
+      .optional()
+      .meta({ description: 'The properties to change in each named column.' }),
+    addColumns: columns.optional(),
+    foreignKeys: foreignKeys.optional().meta({ description: 'Replaces all foreign keys.' }),
+    addForeignKeys: foreignKeys.optional(),
     schema: schemaSpec.nullable().optional(),
-    columns: columns.optional(),
-    foreignKeys: foreignKeys.optional(),
     retention: retention.nullable().optional(),
   })
   .meta({ id: 'CollectionChange' });
@@ -59,6 +81,38 @@ export const collectionRoutes: readonly Route[] = [
         return isAllowed(ctx.principal, { permission: 'collection:read', namespace });
       });
       return json(200, { namespaces: seen.toSorted() });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'DELETE',
+    path: '/namespaces/{name}',
+    audit: 'COLLECTION_DROPPED',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Drop a namespace with all its collections, graphs and analyzers.',
+    description:
+      'The caller needs the permission in the namespace that is dropped, and in that of `X-Themis-Namespace`. After a failure, repeat the request to drop the rest.',
+    params: { name: 'Name of the namespace.' },
+    responses: { 204: { description: 'Dropped.' } },
+    errors: ['NAMESPACE_NOT_FOUND', 'INVALID_NAME'],
+    async handle(ctx, { params }) {
+      const { database, isAllowed } = ctx.services;
+      const namespace = mustName(params['name']!, 'namespace');
+      if (namespace === systemNamespace)
+        throw themisError('PERMISSION_DENIED', {
+          message: `${namespace} belongs to the server and cannot be dropped`,
+        });
+      mustBeAllowed({ principal: ctx.principal, namespace }, 'collection:manage', isAllowed);
+      const { caller } = ctx.session;
+      const { principal, transactionId } = caller;
+      const inNamespace = {
+        ...embeddedCaller(namespace, principal),
+        transactionId,
+        checkDeadline: () => caller.checkDeadline(),
+      };
+      await new Collections(new Session(database, inNamespace)).dropAll();
+      return done;
     },
   }),
   defineRoute({
@@ -140,15 +194,25 @@ export const collectionRoutes: readonly Route[] = [
     tag,
     method: 'PATCH',
     path: '/collections/{name}',
+    isLongRunning: true,
     runs: leader,
     permission: 'collection:manage',
-    summary: 'Change schema, columns, foreign keys or retention of a collection.',
+    summary: 'Change the name, columns, constraints or retention of a collection.',
     description:
-      'Existing entities are not revalidated. `schema: null` removes the schema, and `retention: null` keeps points forever. Shortening the retention drops older points immediately.',
+      'The change is atomic. Existing entities are converted and validated while writers wait, and an error names one that does not fit. `schema: null` removes the schema, and `retention: null` keeps points forever. Shortening the retention drops older points immediately.',
     params: name,
     body: { schema: change },
     responses: { 200: { description: 'Changed.', schema: collectionResponse } },
-    errors: [...notFound, 'INVALID_SCHEMA'],
+    errors: [
+      ...notFound,
+      'INVALID_SCHEMA',
+      'UNKNOWN_COLUMN',
+      'COLLECTION_EXISTS',
+      'SCHEMA_VIOLATION',
+      'UNIQUE_VIOLATION',
+      'FOREIGN_KEY_VIOLATION',
+      'WRITE_CONFLICT',
+    ],
     async handle(ctx, { params, body }) {
       return alter(ctx, params['name']!, { ...body, schema: schemaOf(body.schema) });
     },
@@ -163,7 +227,7 @@ export const collectionRoutes: readonly Route[] = [
     summary: 'Drop a collection with all its entities and indexes.',
     params: name,
     responses: { 204: { description: 'Dropped.' } },
-    errors: notFound,
+    errors: [...notFound, 'FOREIGN_KEY_VIOLATION'],
     async handle(ctx, { params }) {
       await collectionsOf(ctx).drop(params['name']!);
       return done;
@@ -179,7 +243,7 @@ export const collectionRoutes: readonly Route[] = [
     summary: 'Remove all entities of a collection, keeping its indexes.',
     params: name,
     responses: { 204: { description: 'Emptied.' } },
-    errors: notFound,
+    errors: [...notFound, 'FOREIGN_KEY_VIOLATION'],
     async handle(ctx, { params }) {
       await collectionsOf(ctx).truncate(params['name']!);
       return done;
@@ -207,6 +271,7 @@ export const collectionRoutes: readonly Route[] = [
     tag,
     method: 'PUT',
     path: '/collections/{name}/schema',
+    isLongRunning: true,
     runs: leader,
     permission: 'collection:manage',
     summary: 'Set the JSON Schema of a collection.',
@@ -235,6 +300,7 @@ export const collectionRoutes: readonly Route[] = [
     errors: [
       ...notFound,
       'INVALID_INDEX',
+      'UNKNOWN_COLUMN',
       'INDEX_EXISTS',
       'UNIQUE_VIOLATION',
       'INVALID_VECTOR',

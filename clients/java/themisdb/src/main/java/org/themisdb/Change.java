@@ -5,7 +5,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
  * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove},
- * {@code truncate} or {@code drop}. {@code document} is the entity after the change, or null.
+ * {@code truncate}, {@code drop} or {@code rewrite}. {@code document} is the entity after the
+ * change, or null.
  */
 public record Change(
     String token,

@@ -329,6 +329,9 @@ public enum ErrorCode {
   /** A number in the query, or a computed result, is out of range. */
   AQL_NUMBER_OUT_OF_RANGE(ErrorKind.INVALID, false),
 
+  /** A query, an index or a schema change names a column that the relational collection lacks. */
+  UNKNOWN_COLUMN(ErrorKind.INVALID, false),
+
   /** A name is neither a variable in scope nor a collection. */
   AQL_UNKNOWN_VARIABLE(ErrorKind.INVALID, false),
 

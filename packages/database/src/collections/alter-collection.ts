@@ -1,0 +1,212 @@
+import {
+  attribute,
+  isThemisError,
+  makeObject,
+  retentionNowMs,
+  type ValueObject,
+} from '@themisdb/base';
+import { checkReferences, columnRules, convertValue, schemaRules } from '@themisdb/models';
+import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
+import {
+  hasServerKeys,
+  isKnownToHold,
+  oldestKept,
+  runTransaction,
+  type CollectionInfo,
+  type StoredRecord,
+  type Transaction,
+} from '@themisdb/storage';
+import type { Session } from '../session/session.ts';
+import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
+
+/** The work on rows that a change of a collection needs. Storage's `Migrations` makes the change atomic. */
+export class Alteration {
+  readonly #session: Session;
+  readonly #old: CollectionInfo;
+  readonly #plan: ChangePlan;
+
+  /** @throws UNKNOWN_COLUMN, INVALID_FIELD */
+  constructor(session: Session, old: CollectionInfo, change: CollectionChange) {
+    this.#session = session;
+    this.#old = old;
+    this.#plan = planChange(old, change);
+  }
+
+  /** Returns the new definition. After an error, nothing has changed. */
+  async run(): Promise<CollectionInfo> {
+    const { database, namespace } = this.#session;
+    const { spec: declared, indexes, kept, rewrites } = this.#plan;
+    database.checkSpec(namespace, declared);
+    // Keys are bound to the name of their collection, so a copy gets its own.
+    const keyring =
+      rewrites &&
+      hasServerKeys(declared) &&
+      database.cipher.keyrings.make({ namespace, name: declared.name });
+    const spec = keyring
+      ? { ...declared, encryption: { ...declared.encryption!, keyring } }
+      : declared;
+    if (!rewrites) await this.#removeExpiredPoints();
+    const needsCheck = this.#needsCheck();
+    const prepare = async (target: CollectionInfo): Promise<void> => {
+      if (rewrites)
+        await this.#scan(this.#old, (transaction, rows) => this.#copy(transaction, rows, target));
+      if (needsCheck) await this.#check(target);
+    };
+    return database.store.migrateCollection(this.#old, {
+      spec,
+      indexes,
+      keptColumns: kept,
+      rewrites,
+      prepare: rewrites || needsCheck ? prepare : undefined,
+    });
+  }
+
+  /** Whether the new definition has a constraint that existing rows may break, and that a copy does not check. */
+  #needsCheck(): boolean {
+    const old = this.#old;
+    const { spec, rewrites, kept } = this.#plan;
+    const { schema, columns = [], foreignKeys = [] } = spec;
+    const isSameSchema =
+      stringifyJson((schema ?? null) as never) === stringifyJson((old.schema ?? null) as never);
+    const wasNotNull = (name: string): boolean =>
+      old.columns?.find((column) => column.name === name)?.notNull === true;
+    return (
+      (schema?.level === 'strict' && (!isSameSchema || columns.length > 0)) ||
+      foreignKeys.some(
+        (key) =>
+          !isKnownToHold(key, old, { spec, keptColumns: kept }) ||
+          (rewrites && key.references.collection === spec.name),
+      ) ||
+      (!rewrites && columns.some(({ name, notNull }) => notNull === true && !wasNotNull(name)))
+    );
+  }
+
+  /** Visits all entities in batches. The caller's deadline cancels the change. */
+  async #scan(
+    collection: CollectionInfo,
+    visit: (transaction: Transaction, rows: readonly StoredRecord[]) => Promise<void>,
+  ): Promise<void> {
+    const { database, caller } = this.#session;
+    const transaction = await database.store.beginSnapshot({ readOnly: true });
+    try {
+      for await (const rows of transaction.scan(collection)) {
+        await visit(transaction, rows);
+        await database.env.timers.yield();
+        database.mustBeOpen();
+        caller.checkDeadline();
+      }
+    } finally {
+      transaction.rollback();
+    }
+  }
+
+  async #copy(
+    snapshot: Transaction,
+    rows: readonly StoredRecord[],
+    target: CollectionInfo,
+  ): Promise<void> {
+    if (target.model === 'timeseries') {
+      for (const series of rows)
+        for await (const { times, values } of snapshot.readPoints(this.#old, series.uuid))
+          await this.#putPoints(target, series, {
+            times: Array.from(times),
+            values: Array.from(values),
+          });
+      return;
+    }
+    const documents = rows.map((row) => this.#converted(this.#plaintext(this.#old, row)));
+    await runTransaction(this.#session.database.store, {}, async (transaction) => {
+      const results = await transaction.insertMany(target, documents);
+      for (const [n, result] of results.entries())
+        if ('error' in result) throw this.#refusal(result.error, rows[n]!);
+    });
+  }
+
+  /** Returns the stored attributes of an entity, decrypted. */
+  #plaintext(collection: CollectionInfo, row: StoredRecord): ValueObject {
+    const document = makeObject();
+    for (const [name, value] of Object.entries(row.document()))
+      if (name !== '_id' && name !== '_rev' && name !== '_urn') document[name] = value;
+    return hasServerKeys(collection)
+      ? this.#session.database.cipher.decrypt(collection, row.uuid, document)
+      : document;
+  }
+
+  #converted(document: ValueObject): ValueObject {
+    const {
+      kept,
+      spec: { columns },
+    } = this.#plan;
+    if (columns === undefined) return document;
+    const row = makeObject();
+    for (const name of ['_key', '_from', '_to'])
+      if (Object.hasOwn(document, name)) row[name] = document[name]!;
+    for (const [from, to] of kept) row[to] = attribute(document, from);
+    for (const { name, type } of columns)
+      if (Object.hasOwn(row, name)) row[name] = convertValue(row[name]!, type);
+    return row;
+  }
+
+  async #check(target: CollectionInfo): Promise<void> {
+    const { columns, schema } = target;
+    const rules = [
+      columns && columnRules(target, columns),
+      schema?.level === 'strict' ? schemaRules(target, schema) : undefined,
+    ];
+    const checkRow = async (transaction: Transaction, row: StoredRecord): Promise<void> => {
+      const before = this.#plaintext(target, row);
+      rules.reduce(
+        (document, each) => each?.prepare!(document, { operation: 'update', before }) ?? document,
+        before,
+      );
+      await checkReferences(transaction, target, row);
+    };
+    await this.#scan(target, async (transaction, rows) => {
+      const results = await Promise.allSettled(rows.map((row) => checkRow(transaction, row)));
+      for (const [n, result] of results.entries())
+        if (result.status === 'rejected') throw this.#refusal(result.reason, rows[n]!);
+    });
+  }
+
+  /** Expired points are deleted lazily, so a longer retention would bring some of them back. */
+  async #removeExpiredPoints(): Promise<void> {
+    const old = this.#old;
+    const nowMs = retentionNowMs(this.#session.database.env.clock);
+    const oldest = oldestKept(old, nowMs);
+    const wider = { ...old, retention: this.#plan.spec.retention };
+    if (oldestKept(wider, nowMs) >= oldest) return;
+    await this.#scan(old, async (transaction, rows) => {
+      for (const series of rows)
+        for await (const { times } of transaction.readPoints(wider, series.uuid, {
+          to: oldest - 1,
+        }))
+          await this.#putPoints(old, series, {
+            times: Array.from(times),
+            values: Array.from(times, () => NaN),
+          });
+    });
+  }
+
+  async #putPoints(
+    collection: CollectionInfo,
+    series: StoredRecord,
+    points: Record<'times' | 'values', readonly number[]>,
+  ): Promise<void> {
+    const { _key, ...tags } = this.#plaintext(collection, series);
+    const { store } = this.#session.database;
+    await runTransaction(store, {}, (transaction) =>
+      transaction.putPoints(collection, [{ tags, ...points, isVerbatim: true }]),
+    );
+  }
+
+  /** Adds the key of the offending entity to an error. */
+  #refusal(error: unknown, row: StoredRecord): unknown {
+    if (!isThemisError(error) || error.retryable) return error;
+    const key = row.document()['_key'];
+    return themisError(error.code as ErrorCode, {
+      message: `${this.#old.name} was not changed, because of the entity with the key ${JSON.stringify(key)}: ${error.message}`,
+      details: { ...error.details, key },
+      cause: error,
+    });
+  }
+}

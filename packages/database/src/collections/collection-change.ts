@@ -1,0 +1,197 @@
+import type { Value } from '@themisdb/base';
+import { convertValue, mustHaveColumn } from '@themisdb/models';
+import { otherAttributes, themisError } from '@themisdb/protocol';
+import {
+  columnIndexes,
+  encryptionOf,
+  parseAttributePath,
+  withRenamedTarget,
+  type CollectionInfo,
+  type CollectionSpec,
+  type ColumnSpec,
+  type EncryptionSpec,
+  type IndexSpec,
+  type SchemaSpec,
+} from '@themisdb/storage';
+import { indexSpecOf, specOf } from './declarations.ts';
+
+/**
+ * Changes to a collection. Omitted properties stay as they are; null removes what was declared. Columns are
+ * dropped, renamed, replaced, altered and added in that order, so the later properties use the new names.
+ */
+export interface CollectionChange {
+  readonly name?: string | undefined;
+  readonly dropColumns?: readonly string[] | undefined;
+  /** The new name by the old one. */
+  readonly renameColumns?: Readonly<Record<string, string>> | undefined;
+  /** Replaces all columns. Those that are missing from the list are dropped. */
+  readonly columns?: CollectionSpec['columns'];
+  /** The properties to change in each named column. */
+  readonly alterColumns?: readonly (Partial<ColumnSpec> & Pick<ColumnSpec, 'name'>)[] | undefined;
+  readonly addColumns?: CollectionSpec['columns'];
+  /** Replaces all foreign keys. */
+  readonly foreignKeys?: CollectionSpec['foreignKeys'];
+  readonly addForeignKeys?: CollectionSpec['foreignKeys'];
+  readonly schema?: SchemaSpec | null | undefined;
+  readonly retention?: string | null | undefined;
+}
+
+/** The outcome of a change. */
+export interface ChangePlan {
+  readonly spec: CollectionSpec;
+  readonly indexes: readonly IndexSpec[];
+  /** The new name of each column that is kept, by its old name. */
+  readonly kept: ReadonlyMap<string, string>;
+  /** Whether any stored row would be different. */
+  readonly rewrites: boolean;
+}
+
+/** Applies a change to a definition. @throws UNKNOWN_COLUMN, INVALID_FIELD */
+export function planChange(old: CollectionInfo, change: CollectionChange): ChangePlan {
+  const { name = old.name, schema = old.schema, retention = old.retention } = change;
+  const { columns, kept } = columnsAfter(old, change);
+  const isDropped = (column: string): boolean =>
+    !kept.has(column) && old.columns?.some((each) => each.name === column) === true;
+  const renamed = (column: string): string => kept.get(column) ?? column;
+  const keptKeys = old.foreignKeys
+    ?.filter(({ column }) => !isDropped(column))
+    .map((key) => withRenamedTarget({ ...key, column: renamed(key.column) }, old.name, name, kept));
+  const { foreignKeys = keptKeys, addForeignKeys } = change;
+  const spec: CollectionSpec = {
+    ...specOf(old),
+    name,
+    columns,
+    foreignKeys:
+      addForeignKeys === undefined ? foreignKeys : [...(foreignKeys ?? []), ...addForeignKeys],
+    schema: schema ?? undefined,
+    retention: retention ?? undefined,
+    shardKey: old.shardKey && renamed(old.shardKey),
+    encryption: old.encryption && encryptionAfter(old.encryption, isDropped, renamed),
+  };
+  const rewrites = name !== old.name || changesRows(old, spec, kept);
+  if (rewrites) mustBeRewritable(old, spec, kept);
+  const implied = columnIndexes(old);
+  const indexes = old.indexes
+    .filter(
+      (index) =>
+        !implied.some(
+          (each) =>
+            each.name === index.name &&
+            each.unique === (index.unique || undefined) &&
+            each.fields.join() === index.fields.join(),
+        ),
+    )
+    .filter(
+      ({ paths, storedPaths }) =>
+        ![...paths, ...storedPaths].some(({ steps }) => isDropped(steps[0]!)),
+    )
+    .map((index) => {
+      const inNewNames = (path: string): string => {
+        const column = parseAttributePath(path).steps[0]!;
+        return path.replace(column, () => renamed(column));
+      };
+      return {
+        ...indexSpecOf(index),
+        fields: index.fields.map(inNewNames),
+        storedValues: index.storedValues.map(inNewNames),
+      };
+    });
+  return { spec, indexes: [...indexes, ...columnIndexes(spec)], kept, rewrites };
+}
+
+function columnsAfter(
+  old: CollectionInfo,
+  change: CollectionChange,
+): Pick<ChangePlan, 'kept'> & Pick<CollectionSpec, 'columns'> {
+  const { dropColumns = [], renameColumns = {}, alterColumns = [], addColumns = [] } = change;
+  const renames = new Map(Object.entries(renameColumns));
+  if (old.columns === undefined) {
+    if (dropColumns.length + renames.size + alterColumns.length + addColumns.length > 0)
+      throw invalid(
+        `${old.name} has the model ${old.model}, and only relational collections have columns`,
+      );
+    return { columns: change.columns, kept: new Map() };
+  }
+  for (const name of [...dropColumns, ...renames.keys()]) mustBeColumn(old, name);
+  const remaining = old.columns.filter(({ name }) => !dropColumns.includes(name));
+  const names = remaining.map(({ name }) => [name, renames.get(name) ?? name] as const);
+  if (new Set(names.map(([, name]) => name)).size < names.length)
+    throw invalid('renameColumns gives two columns the same name');
+  const listed =
+    change.columns ?? remaining.map((column, n) => ({ ...column, name: names[n]![1] }));
+  for (const { name } of alterColumns) mustBeColumn({ name: old.name, columns: listed }, name);
+  const altered = listed.map((column) =>
+    alterColumns
+      .filter(({ name }) => name === column.name)
+      .reduce<ColumnSpec>((before, patch) => {
+        const { type = before.type, default: preset = convertedDefault(before, type) } = patch;
+        return { ...before, ...patch, type, default: preset ?? undefined };
+      }, column),
+  );
+  const kept = new Map(names.filter(([, name]) => listed.some((column) => column.name === name)));
+  return { columns: [...altered, ...addColumns], kept };
+}
+
+function convertedDefault(column: ColumnSpec, type: ColumnSpec['type']): Value {
+  return convertValue(column.default ?? null, type);
+}
+
+function mustBeColumn(collection: Pick<CollectionInfo, 'name' | 'columns'>, name: string): void {
+  mustHaveColumn(collection, name);
+  if (name.startsWith('_')) throw invalid(`${name} is a system attribute and cannot be changed`);
+}
+
+/** A new column without a default changes no row, because an absent attribute reads as null. */
+function changesRows(
+  old: CollectionInfo,
+  { columns = [] }: CollectionSpec,
+  kept: ChangePlan['kept'],
+): boolean {
+  const isSame = ({ name, type }: ColumnSpec): boolean =>
+    kept.get(name) === name &&
+    columns.some((column) => column.name === name && column.type === type);
+  const isFilled = (column: ColumnSpec): boolean =>
+    !kept.has(column.name) && (column.default ?? null) !== null;
+  return old.columns !== undefined && (!old.columns.every(isSame) || columns.some(isFilled));
+}
+
+function encryptionAfter(
+  old: EncryptionSpec,
+  isDropped: (column: string) => boolean,
+  renamed: (column: string) => string,
+): EncryptionSpec | undefined {
+  const fields = Object.entries(old.fields).filter(
+    ([name]) => name === otherAttributes || !isDropped(name),
+  );
+  if (fields.length === 0) return undefined;
+  return {
+    ...old,
+    fields: Object.fromEntries(fields.map(([name, searches]) => [renamed(name), searches])),
+  };
+}
+
+function mustBeRewritable(
+  old: CollectionInfo,
+  spec: CollectionSpec,
+  kept: ChangePlan['kept'],
+): void {
+  const [before, after] = [old, spec].map(({ columns, shardKey }) =>
+    columns?.find(({ name }) => name === shardKey),
+  );
+  if (before !== undefined && (!kept.has(before.name) || before.type !== after?.type))
+    throw invalid(
+      `column ${before.name} is the shard key of ${old.name}, so it cannot be dropped or retyped`,
+    );
+  if (old.encryption?.keys !== 'client') return;
+  const isMoved = [...kept].some(
+    ([from, to]) => from !== to && encryptionOf(old, from) !== undefined,
+  );
+  if (spec.name !== old.name || isMoved)
+    throw invalid(
+      `clients have encrypted attributes of ${old.name} under their present names; copy the entities through a client that has the keys`,
+    );
+}
+
+function invalid(message: string): Error {
+  return themisError('INVALID_FIELD', { message });
+}

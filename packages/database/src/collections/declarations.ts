@@ -1,0 +1,27 @@
+import {
+  vectorSpecOf,
+  type CollectionInfo,
+  type CollectionSpec,
+  type IndexInfo,
+  type IndexSpec,
+} from '@themisdb/storage';
+
+/** Returns the declaration that creates an equal collection. */
+export function specOf(collection: CollectionInfo): CollectionSpec {
+  const {
+    id: _id,
+    namespace: _namespace,
+    indexes: _indexes,
+    uuidNamespace: _uuidNamespace,
+    schemaVersion: _schemaVersion,
+    state: _state,
+    ...declared
+  } = collection;
+  return { ...declared, vector: vectorSpecOf(collection) };
+}
+
+/** Returns the declaration that creates an equal index. */
+export function indexSpecOf(index: IndexInfo): IndexSpec {
+  const { name, type, fields, unique, sparse, deduplicate, storedValues, params } = index;
+  return { name, type, fields, unique, sparse, deduplicate, storedValues, params };
+}

@@ -1,0 +1,146 @@
+// A plain in-memory model of one namespace. It enforces nothing incrementally: an operation is applied to a
+// copy, and is refused if `mustHold` then finds a broken constraint by brute force.
+
+import type { Value } from '@themisdb/base';
+import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
+
+export type Row = Record<string, Value>;
+
+export interface Table {
+  kind: 'relational' | 'document' | 'edge' | 'timeseries';
+  columns: ColumnSpec[];
+  foreignKeys: ForeignKeySpec[];
+  /** The attribute that a strict JSON Schema requires. */
+  required: string | undefined;
+  retentionDays: number | undefined;
+  isEncrypted: boolean;
+  /** The indexes that were created explicitly, by name. Each has one field and is sparse. */
+  indexes: Map<string, { field: string; unique: boolean }>;
+  /** Rows by key, or points by time. Null values are left out. */
+  rows: Map<string, Row>;
+}
+
+export interface Model {
+  tables: Map<string, Table>;
+  /** Each graph's edge collection and vertex collection. */
+  graphs: Map<string, { edges: string; vertices: string }>;
+}
+
+/** Thrown by an operation that the model does not allow. */
+export class Refused extends Error {}
+
+export function refuseUnless(isAllowed: unknown, why: string): asserts isAllowed {
+  if (!isAllowed) throw new Refused(why);
+}
+
+export function emptyModel(): Model {
+  return { tables: new Map(), graphs: new Map() };
+}
+
+export function tableOf(model: Model, name: string): Table {
+  const table = model.tables.get(name);
+  refuseUnless(table, `${name} does not exist`);
+  return table;
+}
+
+/** Returns the model after a change, or the reason why the change is refused. */
+export function applied(model: Model, change: (copy: Model) => void): Model | string {
+  const copy = structuredClone(model);
+  try {
+    change(copy);
+    mustHold(copy);
+    return copy;
+  } catch (error) {
+    if (error instanceof Refused) return error.message;
+    throw error;
+  }
+}
+
+/** @throws Refused if any declared constraint is broken. */
+export function mustHold(model: Model): void {
+  for (const [name, table] of model.tables) {
+    const rows = [...table.rows.values()];
+    if (table.kind === 'relational') mustFitColumns(name, table);
+    for (const field of uniqueFields(table)) {
+      const values = rows.flatMap((row) => row[field] ?? []);
+      refuseUnless(new Set(values).size === values.length, `${name}.${field} is not unique`);
+    }
+    const { required } = table;
+    if (required !== undefined)
+      refuseUnless(
+        rows.every((row) => required in row),
+        `${name} requires ${required}`,
+      );
+    for (const key of table.foreignKeys) mustRefer(model, table, key);
+  }
+}
+
+function mustFitColumns(name: string, { columns, rows, indexes, foreignKeys }: Table): void {
+  const names = new Set(columns.map((column) => column.name));
+  refuseUnless(names.size === columns.length && names.size > 0, `${name} has bad column names`);
+  const used = [
+    ...[...rows.values()].flatMap((row) => Object.keys(row)),
+    ...[...indexes.values()].map(({ field }) => field),
+    ...foreignKeys.map(({ column }) => column),
+  ];
+  for (const each of used) refuseUnless(names.has(each), `${name} has no column ${each}`);
+  for (const column of columns) {
+    const values = [...rows.values()].map((row) => row[column.name]);
+    refuseUnless(!column.notNull || !values.includes(undefined), `${column.name} is null`);
+    const fits = (value: Value | undefined): boolean =>
+      value === undefined || typeof value === (column.type === 'int' ? 'number' : 'string');
+    refuseUnless([...values, column.default].every(fits), `${column.name} has another type`);
+  }
+}
+
+function uniqueFields({ columns, indexes }: Table): string[] {
+  return [
+    ...columns.flatMap(({ name, unique }) => (unique ? [name] : [])),
+    ...[...indexes.values()].flatMap(({ field, unique }) => (unique ? [field] : [])),
+  ];
+}
+
+function mustRefer(
+  model: Model,
+  from: Table,
+  { column, references, onDelete }: ForeignKeySpec,
+): void {
+  const to = tableOf(model, references.collection);
+  const { column: target } = references;
+  refuseUnless(to.kind !== 'timeseries', 'series expire');
+  refuseUnless(
+    target === undefined || uniqueFields(to).includes(target),
+    `${target} is not unique`,
+  );
+  const isNotNull = from.columns.find(({ name }) => name === column)?.notNull;
+  refuseUnless(onDelete !== 'set null' || !isNotNull, `${column} cannot be set to null`);
+  const known = [...to.rows].map(([key, row]) => (target === undefined ? key : row[target]));
+  for (const { [column]: value } of from.rows.values())
+    refuseUnless(value === undefined || known.includes(value), `${column} refers to nothing`);
+}
+
+/** Returns the foreign keys that refer to a table, each with its own table. */
+export function referencesTo(model: Model, name: string): [string, Table, ForeignKeySpec][] {
+  return [...model.tables].flatMap(([from, table]) =>
+    table.foreignKeys
+      .filter(({ references }) => references.collection === name)
+      .map((key): [string, Table, ForeignKeySpec] => [from, table, key]),
+  );
+}
+
+/** Removes a row, and follows the `onDelete` actions of the rows that refer to it. */
+export function removeRow(model: Model, name: string, key: string): void {
+  const { rows } = tableOf(model, name);
+  const removed = rows.get(key);
+  if (removed === undefined) return;
+  rows.delete(key);
+  for (const [from, table, { column, references, onDelete }] of referencesTo(model, name)) {
+    const value = references.column === undefined ? key : removed[references.column];
+    for (const [childKey, child] of table.rows) {
+      if (value === undefined || child[column] !== value) continue;
+      if (onDelete === 'cascade') removeRow(model, from, childKey);
+      else if (onDelete === 'set null') delete child[column];
+      else throw new Refused(`${from} still refers to it`);
+    }
+  }
+}

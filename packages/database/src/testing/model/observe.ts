@@ -1,0 +1,72 @@
+import { equalValues } from '@themisdb/base';
+import { declaredFields, type CollectionInfo, type Transaction } from '@themisdb/storage';
+import type { TestDatabase } from '../test-database.ts';
+import type { Model, Row, Table } from './model.ts';
+
+/** Reads a whole database into the form of the model. Throws if an index differs from a scan. */
+export async function observe({ database, open }: TestDatabase): Promise<Model> {
+  const tables = new Map<string, Table>();
+  for (const info of database.collections()) {
+    const { name, model, type, columns = [], foreignKeys = [], schema, retention } = info;
+    const found = await database
+      .query<Row>('FOR row IN @@name RETURN row', { '@name': name })
+      .all();
+    const extra = info.indexes.filter((index) => !/^(unique|foreign|edge)_/.test(index.name));
+    tables.set(name, {
+      kind: type === 'edge' ? type : (model as Table['kind']),
+      columns: [...columns],
+      foreignKeys: [...foreignKeys],
+      required: (schema?.rule['required'] as string[] | undefined)?.[0],
+      retentionDays: retention === undefined ? undefined : Number(retention.slice(1, -1)),
+      isEncrypted: info.encryption !== undefined,
+      indexes: new Map(
+        extra.map((index) => [
+          index.name,
+          { field: declaredFields(info, index)[0]!, unique: index.unique },
+        ]),
+      ),
+      rows: new Map(found.map(keyed)),
+    });
+    const transaction = open.store.begin({ readOnly: true });
+    await mustEqualScan(transaction, transaction.catalog.byId(info.id)!).finally(() =>
+      transaction.rollback(),
+    );
+  }
+  const graphs = database
+    .graphs()
+    .map(
+      ({ name, edgeDefinitions: [edges] }) =>
+        [name, { edges: edges!.collection, vertices: edges!.from[0]! }] as const,
+    );
+  return { tables, graphs: new Map(graphs) };
+}
+
+function keyed({ _key, _id, _rev, _urn, time, ...row }: Row): [string, Row] {
+  const entries = Object.entries(row).filter(([, value]) => value !== null);
+  return [String(time ?? _key), Object.fromEntries(entries)];
+}
+
+async function mustEqualScan(transaction: Transaction, info: CollectionInfo): Promise<void> {
+  const records = [];
+  for await (const batch of transaction.scan(info)) records.push(...batch);
+  for (const index of info.indexes) {
+    const wanted = records
+      .map((record) => [record.uuid, record.read(index.paths[0]!)])
+      .filter(([, value]) => value !== null || !index.sparse);
+    const found = [];
+    for await (const batch of transaction.scanIndex(info, index, { equal: [] }))
+      found.push(...batch.map(({ uuid, values }) => [uuid, values[0]!]));
+    if (!equalValues(found.sort(), wanted.sort()))
+      throw new Error(`index ${info.name}.${index.name} differs from a scan`);
+  }
+}
+
+/** Returns a text that is the same for equal models. */
+export function textOf(model: Model): string {
+  return JSON.stringify(model, (_, value: unknown) => {
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+    const entries =
+      value instanceof Map ? [...(value as Map<string, unknown>)] : Object.entries(value);
+    return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
+  });
+}

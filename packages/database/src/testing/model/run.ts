@@ -1,0 +1,256 @@
+import { hasCode, isThemisError } from '@themisdb/base';
+import type { Coordinator } from '@themisdb/coordinator';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { KeyManager } from '../../encryption/key-rotation.ts';
+import { restoreBackup, takeBackup, type Part } from '../backups.ts';
+import {
+  openTestDatabase,
+  testRootKeys,
+  type TestDatabase,
+  type TestDatabaseOptions,
+} from '../test-database.ts';
+import { applied, emptyModel, mustHold, referencesTo, type Model } from './model.ts';
+import { observe, textOf } from './observe.ts';
+import {
+  drawDataChange,
+  drawSchemaChange,
+  drawWrite,
+  type Draw,
+  type Operation,
+  type Write,
+} from './operations.ts';
+
+/** An operation and the error with which it ended, if any. */
+interface Outcome {
+  readonly operation: Pick<Operation, 'text' | 'apply'>;
+  readonly error: Error | undefined;
+}
+
+/**
+ * Runs random steps against a database and the model, and compares them after each.
+ * @throws An error with the seed and all steps so far, at the first difference.
+ */
+export async function runModel(seed: number, steps: number): Promise<void> {
+  const env = makeSimEnv(seed);
+  const options = { shards: seed % 2 === 0 ? 3 : 1, rootKeys: () => testRootKeys(1) };
+  const run = new ModelRun(env, options, await env.run(() => openTestDatabase(env, options)));
+  try {
+    for (let n = 0; n < steps; n++)
+      await env.run(() => run.step(), { virtualMsMax: 60_000, eventsMax: 20_000 });
+    await env.run(() => run.close());
+  } catch (error) {
+    throw new Error(`seed ${seed}: ${String(error)}\n${run.history.join('\n')}`, { cause: error });
+  }
+}
+
+class ModelRun {
+  readonly history: string[] = [];
+  readonly #env: SimEnv;
+  #options: TestDatabaseOptions;
+  #test: TestDatabase;
+  #keys: KeyManager;
+  #model = emptyModel();
+  #backup: readonly Part[] = [];
+
+  constructor(env: SimEnv, options: TestDatabaseOptions, test: TestDatabase) {
+    this.#env = env;
+    this.#options = options;
+    this.#test = test;
+    this.#keys = new KeyManager(test.open, () => true);
+  }
+
+  async step(): Promise<void> {
+    const weighted: [number, () => Promise<void>][] = [
+      [40, () => this.#alone(drawDataChange(this.#draw))],
+      [22, () => this.#alone(drawSchemaChange(this.#draw))],
+      [6, () => this.#transaction()],
+      [10, () => this.#interleaved()],
+      [10, () => this.#race()],
+      [5, () => this.#backUpAndRestore()],
+      [2, () => this.#restart()],
+      [2, () => this.#move()],
+      [2, () => this.#rotateKeys()],
+    ];
+    await this.#env.prng.pick(
+      weighted.flatMap(([weight, step]) => Array<typeof step>(weight).fill(step)),
+    )();
+  }
+
+  close(): Promise<void> {
+    this.#keys.close();
+    return this.#test.open.close();
+  }
+
+  get #draw(): Draw {
+    return { prng: this.#env.prng, model: this.#model, nowMs: this.#env.clock.nowMs() };
+  }
+
+  async #outcomeOf(operation: Outcome['operation'], running: Promise<unknown>): Promise<Outcome> {
+    const error = await running.then(
+      () => undefined,
+      (thrown: unknown) => {
+        if (isThemisError(thrown) && thrown.code !== 'INTERNAL') return thrown;
+        throw thrown;
+      },
+    );
+    this.history.push(`${operation.text} → ${error?.message ?? 'ok'}`);
+    return { operation, error };
+  }
+
+  #start(operation: Operation): Promise<Outcome> {
+    return this.#outcomeOf(operation, operation.run(this.#test.database));
+  }
+
+  async #alone(operation: Operation): Promise<void> {
+    const outcome = await this.#start(operation);
+    if (hasCode(outcome.error, 'WRITE_CONFLICT')) throw new Error('a lone operation conflicted');
+    await this.#expect([outcome]);
+  }
+
+  /** Runs writes in one transaction, and `between` before its commit. */
+  #inTransaction(writes: readonly Write[], between?: () => Promise<unknown>): Promise<Outcome> {
+    const isolation = this.#env.prng.pick(['serializable', 'snapshot'] as const);
+    const operation = {
+      text: `${isolation} transaction: ${writes.map(({ text }) => text).join('; ')}`,
+      apply(model: Model): void {
+        for (const write of writes) {
+          write.apply(model);
+          mustHold(model);
+        }
+      },
+    };
+    const running = this.#test.database.transaction(
+      async (transaction) => {
+        for (const write of writes) await write.run(transaction);
+        await between?.();
+      },
+      { isolation, attemptsMax: 1 },
+    );
+    return this.#outcomeOf(operation, running);
+  }
+
+  async #transaction(): Promise<void> {
+    await this.#expect([await this.#inTransaction([1, 2, 3].map(() => drawWrite(this.#draw)))]);
+  }
+
+  /** Another client works while a transaction is open, preferably at the other end of a foreign key. */
+  async #interleaved(): Promise<void> {
+    const { prng, model } = this.#draw;
+    const pairs = [...model.tables].flatMap((parent) =>
+      referencesTo(model, parent[0]).map(([name, table]) => [
+        parent,
+        [name, table] as typeof parent,
+      ]),
+    );
+    const [mine, theirs] = pairs.length === 0 ? [] : prng.shuffle(prng.pick(pairs));
+    const others = prng.chance(0.5)
+      ? [drawWrite(this.#draw, theirs)]
+      : [drawSchemaChange(this.#draw), drawWrite(this.#draw)];
+    const outcomes: Outcome[] = [];
+    const own = await this.#inTransaction([drawWrite(this.#draw, mine)], async () => {
+      for (const other of others) outcomes.push(await this.#start(other));
+    });
+    await this.#expect([...outcomes, own], [own, ...outcomes]);
+  }
+
+  /** Starts a write while a schema change is running. */
+  async #race(): Promise<void> {
+    const [change, write] = [drawSchemaChange(this.#draw), drawWrite(this.#draw)];
+    this.history.push('concurrently:');
+    const both = await Promise.all([
+      this.#start(change),
+      this.#pause().then(() => this.#start(write)),
+    ]);
+    await this.#expect(both, both.toReversed());
+  }
+
+  async #pause(): Promise<void> {
+    await this.#env.timers.sleep(this.#env.prng.below(12));
+  }
+
+  /** Takes a backup during a schema change. Sometimes the run continues on the restored database. */
+  async #backUpAndRestore(): Promise<void> {
+    const { prng } = this.#env;
+    const before = this.#model;
+    const changing = this.#start(drawSchemaChange(this.#draw));
+    await this.#pause();
+    const earlier = prng.chance(0.8) ? this.#backup : [];
+    this.#backup = await takeBackup(this.#test, earlier).catch(async (error: unknown) => {
+      // Clearing a collection deletes versions that a running incremental backup needs. The next one succeeds.
+      if (!hasCode(error, 'CHANGES_TRIMMED')) throw error;
+      await changing;
+      return takeBackup(this.#test, earlier);
+    });
+    await this.#expect([await changing]);
+    const options = { ...this.#options, shards: prng.pick([1, 3]) };
+    this.history.push(`restore ${this.#backup.length} parts into ${options.shards} shards`);
+    const restored = await restoreBackup(this.#env, this.#backup, options);
+    const model = await mustBeOneOf(restored, [before, this.#model]);
+    if (prng.chance(0.7)) return restored.open.close();
+    this.history.push('continue on the restored database');
+    await this.close();
+    [this.#model, this.#options, this.#backup] = [model, options, []];
+    this.#use(restored);
+  }
+
+  async #restart(): Promise<void> {
+    this.history.push('restart');
+    if (this.#env.prng.chance(0.5)) await this.#test.database.checkpoint();
+    await this.close();
+    this.#use(await openTestDatabase(this.#env, { ...this.#options, files: this.#test.files }));
+    await this.#expect([]);
+  }
+
+  #use(test: TestDatabase): void {
+    this.#test = test;
+    this.#keys = new KeyManager(test.open, () => true);
+  }
+
+  /** Moves half of a ring range to another shard during a schema change. */
+  async #move(): Promise<void> {
+    if (this.#options.shards === 1) return;
+    const { prng } = this.#env;
+    const store = this.#test.open.store as Coordinator;
+    const { start, end, shard: from } = prng.pick(store.shardMap.ranges);
+    const move = { from, to: (from % 3) + 1, range: { start, end: (start + end) / 2n } };
+    this.history.push(`move a range from shard ${move.from} to ${move.to}`);
+    const changing = this.#start(drawSchemaChange(this.#draw));
+    for await (const _ of store.moveRange(move));
+    await this.#expect([await changing]);
+  }
+
+  async #rotateKeys(): Promise<void> {
+    if (this.#keys.collections().length === 0) return;
+    this.history.push('rotate keys');
+    await this.#keys.rotate('default');
+    await this.#alone(drawWrite(this.#draw));
+    await this.#env.timers.sleep(2000);
+    await this.#expect([]);
+  }
+
+  /** Checks that one of the serial orders explains both the outcomes and the contents of the database. */
+  async #expect(...orders: readonly Outcome[][]): Promise<void> {
+    const results = orders.map((order) => order.reduce(explained, this.#model));
+    const models = results.filter((result) => typeof result !== 'string');
+    if (models.length === 0) throw new Error(results.join('; '));
+    this.#model = await mustBeOneOf(this.#test, models);
+  }
+}
+
+/** Returns the model after an outcome, or the reason why the outcome is wrong. */
+function explained(model: Model | string, { operation, error }: Outcome): Model | string {
+  if (typeof model === 'string' || hasCode(error, 'WRITE_CONFLICT')) return model;
+  const next = applied(model, (copy) => operation.apply(copy));
+  if (typeof next !== 'string')
+    return error === undefined ? next : `wrongly refused: ${operation.text}`;
+  return error === undefined ? `accepted although ${next}: ${operation.text}` : model;
+}
+
+async function mustBeOneOf(test: TestDatabase, models: readonly Model[]): Promise<Model> {
+  const found = textOf(await observe(test));
+  const model = models.find((each) => textOf(each) === found);
+  if (model !== undefined) return model;
+  throw new Error(
+    `the database differs from the model\nfound    ${found}\nexpected ${textOf(models[0]!)}`,
+  );
+}

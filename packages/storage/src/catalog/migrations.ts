@@ -1,0 +1,358 @@
+// Atomic changes of a collection that has rows: ALTER TABLE with a table lock and, if needed, a rewrite.
+//
+// 1. Lock. One step marks the collection, and the targets of its new foreign keys, as `locked`, and adds its
+//    new indexes as `building`. Their versions rise, so open writers conflict and new ones wait. Readers go on.
+// 2. Prepare. Either the new indexes are built and the rows are checked in place, or the rows are copied into
+//    a new `hidden` collection that has the new definition.
+// 3. Publish. One step installs the new definition, or drops the collection and reveals its copy. It also
+//    updates the foreign keys of other collections and releases the locks. This is the commit point.
+//
+// After an error, a crash or a change of leader before step 3, `recover` drops the copy and the unfinished
+// indexes and releases the locks, which restores the old definition. A change that needs neither rows nor
+// new indexes consists of step 3 alone.
+//
+// Invariants:
+// M1. The rows of a locked collection do not change.
+// M2. Only a migration's own steps, and `recover`, change a locked or hidden definition.
+// M3. A migration publishes only if all its definitions have the versions that it wrote, so it cannot commit
+//     after another leader has released its locks.
+
+import { assert } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type {
+  CollectionInfo,
+  ForeignKeySpec,
+  IndexInfo,
+  IndexSpec,
+  Migration,
+} from '../contract/catalog.ts';
+import type { IdSource } from '../contract/id-source.ts';
+import type { CatalogEntry, CatalogView } from './catalog.ts';
+import { defineCollection, defineIndex, isSameIndex } from './definition.ts';
+import type { IndexKinds } from './index-kinds.ts';
+import { dependency, mustHaveTargets, referencesTo } from './references.ts';
+import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
+
+export interface MigrationsDeps {
+  readonly indexKinds: IndexKinds;
+  readonly ids: IdSource;
+  catalog(): CatalogView;
+  commit(step: SchemaStep): Promise<unknown>;
+  /** Runs `run` while no other schema change does. */
+  exclusive<Result>(run: () => Promise<Result>): Promise<Result>;
+  /** Indexes the existing records. */
+  build(index: IndexInfo): Promise<void>;
+  indexLoaded(index: IndexInfo): Promise<void>;
+}
+
+type Step = Extract<SchemaStep, { type: 'collection' }>;
+
+/** The version of each definition that a migration depends on, by collection id. */
+type Held = Map<number, number>;
+
+/** Runs the migrations of one catalog. Those of unrelated collections may overlap. */
+export class Migrations {
+  readonly #deps: MigrationsDeps;
+  readonly #running = new Set<Held>();
+
+  constructor(deps: MigrationsDeps) {
+    this.#deps = deps;
+  }
+
+  /** See `Store.migrateCollection`. */
+  async run(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
+    const held: Held = new Map([[collection.id, collection.schemaVersion]]);
+    this.#running.add(held);
+    try {
+      const target = await this.#deps.exclusive(() => this.#begin(collection, migration, held));
+      for (const index of target.indexes) {
+        if (index.state === 'building') await this.#deps.build(index);
+      }
+      await migration.prepare?.(target);
+      if (migration.rewrites)
+        for (const index of target.indexes) await this.#deps.indexLoaded(index);
+      await this.#deps.exclusive(() =>
+        this.#commit(this.#publication(collection, target, migration, held), held),
+      );
+      return this.#deps.catalog().entry(target.id)!.info;
+    } finally {
+      this.#running.delete(held);
+      // If this fails too, the periodic call of `recover` finishes the work.
+      await this.recover().catch(() => undefined);
+    }
+  }
+
+  /** Undoes the migrations that are in the catalog but no longer running. Call it on the leader. */
+  async recover(): Promise<void> {
+    if (this.#findAbandoned() === undefined) return;
+    await this.#deps.exclusive(async () => {
+      for (let info = this.#findAbandoned(); info !== undefined; info = this.#findAbandoned()) {
+        const clear = info.indexes.filter(({ state }) => state === 'building').map(({ id }) => id);
+        const indexes = info.indexes.filter(({ state }) => state === 'ready');
+        await this.#deps.commit(
+          info.state === 'hidden'
+            ? {
+                type: 'collection',
+                entry: { ...this.#next(info), isDropped: true },
+                clear: 'collection',
+              }
+            : { type: 'collection', entry: this.#next(info, { indexes, state: undefined }), clear },
+        );
+      }
+    });
+  }
+
+  #findAbandoned(): CollectionInfo | undefined {
+    const isRunning = (id: number): boolean => [...this.#running].some((held) => held.has(id));
+    return this.#deps.catalog().migrating.find(({ id }) => !isRunning(id));
+  }
+
+  /** Takes the locks, and returns the definition that is to be published. */
+  async #begin(
+    collection: CollectionInfo,
+    migration: Migration,
+    held: Held,
+  ): Promise<CollectionInfo> {
+    const { spec, rewrites, prepare } = migration;
+    const current = this.#deps.catalog().byId(collection.id);
+    if (current?.schemaVersion !== collection.schemaVersion) throw beingChanged(collection);
+    const target = rewrites
+      ? await this.#defineCopy(collection, migration)
+      : await this.#defineInPlace(collection, migration);
+    const added = rewrites
+      ? []
+      : target.indexes.filter((index) => !collection.indexes.includes(index));
+    const locked = this.#targetsOf(
+      collection,
+      spec.foreignKeys?.filter((key) => !isKnownToHold(key, collection, migration)),
+    );
+    for (const each of [collection, ...locked])
+      if (each.indexes.some(({ state }) => state === 'building')) throw beingChanged(each);
+    // Refuse now whatever the last step would refuse.
+    const last = this.#publication(collection, target, migration, held);
+    for (const { info } of entriesOfStep(last))
+      mustNotBeMigrating(this.#deps.catalog().byId(info.id));
+    if (prepare === undefined && added.length === 0) return target;
+    const entry = this.#next(collection, {
+      state: 'locked',
+      indexes: [...collection.indexes, ...added],
+    });
+    const related = locked.map((parent) => this.#next(parent, { state: 'locked' }));
+    await this.#commit({ type: 'collection', entry, related }, held);
+    if (rewrites) await this.#commit({ type: 'collection', entry: this.#next(target) }, held);
+    return target;
+  }
+
+  async #defineCopy(
+    { namespace }: CollectionInfo,
+    { spec, indexes: wanted }: Migration,
+  ): Promise<CollectionInfo> {
+    const { ids, indexKinds: kinds } = this.#deps;
+    const copy = await defineCollection(namespace, spec, { ids, kinds });
+    const indexes = await this.#indexesOf(copy, wanted);
+    return { ...copy, indexes: indexes.map(asReady), state: 'hidden' };
+  }
+
+  async #defineInPlace(
+    collection: CollectionInfo,
+    { spec, indexes }: Migration,
+  ): Promise<CollectionInfo> {
+    assert(
+      spec.name === collection.name,
+      'the ids of entities depend on the name of their collection',
+    );
+    const { schema, columns, foreignKeys, retention } = spec;
+    return {
+      ...collection,
+      schema,
+      columns,
+      foreignKeys,
+      retention,
+      indexes: await this.#indexesOf(collection, indexes),
+    };
+  }
+
+  /** Returns an index for each distinct definition in `wanted`: an existing one, or else a new one. */
+  async #indexesOf(collection: CollectionInfo, wanted: readonly IndexSpec[]): Promise<IndexInfo[]> {
+    const { ids, indexKinds } = this.#deps;
+    const indexes: IndexInfo[] = [];
+    for (const spec of wanted) {
+      const isSame = (index: IndexInfo): boolean => isSameIndex(indexKinds, index, spec);
+      if (indexes.some(isSame)) continue;
+      const index =
+        collection.indexes.find(isSame) ??
+        defineIndex(
+          indexKinds,
+          spec,
+          { id: await ids.take('index', 1), collectionId: collection.id },
+          collection,
+        );
+      if (indexes.some(({ name }) => name === index.name))
+        throw themisError('INDEX_EXISTS', {
+          message: `collection "${collection.name}" has an index "${index.name}" with another definition; drop it first`,
+        });
+      indexes.push(index);
+    }
+    return indexes.sort((a, b) => a.id - b.id);
+  }
+
+  /** Returns step 3. @throws COLLECTION_EXISTS, INVALID_GRAPH, FOREIGN_KEY_VIOLATION */
+  #publication(
+    old: CollectionInfo,
+    target: CollectionInfo,
+    { rewrites, keptColumns }: Migration,
+    held: Held,
+  ): Step {
+    const catalog = this.#deps.catalog();
+    if (target.name !== old.name) mustBeRenamable(catalog, old, target.name);
+    const related = new Map<number, CatalogEntry>();
+    const keys = [...(old.foreignKeys ?? []), ...(target.foreignKeys ?? [])];
+    const isSame =
+      !rewrites && JSON.stringify(old.foreignKeys) === JSON.stringify(target.foreignKeys);
+    for (const parent of this.#targetsOf(old, keys))
+      if (!isSame || held.has(parent.id))
+        related.set(parent.id, this.#next(parent, { state: undefined }));
+    for (const reference of rewrites ? referencesTo(catalog, old) : []) {
+      const { from, key } = reference;
+      const { column = '_key' } = key.references;
+      if (typeOf(old, column) !== typeOf(target, keptColumns.get(column)))
+        throw dependency(reference, `depends on the column ${old.name}.${column} and its type`);
+      const foreignKeys = from.foreignKeys!.map((each) =>
+        withRenamedTarget(each, old.name, target.name, keptColumns),
+      );
+      related.set(from.id, this.#next(from, { foreignKeys, state: undefined }));
+    }
+    const { schemaVersion: _, ...published } = {
+      ...target,
+      indexes: target.indexes.map(asReady),
+      state: undefined,
+    };
+    const entry = this.#next(target, published);
+    const clear = old.indexes
+      .filter((index) => !target.indexes.includes(index))
+      .map(({ id }) => id);
+    const step: Step = rewrites
+      ? {
+          type: 'collection',
+          entry: { ...this.#next(old), isDropped: true },
+          clear: 'collection',
+          change: 'rewrite',
+          related: [entry, ...related.values()],
+        }
+      : { type: 'collection', entry, clear, related: [...related.values()] };
+    mustHaveTargets(catalogAfter(catalog, step), old.namespace);
+    return step;
+  }
+
+  /** Returns the other collections to which foreign keys refer. */
+  #targetsOf(
+    { namespace, id }: CollectionInfo,
+    keys: readonly ForeignKeySpec[] = [],
+  ): CollectionInfo[] {
+    const names = new Set(keys.map(({ references }) => references.collection));
+    return this.#deps
+      .catalog()
+      .collections(namespace)
+      .filter((each) => names.has(each.name) && each.id !== id);
+  }
+
+  /** Returns the next version of a catalog entry, or the first if the collection is new. */
+  #next(collection: CollectionInfo, change: Partial<CollectionInfo> = {}): CatalogEntry {
+    const entry = this.#deps.catalog().entry(collection.id);
+    if (entry === undefined)
+      return { info: { ...collection, ...change }, historyStart: 0n, isDropped: false };
+    return {
+      ...entry,
+      info: { ...entry.info, ...change, schemaVersion: entry.info.schemaVersion + 1 },
+    };
+  }
+
+  async #commit(step: Step, held: Held): Promise<void> {
+    const catalog = this.#deps.catalog();
+    for (const [id, version] of held) {
+      const { info } = catalog.entry(id)!;
+      if (info.schemaVersion !== version) throw beingChanged(info);
+    }
+    const written = entriesOfStep(step).map(({ info }) => info);
+    for (const { id } of written) if (!held.has(id)) mustNotBeMigrating(catalog.byId(id));
+    for (const { id, schemaVersion } of written) held.set(id, schemaVersion);
+    await this.#deps.commit(step);
+  }
+}
+
+/** Whether a foreign key is known to hold after a migration, because it did before. */
+export function isKnownToHold(
+  key: ForeignKeySpec,
+  old: CollectionInfo,
+  { spec, keptColumns }: Pick<Migration, 'spec' | 'keptColumns'>,
+): boolean {
+  const isKnown = old.foreignKeys?.some((each) => JSON.stringify(each) === JSON.stringify(key));
+  return (
+    isKnown === true &&
+    keptColumns.get(key.column) === key.column &&
+    typeOf(old, key.column) === typeOf(spec, key.column)
+  );
+}
+
+/** Returns a foreign key that follows its target to a new name, and to new names of its columns. */
+export function withRenamedTarget(
+  key: ForeignKeySpec,
+  from: string,
+  to: string,
+  keptColumns: ReadonlyMap<string, string>,
+): ForeignKeySpec {
+  const { collection, column } = key.references;
+  if (collection !== from) return key;
+  return {
+    ...key,
+    references: {
+      collection: to,
+      ...(column !== undefined && { column: keptColumns.get(column) ?? column }),
+    },
+  };
+}
+
+function typeOf(
+  { columns }: Pick<CollectionInfo, 'columns'>,
+  column: string | undefined,
+): string | undefined {
+  return columns?.find(({ name }) => name === column)?.type;
+}
+
+function asReady(index: IndexInfo): IndexInfo {
+  return { ...index, state: 'ready' };
+}
+
+function mustBeRenamable(
+  catalog: CatalogView,
+  { namespace, name }: CollectionInfo,
+  to: string,
+): void {
+  if (catalog.find(namespace, to) !== undefined)
+    throw themisError('COLLECTION_EXISTS', {
+      message: `namespace "${namespace}" has a collection "${to}" already`,
+    });
+  for (const graph of catalog.graphs(namespace)) {
+    const names = graph.edgeDefinitions.flatMap((each) => [
+      each.collection,
+      ...each.from,
+      ...each.to,
+    ]);
+    if (!names.includes(name) && !graph.orphanCollections.includes(name)) continue;
+    throw themisError('INVALID_GRAPH', {
+      message: `collection "${name}" cannot be renamed while it belongs to graph "${graph.name}": drop the graph, rename the collection, update _from and _to of its edges, and create the graph again`,
+    });
+  }
+}
+
+/** M2. @throws WRITE_CONFLICT */
+export function mustNotBeMigrating(collection: CollectionInfo | undefined): void {
+  if (collection?.state !== undefined) throw beingChanged(collection);
+}
+
+export function beingChanged({ name }: CollectionInfo): Error {
+  return themisError('WRITE_CONFLICT', {
+    message: `the definition of collection "${name}" is being changed; try again when that has finished`,
+    details: { collection: name },
+  });
+}

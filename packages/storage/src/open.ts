@@ -243,11 +243,11 @@ function makeContext(
 }
 
 function keyFiltersOf({ catalog, counters }: Recovered): KeyFilters {
+  // Unique indexes get no filter: a shard without rows may hold claims of rows on other shards.
   const keyFilters = new KeyFilters();
-  for (const { id, indexes } of catalog.all()) {
+  for (const { id } of catalog.all()) {
     if (counters.get(id) > 0) continue;
     keyFilters.start(space.record, id);
-    for (const index of indexes) if (index.unique) keyFilters.start(space.placed, index.claimsId);
   }
   return keyFilters;
 }

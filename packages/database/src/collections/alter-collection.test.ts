@@ -180,6 +180,24 @@ test('a migration that a restart interrupts is undone', () =>
     await again.open.close();
   }));
 
+test('after a restart, a shard without rows still defends the unique values that it holds', () =>
+  withDatabase({ shards: 3 }, async ({ env, database, open, files }) => {
+    const names = ['a', 'b', 'c', 'd'];
+    const columns = [{ ...text('u'), unique: true }];
+    for (const name of names)
+      await (
+        await database.createCollection({ name, model: 'relational', columns })
+      ).put('first', { u: name });
+    await database.checkpoint();
+    await open.close();
+    const again = await openTestDatabase(env, { shards: 3, files });
+    for (const name of names)
+      await expect(
+        again.database.collection(name).put('second', { u: name }),
+      ).rejects.toMatchObject(failure('UNIQUE_VIOLATION'));
+    await again.open.close();
+  }));
+
 test('an encrypted column stays encrypted and searchable under new names', () => {
   const rootKeys = (): ReturnType<typeof testRootKeys> => testRootKeys(1);
   return withDatabase({ rootKeys }, async (source) => {

@@ -137,7 +137,7 @@ FOR m IN movies
   FILTER FULLTEXT(m.title, @words)
   SORT m.released
   LIMIT 5
-  RETURN { released: m.released, title: HIGHLIGHT(m.title, @words, { before: "*", after: "*" }) }`,
+  RETURN { released: m.released, title: HIGHLIGHT(m.title, @words, { before: "*", after: "*", format: "text" }) }`,
     params: { words: 'monsters -inc' },
   },
   {

@@ -44,13 +44,16 @@ export class Cluster {
   #guard: ManagerOptions['guard'];
   #spread: LeaderSpread | undefined;
   #gossip: Gossip | undefined;
+  readonly #startedMs: number;
   #isDraining = false;
+  #wasReady = false;
 
   constructor(options: ClusterOptions) {
     const { env, nodes, shards, run, leaderWaitMs } = options;
     this.#env = env;
     this.nodes = nodes;
     this.shards = shards;
+    this.#startedMs = env.clock.monotonicMs();
     this.leadership = this.shards.get(1)!;
     this.ids = new OwnedIds(nodes.nodeId, run);
     this.leaderWaitMs = leaderWaitMs;
@@ -94,15 +97,27 @@ export class Cluster {
     return leader === undefined || !this.nodes.hasOthers ? undefined : this.nodes.urlOf(leader);
   }
 
-  /** Whether this node is ready to serve requests, or why not. Every shard must have a leader. */
+  /**
+   * Whether this node is ready to serve requests, or why not. It first becomes ready when every shard has a leader,
+   * or after `leaderWaitMs` when some have. A shard that is lost later concerns all nodes alike, so it makes none of
+   * them unready.
+   */
   get readiness(): Readiness {
     if (this.#isDraining) return 'stopping';
     // Ignore a shard that is still being added: no request reads it yet.
     const shards = [...this.shards.values()].slice(0, this.#ranges?.shardCount);
-    if (shards.some(({ leader }) => leader === undefined)) return 'no-leader';
+    const led = shards.filter(({ leader }) => leader !== undefined);
+    const isStarting =
+      !this.#wasReady && this.#env.clock.monotonicMs() < this.#startedMs + this.leaderWaitMs;
+    // A node that is cut off keeps the leaders that it has heard of for the shards that it does not hold.
+    const reachesLeader =
+      led.some(({ isMember }) => isMember) || (led.length > 0 && !this.leadership.isMember);
+    if (!reachesLeader || (isStarting && led.length < shards.length)) return 'no-leader';
     // Shard 1 holds the catalog.
-    const isReady = this.leadership.isMember && shards.every(({ hasCaughtUp }) => hasCaughtUp);
-    return isReady ? 'ok' : 'catching-up';
+    if (!this.leadership.isMember || !led.every(({ hasCaughtUp }) => hasCaughtUp))
+      return 'catching-up';
+    this.#wasReady = true;
+    return 'ok';
   }
 
   /** @throws NO_LEADER, which sends clients to another node, if this node was removed from the cluster. */

@@ -162,9 +162,12 @@ test('every route is in a table, names no collection, or is refused', async () =
 });
 
 test.each(reads.map((probe) => [probe]))('%j reads only what may be read', async (probe) => {
+  // Like the name of a missing collection, that of a hidden one is taken for the value of a shard key.
+  const absent =
+    probe[0] === 'GET /v1/shard-for-key' ? /"token":"\w{8}0{8}"/ : /(COLLECTION|GRAPH)_NOT_FOUND/;
   for (const who of Object.values(callers)) {
     expect((await send(who, probe, 'viewed')).text).not.toContain('"error"');
-    expect((await send(who, probe, 'hidden')).text).toMatch(/(COLLECTION|GRAPH)_NOT_FOUND/);
+    expect((await send(who, probe, 'hidden')).text).toMatch(absent);
   }
 });
 

@@ -75,3 +75,11 @@ test('removing a node loses no data', async () => {
   expect(held().reduce((a, b) => a + b)).toBe(2 * (shards - 1));
   await writeToAll(nodes, 'end');
 });
+
+test('nodes stay ready when some shards lose their majority', async () => {
+  await until(() => nodes.every(({ cluster }) => cluster.readiness === 'ok'));
+  await stop(nodes.pop()!);
+  const hasLostShard = ({ cluster }: TestNode): boolean =>
+    [...cluster.shards.values()].some(({ leader }) => leader === undefined);
+  await until(() => nodes.some((node) => hasLostShard(node) && node.cluster.readiness === 'ok'));
+});

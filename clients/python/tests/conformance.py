@@ -223,6 +223,10 @@ class Run:
     def do_search(self, scope: Any, args: Step) -> Any:
         return scope.search(args["query"], filter=args.get("filter"))
 
+    def do_search_page(self, scope: Any, args: Step) -> Any:
+        names = ("fields", "fuzzy", "offset", "limit", "facets")
+        return scope.search_page(args["query"], **{name: args[name] for name in names})
+
     def do_hybrid_search(self, scope: Any, args: Step) -> Any:
         return scope.hybrid_search(args["query"], args["embedding"], args["k"])
 

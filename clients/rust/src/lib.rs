@@ -56,7 +56,8 @@ pub use series::{Series, SeriesColumns, SeriesRead};
 pub use session::Session;
 pub use transport::Protocol;
 pub use types::{
-    BatchResult, Change, Changes, Document, GraphPath, ImportResult, SearchHit, SeriesPutResult, WriteResult,
+    BatchResult, Change, Changes, Document, FacetCount, GraphPath, ImportResult, SearchHit, SearchPage,
+    SeriesPutResult, WriteResult,
 };
 pub use write::Write;
 

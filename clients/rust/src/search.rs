@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::Result;
 use crate::caller::Call;
 use crate::session::Session;
-use crate::types::SearchHit;
+use crate::types::{SearchHit, SearchPage};
 
 /// A vector, full-text or hybrid search. It is sent when awaited, and returns the best hit first.
 #[must_use = "a search is sent when it is awaited"]
@@ -29,9 +29,27 @@ impl Search {
     }
 
     /// Filters hits by attribute, as in `{"lang": "de", "year": {"gte": 2020}}`. The operators are `eq`,
-    /// `ne`, `gt`, `gte`, `lt`, `lte` and `in`.
+    /// `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`, `all` and `exists`. A condition on an array holds if
+    /// it holds for an element.
     pub fn filter(self, value: Value) -> Self {
         self.option("filter", value)
+    }
+
+    /// Sets the text attributes to search together, with optional boosts such as `title^3`.
+    pub fn fields(self, names: &[&str]) -> Self {
+        self.option("fields", names)
+    }
+
+    /// Allows one typing error in words of four or more characters, and two from eight on.
+    pub fn fuzzy(self) -> Self {
+        self.option("fuzzy", true)
+    }
+
+    /// Runs a full-text search for up to `limit` hits after the first `offset`. It also counts all matches,
+    /// in total and by the values of each attribute in `facets`.
+    pub async fn page(self, offset: u32, limit: u32, facets: &[&str]) -> Result<SearchPage> {
+        let search = self.option("offset", offset).option("limit", limit).option("facets", facets);
+        search.session.call(&Call::read(Method::POST, search.path).json(&search.body?)).await
     }
 
     /// Sets any other request field, such as `recall` for a vector search or `limit` for a full-text

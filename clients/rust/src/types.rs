@@ -63,9 +63,29 @@ pub struct SearchHit {
     pub score: f64,
     /// The entity itself.
     pub entity: Document,
-    /// The best excerpt of each searched attribute, with matches enclosed in `<em>` tags.
+    /// The best excerpt of each searched attribute, as HTML with the matches in `<em>` tags.
     #[serde(default)]
     pub highlights: Document,
+}
+
+/// One page of hits, with counts over all matches.
+#[derive(Debug, Clone, PartialEq, Deserialize)]
+pub struct SearchPage {
+    /// The hits of the page, most relevant first.
+    pub results: Vec<SearchHit>,
+    /// The number of all matches.
+    pub total: u64,
+    /// For each facet, its most frequent values first.
+    pub facets: std::collections::BTreeMap<String, Vec<FacetCount>>,
+}
+
+/// The number of matches that have a value.
+#[derive(Debug, Clone, PartialEq, Deserialize)]
+pub struct FacetCount {
+    /// A value of the attribute, or an element of it.
+    pub value: serde_json::Value,
+    /// The number of matches.
+    pub count: u64,
 }
 
 /// One committed change.

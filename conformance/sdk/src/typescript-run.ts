@@ -264,6 +264,8 @@ class Run {
         return scope.vectorSearch(given(step, ['embedding', 'k', 'filter']) as VectorSearchRequest);
       case 'search':
         return scope.search(given(step, ['query', 'filter']) as FulltextSearchRequest);
+      case 'search_page':
+        return scope.searchPage(given(step, ['query', 'fields', 'fuzzy', 'offset', 'limit', 'facets']) as FulltextSearchRequest);
       case 'hybrid_search':
         return scope.hybridSearch(given(step, ['query', 'embedding', 'k']) as HybridSearchRequest);
       case 'ts_put': {

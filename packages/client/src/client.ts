@@ -274,6 +274,26 @@ export class Scope {
   }
 
   /**
+   * Runs a full-text search, and also counts all matches, for a page of results.
+   *
+   * @param request - The search, usually with `offset`, `limit` and `facets`.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @returns The hits of the page, the number of all matches, and the counts of each facet.
+   * @example
+   * ```ts
+   * const { results, total, facets } = await client.searchPage({ query: 'boots', facets: ['brand'] });
+   * ```
+   */
+  async searchPage(
+    request: Omit<FulltextSearchRequest, 'total'>,
+    options?: CallOptions,
+  ): Promise<Required<Omit<FulltextSearchResponse, 'warnings'>>> {
+    const counted = { ...request, facets: request.facets ?? [] };
+    const { results, total, facets } = await this.#post<Required<FulltextSearchResponse>>('/search/fulltext', counted, options);
+    return { results, total, facets };
+  }
+
+  /**
    * Runs a nearest-neighbor search on a vector index.
    *
    * @param embedding - The query vector, with the dimension of the index.

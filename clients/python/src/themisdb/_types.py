@@ -102,8 +102,46 @@ class SearchHit(TypedDict):
     urn: str
     score: float
     entity: Document
-    #: The best excerpt of each searched attribute, with matches enclosed in `<em>` tags.
+    #: The best excerpt of each searched attribute, as HTML with the matches in `<em>` tags.
     highlights: NotRequired[dict[str, Any]]
+
+
+class SearchOptions(TypedDict, total=False):
+    """The options of a full-text search."""
+
+    #: The collection to search. Optional if only one collection has a full-text index.
+    collection: str | None
+    #: The attributes to search together, with optional boosts such as `title^3`. Defaults to all
+    #: that have a full-text index.
+    fields: Sequence[str] | None
+    #: Whether an entity must contain `all` search terms (the default) or `any` of them.
+    match: Literal["all", "any"] | None
+    #: The typing errors allowed per word: 0, 1 or 2, or True to choose by the length of the word.
+    fuzzy: bool | int
+    #: The maximum number of results. Defaults to 10.
+    limit: int
+    #: The number of results to skip.
+    offset: int
+    #: Conditions on attributes, as in `vector_search`.
+    filter: Mapping[str, object] | None
+    #: False for no highlights, or the options `before`, `after`, `length` and `format`.
+    highlight: bool | Mapping[str, object]
+
+
+class FacetCount(TypedDict):
+    """The number of matches that have a value."""
+
+    value: Any
+    count: int
+
+
+class SearchPage(TypedDict):
+    """One page of hits, with counts over all matches."""
+
+    results: list[SearchHit]
+    total: int
+    #: For each facet, its most frequent values first.
+    facets: dict[str, list[FacetCount]]
 
 
 class Series(TypedDict):

@@ -246,6 +246,7 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
             found(scope.vector_search(&embedding(step), step.number("k").unwrap_or(10)), step).await?
         }
         "search" => found(scope.search(step.text("query")), step).await?,
+        "search_page" => search_page(scope.search(step.text("query")), step).await?,
         "hybrid_search" => {
             let (query, top_k) = (step.text("query"), step.number("k").unwrap_or(10));
             found(scope.hybrid_search(query, &embedding(step), top_k), step).await?
@@ -316,14 +317,28 @@ fn range<T>(mut read: SeriesRead<T>, step: &Step) -> SeriesRead<T> {
     read
 }
 
+async fn search_page(search: Search, step: &Step) -> Result<Value> {
+    let names = |name| {
+        step.value(name).as_array().into_iter().flatten().filter_map(Value::as_str).collect::<Vec<_>>()
+    };
+    let (offset, limit) = (step.number("offset").unwrap_or(0), step.number("limit").unwrap_or(10));
+    let page = search.fields(&names("fields")).fuzzy().page(offset, limit, &names("facets")).await?;
+    let results: Value = page.results.iter().map(hit_value).collect();
+    let count = |each: &themisdb::FacetCount| json!({ "value": each.value, "count": each.count });
+    let facets: Document =
+        page.facets.iter().map(|(name, counts)| (name.clone(), counts.iter().map(count).collect())).collect();
+    Ok(json!({ "results": results, "total": page.total, "facets": facets }))
+}
+
 async fn found(search: Search, step: &Step) -> Result<Value> {
     let filter = Some(step.value("filter")).filter(|filter| !filter.is_null());
     let hits = filter.into_iter().fold(search, |search, filter| search.filter(filter.clone())).await?;
-    let hit = |hit: &SearchHit| {
-        let highlights = Some(&hit.highlights).filter(|each| !each.is_empty());
-        json!({ "urn": hit.urn, "score": hit.score, "entity": hit.entity, "highlights": highlights })
-    };
-    Ok(hits.iter().map(hit).collect())
+    Ok(hits.iter().map(hit_value).collect())
+}
+
+fn hit_value(hit: &SearchHit) -> Value {
+    let highlights = Some(&hit.highlights).filter(|each| !each.is_empty());
+    json!({ "urn": hit.urn, "score": hit.score, "entity": hit.entity, "highlights": highlights })
 }
 
 /// A stream that is dropped closes its cursor in the background.

@@ -4,6 +4,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, cast
 from urllib.parse import quote
 
+from typing_extensions import Unpack
+
 from .._call import Call
 from .._responses import error_from_body
 from .._series import TagFilter, Tags, Time, Times, times_in_json
@@ -15,6 +17,8 @@ from .._types import (
     Path,
     QueryOptions,
     SearchHit,
+    SearchOptions,
+    SearchPage,
     Series,
     SeriesColumns,
     SeriesPutResult,
@@ -344,7 +348,8 @@ class AsyncScope:
             embedding: The query vector, with the dimension of the index.
             top_k: The maximum number of results.
             metadata_filter: Conditions on attributes, such as `{"lang": "de", "year": {"gte":
-                2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte` and `in`.
+                2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`,
+                `all` and `exists`. A condition on an array holds if it holds for an element.
             collection: The collection to search. Optional if only one vector index matches.
             field: The vector attribute. Optional if only one vector index matches.
             recall: The target fraction of true nearest neighbors to find. 1 forces an exact
@@ -366,41 +371,42 @@ class AsyncScope:
         }
         return (await self._session.read("POST", "/vector/search", _given(body)))["results"]
 
-    async def search(
-        self,
-        query: str,
-        *,
-        collection: str | None = None,
-        fields: Sequence[str] | None = None,
-        match: Literal["all", "any"] | None = None,
-        limit: int = 10,
-        filter: Mapping[str, object] | None = None,
-    ) -> list[SearchHit]:
+    async def search(self, query: str, **options: Unpack[SearchOptions]) -> list[SearchHit]:
         """Runs a full-text search.
 
         Args:
             query: Terms, phrases, prefixes and exclusions, as in `solar "flat roof" panel*
                 -wind`.
-            collection: The collection to search. Optional if only one collection has a
-                full-text index.
-            fields: The text attributes to search. Defaults to all that have a full-text
-                index.
-            match: Whether an attribute must contain `all` search terms or `any` of them.
-            limit: The maximum number of results.
-            filter: Conditions on attributes, as in `vector_search`.
+            options: See `SearchOptions`, for example `fuzzy=True` or `fields=["title^3"]`.
 
         Returns:
             The hits, most relevant first.
         """
-        body = {
-            "query": query,
-            "collection": collection,
-            "fields": fields,
-            "match": match,
-            "limit": limit,
-            "filter": filter,
-        }
+        body = {"query": query, **options}
         return (await self._session.read("POST", "/search/fulltext", _given(body)))["results"]
+
+    async def search_page(
+        self,
+        query: str,
+        *,
+        facets: Sequence[str] = (),
+        facet_limit: int | None = None,
+        **options: Unpack[SearchOptions],
+    ) -> SearchPage:
+        """Runs a full-text search, and also counts all matches, for a page of results.
+
+        Args:
+            query: The full-text query, as in `search`.
+            facets: Attributes by whose values to count the matches.
+            facet_limit: The maximum number of values per facet. Defaults to 10.
+            options: See `SearchOptions`, usually `offset` and `limit`.
+
+        Returns:
+            The hits of the page, the number of all matches, and the counts of each facet.
+        """
+        body = {"query": query, "facets": facets, "facetLimit": facet_limit, **options}
+        page = await self._session.read("POST", "/search/fulltext", _given(body))
+        return {"results": page["results"], "total": page["total"], "facets": page["facets"]}
 
     async def hybrid_search(
         self,
@@ -413,6 +419,7 @@ class AsyncScope:
         fields: Sequence[str] | None = None,
         field: str | None = None,
         match: Literal["all", "any"] | None = None,
+        fuzzy: bool | int | None = None,
         method: Literal["rrf", "weighted"] | None = None,
         weights: tuple[float, float] | None = None,
     ) -> list[SearchHit]:
@@ -423,12 +430,14 @@ class AsyncScope:
             embedding: The query vector, with the dimension of the index.
             top_k: The maximum number of results.
             metadata_filter: Conditions on attributes, such as `{"lang": "de", "year": {"gte":
-                2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte` and `in`.
+                2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`,
+                `all` and `exists`. A condition on an array holds if it holds for an element.
             collection: The collection to search.
             fields: The text attributes to search. Defaults to all that have a full-text
                 index.
             field: The vector attribute. Optional if only one vector index matches.
-            match: Whether an attribute must contain `all` search terms or `any` of them.
+            match: Whether an entity must contain `all` search terms or `any` of them.
+            fuzzy: The typing errors allowed per word, as in `SearchOptions`.
             method: `rrf` (reciprocal rank fusion, the default) merges by rank, `weighted` by
                 score.
             weights: The weights of the text and vector rankings. Defaults to (1, 1).
@@ -445,6 +454,7 @@ class AsyncScope:
             "fields": fields,
             "field": field,
             "match": match,
+            "fuzzy": fuzzy,
             "method": method,
             "weights": weights,
         }

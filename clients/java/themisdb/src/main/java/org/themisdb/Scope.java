@@ -347,11 +347,25 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * @param query Terms, phrases, prefixes and exclusions, as in {@code solar "flat roof" panel*
    *     -wind}.
    * @param options Additional fields of {@code POST /search/fulltext}: {@code collection}, {@code
-   *     fields}, {@code match}, {@code limit} and {@code filter}.
+   *     fields}, {@code match}, {@code fuzzy}, {@code limit}, {@code offset}, {@code filter} and
+   *     {@code highlight}.
    * @return The hits, most relevant first.
    */
   public List<SearchHit> search(String query, Map<String, ?> options) {
     return hits("/search/fulltext", Json.object().put("query", query), options);
+  }
+
+  /**
+   * Runs a full-text search, and also counts all matches, for a page of results.
+   *
+   * @param query The full-text query, as in {@link #search(String)}.
+   * @param options As in {@link #search(String, Map)}, and {@code facets} and {@code facetLimit}.
+   * @return The hits of the page, the number of all matches, and the counts of each facet.
+   */
+  public SearchPage searchPage(String query, Map<String, ?> options) {
+    ObjectNode body = Json.object().put("query", query);
+    body.putArray("facets");
+    return Json.read(searched("/search/fulltext", body, options), SearchPage.class);
   }
 
   /**
@@ -472,9 +486,12 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   }
 
   private List<SearchHit> hits(String path, ObjectNode body, Map<String, ?> options) {
+    return List.of(Json.read(searched(path, body, options).path("results"), SearchHit[].class));
+  }
+
+  private JsonNode searched(String path, ObjectNode body, Map<String, ?> options) {
     options.forEach((name, value) -> body.set(name, Json.tree(value)));
-    JsonNode response = session.call(Call.read("POST", path).json(body));
-    return List.of(Json.read(response.path("results"), SearchHit[].class));
+    return session.call(Call.read("POST", path).json(body));
   }
 
   BatchResult batch(String path, JsonNode items, WriteOptions options) {

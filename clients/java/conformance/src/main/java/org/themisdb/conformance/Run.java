@@ -10,20 +10,20 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.StreamSupport;
 import org.themisdb.Cursor;
 import org.themisdb.GraphOptions;
 import org.themisdb.Protocol;
 import org.themisdb.QueryOptions;
+import org.themisdb.RingToken;
 import org.themisdb.Scope;
 import org.themisdb.SeriesRange;
 import org.themisdb.ThemisClient;
 import org.themisdb.ThemisCollection;
 import org.themisdb.ThemisException;
-import org.themisdb.RingToken;
 import org.themisdb.Transaction;
 import org.themisdb.Urn;
 import org.themisdb.WriteOptions;
@@ -32,13 +32,20 @@ import org.themisdb.WriteOptions;
 final class Run implements AutoCloseable {
   private static final Map<String, Object> inexpressible =
       Map.of(
-          "not a number", Double.NaN,
-          "infinity", Double.POSITIVE_INFINITY,
-          "cycle", cycle(),
-          "bytes", new byte[] {1, 2, 3},
-          "half a surrogate pair", "a\ud800",
-          "whole second", Instant.parse("2026-01-02T03:04:05Z"),
-          "time", Instant.parse("2026-01-02T03:04:05.678Z"));
+          "not a number",
+          Double.NaN,
+          "infinity",
+          Double.POSITIVE_INFINITY,
+          "cycle",
+          cycle(),
+          "bytes",
+          new byte[] {1, 2, 3},
+          "half a surrogate pair",
+          "a\ud800",
+          "whole second",
+          Instant.parse("2026-01-02T03:04:05Z"),
+          "time",
+          Instant.parse("2026-01-02T03:04:05.678Z"));
 
   private final ThemisClient client;
   private final Map<String, JsonNode> saved = new HashMap<>();
@@ -47,7 +54,8 @@ final class Run implements AutoCloseable {
   Run(JsonNode source) {
     ThemisClient.Builder builder =
         ThemisClient.builder()
-            .endpoints(source.path("endpoints").valueStream().map(JsonNode::asText).toArray(String[]::new))
+            .endpoints(
+                source.path("endpoints").valueStream().map(JsonNode::asText).toArray(String[]::new))
             .namespace(source.path("namespace").asText());
     JsonNode options = source.path("client");
     ifGiven(options, "attempts_max", value -> builder.attemptsMax(value.asInt()));
@@ -60,9 +68,7 @@ final class Run implements AutoCloseable {
     ifGiven(options, "operator", value -> builder.operator(Path.of(value.path("folder").asText())));
     ifGiven(options, "certs", value -> builder.certs(Path.of(value.asText())));
     ifGiven(
-        options,
-        "user",
-        value -> builder.login(value.asText(), options.path("password").asText()));
+        options, "user", value -> builder.login(value.asText(), options.path("password").asText()));
     client = builder.build();
   }
 
@@ -182,6 +188,9 @@ final class Run implements AutoCloseable {
           scope.vectorSearch(
               step.doubles("embedding"), step.node("k").asInt(), options(step, "filter"));
       case "search" -> scope.search(step.text("query"), options(step, "filter"));
+      case "search_page" ->
+          scope.searchPage(
+              step.text("query"), options(step, "fields", "fuzzy", "offset", "limit", "facets"));
       case "hybrid_search" ->
           scope.hybridSearch(step.text("query"), step.doubles("embedding"), step.node("k").asInt());
       case "ts_put" ->
@@ -244,11 +253,9 @@ final class Run implements AutoCloseable {
   private static Object invoke(Step step, ThemisCollection<?> collection) {
     return switch (step.text("do")) {
       case "insert" -> collection.insert(step.value("document"), conditions(step));
-      case "batch_put" ->
-          collection.batchPut((List<?>) step.value("documents"), conditions(step));
+      case "batch_put" -> collection.batchPut((List<?>) step.value("documents"), conditions(step));
       case "import" ->
-          collection.importLines(
-              step.text("lines"), step.node("on_duplicate").asText("error"));
+          collection.importLines(step.text("lines"), step.node("on_duplicate").asText("error"));
       case "count" -> collection.count();
       case "create_index" -> collection.createIndex(step.value("spec"));
       case "indexes" -> collection.indexes().findValuesAsText("name");
@@ -269,8 +276,8 @@ final class Run implements AutoCloseable {
   }
 
   /**
-   * Runs the steps in a transaction. Steps marked {@code once} run outside it, on the first
-   * attempt only.
+   * Runs the steps in a transaction. Steps marked {@code once} run outside it, on the first attempt
+   * only.
    */
   private int transaction(JsonNode steps) {
     AtomicInteger attempts = new AtomicInteger();
@@ -296,13 +303,19 @@ final class Run implements AutoCloseable {
 
   private static WriteOptions conditions(Step step) {
     WriteOptions options =
-        WriteOptions.none().ifMatch(step.text("if_match")).idempotencyKey(step.text("idempotency_key"));
+        WriteOptions.none()
+            .ifMatch(step.text("if_match"))
+            .idempotencyKey(step.text("idempotency_key"));
     return step.text("if_none_match") == null ? options : options.ifAbsent();
   }
 
   /** One option of a route, if the step has it. */
-  private static Map<String, ?> options(Step step, String name) {
-    return step.node(name).isMissingNode() ? Map.of() : Map.of(name, step.value(name));
+  private static Map<String, ?> options(Step step, String... names) {
+    Map<String, Object> given = new HashMap<>();
+    for (String name : names) {
+      if (!step.node(name).isMissingNode()) given.put(name, step.value(name));
+    }
+    return given;
   }
 
   private static SeriesRange range(Step step) {
@@ -335,7 +348,9 @@ final class Run implements AutoCloseable {
 
     String text(String name) {
       Object value = value(name);
-      return value == null ? null : value instanceof JsonNode node ? node.asText() : value.toString();
+      return value == null
+          ? null
+          : value instanceof JsonNode node ? node.asText() : value.toString();
     }
 
     List<String> texts(String name) {
@@ -350,7 +365,8 @@ final class Run implements AutoCloseable {
 
     Map<String, ?> map(String name) {
       Map<String, Object> out = new HashMap<>();
-      if (value(name) instanceof Map<?, ?> map) map.forEach((key, each) -> out.put((String) key, each));
+      if (value(name) instanceof Map<?, ?> map)
+        map.forEach((key, each) -> out.put((String) key, each));
       return out;
     }
   }

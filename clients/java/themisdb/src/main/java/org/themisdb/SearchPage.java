@@ -1,0 +1,14 @@
+package org.themisdb;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * One page of hits, with counts over all matches. Each facet lists its most frequent values first.
+ */
+public record SearchPage(
+    List<SearchHit> results, long total, Map<String, List<FacetCount>> facets) {
+  /** The number of matches that have a value. */
+  public record FacetCount(JsonNode value, long count) {}
+}

@@ -10,6 +10,7 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
   collections: ['/browse/demo', 'text=Choose a collection'],
   browse: ['/browse/demo/airports?key=ATL', '.rec-row'],
   schema: ['/schema/demo/movies', 'text=by_director'],
+  search: ['/search/demo/movies?words=star+wa', '.search-hit mark'],
   graph: ['/graph/demo/routes', '.graph-zoom'],
   vectors: ['/vectors/demo/words?near=coffee', '.hits li'],
   series: ['/series/demo/weather', '.recharts-line'],
@@ -251,6 +252,39 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('link', { name: 'Open in Query' }).click();
     await page.getByRole('button', { name: /^Run/ }).click();
     await page.getByText('4 rows').waitFor();
+  });
+
+  test('the ends of edges come before their system attributes', async () => {
+    const page = await it.open('/query?namespace=demo');
+    await page.getByRole('button', { name: 'Destinations from Aspen with one stop' }).click();
+    await page.getByRole('button', { name: /^Run/ }).click();
+    const box = await page.getByRole('columnheader', { name: /flights/ }).boundingBox();
+    expect(box!.x + box!.width).toBeLessThan(1280);
+    await inspect(page, 'query-edges');
+  });
+
+  test('an interrupted load of the demo data is finished from the overview', async () => {
+    await api('DELETE', '/collections/weather');
+    const page = await it.open('/');
+    await page.getByText('Not loaded: weather.').waitFor();
+    await inspect(page, 'demo-unfinished');
+    await page.getByRole('button', { name: 'Finish loading' }).click();
+    await page.waitForURL('**/query*');
+    await page.goto(`${it.url}/ui/schema/demo`);
+    await page.getByText('8 series, 11,688 points').waitFor();
+  });
+
+  test('the search page finds titles while one types, and tolerates typing errors', async () => {
+    const page = await it.open('/search/demo/movies');
+    await page.getByRole('searchbox').pressSequentially('godfa');
+    await page.getByRole('link', { name: 'The Godfather', exact: true }).waitFor();
+    await page.getByRole('searchbox').fill('jurasic prak');
+    await page.getByRole('heading', { name: 'No matches' }).waitFor();
+    await page.getByLabel('Tolerate typing errors').click();
+    await page.getByRole('link', { name: 'Jurassic Park', exact: true }).waitFor();
+    await page.getByRole('link', { name: 'Open in Query' }).click();
+    await page.getByRole('button', { name: /^Run/ }).click();
+    await page.getByRole('columnheader', { name: /marked/ }).waitFor();
   });
 
   test('vector search finds similar words, and a click searches from a hit', async () => {

@@ -18,11 +18,13 @@ const characterPx = 7.4;
 /** The width of the type label next to the column name. */
 const typePx = 40;
 
+const bookkeeping: ReadonlySet<string | undefined> = new Set(['_id', '_rev', '_urn']);
+
 export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Infers the columns from the first rows of a result, in order of appearance. */
+/** Infers the columns from the first rows of a result, in order of appearance. Bookkeeping attributes come last. */
 export function columnsOf(
   rows: readonly unknown[],
   hidden: readonly string[] = [],
@@ -47,7 +49,10 @@ export function columnsOf(
     else see(undefined, row);
   }
   for (const name of hidden) found.delete(name);
-  return [...found].map(([name, { types, characters }]) => ({
+  // An edge is known by its ends, and its key is usually generated.
+  const isLast = (name: string | undefined): number => 
+    Number(bookkeeping.has(name) || (name === '_key' && found.has('_from')));
+  return [...found].sort(([a], [b]) => isLast(a) - isLast(b)).map(([name, { types, characters }]) => ({
     name,
     type: commonType(types),
     width: Math.round(Math.min(320, 26 + characters * characterPx)),

@@ -10,6 +10,7 @@ import { moves } from './moves/entry.ts';
 import { overview } from './overview/entry.ts';
 import { query } from './query/entry.ts';
 import { schema } from './schema/entry.ts';
+import { search } from './search/entry.ts';
 import { series } from './series/entry.ts';
 import { settings } from './settings/entry.ts';
 import { shards } from './shards/entry.ts';
@@ -22,6 +23,7 @@ export const pages: readonly PageEntry[] = [
   query,
   browse,
   schema,
+  search,
   graph,
   vectors,
   series,

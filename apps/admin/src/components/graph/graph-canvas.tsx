@@ -23,6 +23,8 @@ interface GraphCanvasProps {
   readonly onChoose: (id: string | undefined) => void;
   /** Fixed vertex positions. Without them, a force-directed layout is used. */
   readonly places?: ReadonlyMap<string, Point> | undefined;
+  /** Whether the first view includes the outliers among the places. */
+  readonly fitsAll?: boolean;
   /** Unlabelled points drawn behind the graph. */
   readonly dots?: readonly Point[] | undefined;
   /** Ids of the vertices along a path, which is drawn in a colour of its own. */
@@ -49,6 +51,8 @@ const stepsForAll = 100_000;
  */
 const reindexEdges = { attributes: ['zIndex'] };
 
+const goldenRatio = (1 + Math.sqrt(5)) / 2;
+
 const whole = { x: 0.5, y: 0.5, angle: 0, ratio: 1 };
 
 export function GraphCanvas({
@@ -57,6 +61,7 @@ export function GraphCanvas({
   chosen,
   onChoose,
   places,
+  fitsAll = false,
   dots,
   path,
 }: GraphCanvasProps): ReactElement {
@@ -144,7 +149,7 @@ export function GraphCanvas({
         },
       },
     });
-    const extent = places && mainExtent([...places.values()]);
+    const extent = places === undefined || fitsAll ? undefined : mainExtent([...places.values()]);
     if (extent !== undefined) home.current = frameOf(renderer as unknown as Sigma, extent);
     // Sigma spaces labels for the whole graph, so they would overlap if the first view shows only a part of
     // it.
@@ -158,7 +163,7 @@ export function GraphCanvas({
     renderer.on('clickStage', () => choose.current(undefined));
     sigma.current = renderer as unknown as Sigma;
     return () => renderer.kill();
-  }, [arranged, colors, places]);
+  }, [arranged, colors, places, fitsAll]);
 
   return (
     <div className="graph-canvas">
@@ -227,7 +232,10 @@ function arrange(
     const size =
       (places === undefined ? 3 : 2.2) + (places === undefined ? 11 : 6) * Math.sqrt(count / most);
     const at = places?.get(id) ?? { x: Math.cos(angle), y: Math.sin(angle) };
-    out.addNode(id, { label, size, ...at });
+    // Sigma labels the largest vertex of each area, and among equals the first by id. An invisible
+    // difference in size spreads the labels over the alphabet.
+    const tieBreak = ((i * goldenRatio) % 1) / 100;
+    out.addNode(id, { label, size: size + tieBreak, ...at });
   });
   const heaviest = graph.edges.reduce((max, { weight }) => Math.max(max, weight), 0);
   for (const { from, to, weight } of graph.edges) {

@@ -1,10 +1,10 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
+import { CollectionCount } from '../../components/collection-count.tsx';
 import { Icon } from '../../theme/icon.tsx';
 import { collectionIcon } from '../../server/collections.ts';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
-import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { words } from './texts.ts';
 
@@ -14,7 +14,6 @@ export function CollectionList({
   readonly collections: readonly CollectionBody[];
 }): ReactElement {
   const text = useWords(words);
-  const format = useFormat();
   return (
     <section className="pane choose">
       <h2 className="lead">{text.choose}</h2>
@@ -29,7 +28,7 @@ export function CollectionList({
             >
               <bdi>{collection.name}</bdi>
             </Link>
-            <span>{format.number(collection.count)}</span>
+            <span><CollectionCount collection={collection} /></span>
           </li>
         ))}
       </ul>

@@ -1,5 +1,9 @@
 import { hasCode } from '@themisdb/client';
-import type { CollectionSpecBody, IndexSpecBody } from '@themisdb/protocol';
+import type { CollectionBody, CollectionSpecBody, IndexSpecBody } from '@themisdb/protocol';
+import { useQuery } from '@tanstack/react-query';
+import { showToast } from '../../components/toast.tsx';
+import { go, pathTo } from '../../routing/address.ts';
+import { rememberNamespace } from '../../server/namespaces.ts';
 import { makeStore } from '../../lib/store.ts';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
@@ -19,17 +23,45 @@ export const demoLoad = makeStore<
   { readonly loaded?: readonly string[]; readonly error?: unknown } | undefined
 >(undefined);
 
-/** Returns undefined if this installation does not include the demo data. */
-export async function readDemoList(): Promise<readonly DemoCollection[] | undefined> {
-  const response = await fetch('/ui/demo/list.json');
-  return response.ok ? ((await response.json()) as readonly DemoCollection[]) : undefined;
+/** The list is empty if this installation does not include the demo data, and undefined until it is known. */
+export function useDemoList(): readonly DemoCollection[] | undefined {
+  return useQuery({
+    queryKey: ['demo'],
+    queryFn: async () => {
+      const response = await fetch('/ui/demo/list.json');
+      return response.ok ? ((await response.json()) as readonly DemoCollection[]) : [];
+    },
+  }).data;
+}
+
+/** The demo collections that are missing or empty after an interrupted load. None if no load was started. */
+export function unfinishedOf(list: readonly DemoCollection[], collections: readonly CollectionBody[]): readonly DemoCollection[] {
+  const counts = list.map(({ spec }) => collections.find(({ namespace, name }) => namespace === demoNamespace && name === spec.name)?.count);
+  return counts[0] === undefined ? [] : list.filter((_, i) => (counts[i] ?? 0) === 0);
+}
+
+/** Loads the demo data, reports the progress in `demoLoad`, and then opens the query editor. */
+export async function startDemoLoad(list: readonly DemoCollection[], toast: string): Promise<void> {
+  const startedAt = location.pathname;
+  demoLoad.set({ loaded: [] });
+  try {
+    rememberNamespace(demoNamespace);
+    await loadDemoData(list, (name) =>
+      demoLoad.set((before) => ({ loaded: [...(before?.loaded ?? []), name] })),
+    );
+    showToast(toast);
+    if (location.pathname === startedAt) go(pathTo(['query']));
+    demoLoad.set(undefined);
+  } catch (reason) {
+    demoLoad.set({ error: reason });
+  }
 }
 
 /**
  * Loads the collections sequentially and calls `onLoaded` after each. Existing documents are kept, so an
  * interrupted load can be repeated.
  */
-export async function loadDemoData(
+async function loadDemoData(
   list: readonly DemoCollection[],
   onLoaded: (name: string) => void,
 ): Promise<void> {

@@ -1,13 +1,13 @@
 import type { CollectionBody } from '@themisdb/protocol';
-import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactElement } from 'react';
 import { DangerDialog } from '../../components/danger-dialog.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { Icon } from '../../theme/icon.tsx';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useLanguage, useWords } from '../../i18n/language.ts';
 import { examplesFor } from '../query/example-queries.ts';
-import { demoNamespace, readDemoList, removeDemoData } from './demo-data.ts';
+import { demoNamespace, removeDemoData, startDemoLoad, unfinishedOf, useDemoList } from './demo-data.ts';
 import { words } from './texts.ts';
 
 /**
@@ -22,10 +22,7 @@ export function Demo({
   const text = useWords(words);
   const language = useLanguage();
   const [isAsking, setAsking] = useState(false);
-  const { data: list = [] } = useQuery({
-    queryKey: ['demo'],
-    queryFn: async () => (await readDemoList()) ?? [],
-  });
+  const list = useDemoList() ?? [];
   const demo = collections.filter(({ namespace }) => namespace === demoNamespace);
   const isLoaded = list.some(({ spec }) => demo.some(({ name }) => name === spec.name));
   const namespace = isLoaded ? demoNamespace : collections[0]?.namespace;
@@ -71,6 +68,23 @@ export function Demo({
           onConfirm={remove}
         />
       )}
+    </section>
+  );
+}
+
+/** Offers to finish a load of the demo data that was interrupted, for example by closing the tab. */
+export function UnfinishedDemo({ collections }: { readonly collections: readonly CollectionBody[] }): ReactElement | null {
+  const text = useWords(words);
+  const list = useDemoList() ?? [];
+  const missing = unfinishedOf(list, collections).map(({ spec }) => spec.name);
+  if (missing.length === 0) return null;
+  return (
+    <section className="pane row">
+      <Icon name="warning" className="warn" />
+      <p className="grow">{text.unfinished(missing.join(', '))}</p>
+      <button className="btn" onClick={() => void startDemoLoad(list, text.loaded)}>
+        {text.finish}
+      </button>
     </section>
   );
 }

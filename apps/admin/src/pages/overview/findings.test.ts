@@ -51,3 +51,8 @@ test('a shard without a leader is named', () => {
   }));
   expect(titles({ ...cluster([node(1), node(2)]), shards })).toEqual(['No leader for shard-002']);
 });
+
+test('a cluster without a responding majority is broken, even if a leader is still reported', () => {
+  const gone = [2, 3].map((id) => node(id, { is_reachable: false }));
+  expect(findingsOf(cluster([node(1), ...gone])).map(({ state }) => state)).toEqual(['broken', 'broken']);
+});

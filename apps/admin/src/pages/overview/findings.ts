@@ -35,9 +35,10 @@ export function findingsOf(topology: TopologyBody): readonly Finding[] {
   const voters = nodes.flatMap(({ members = [] }) => members).filter(({ is_voter }) => is_voter);
   const all = new Set(voters.map(({ id }) => id)).size || nodes.length;
   const up = nodes.filter(isUp).length;
+  const spare = up - (Math.floor(all / 2) + 1);
   for (const node of nodes) {
     if (node.failure !== undefined) out.push(failed(node, node.failure));
-    else if (!node.is_reachable) out.push(unreachable(node, up - (Math.floor(all / 2) + 1)));
+    else if (!node.is_reachable) out.push(unreachable(node, spare));
     else if ((node.lag_ms ?? 0) > lagMaxMs) out.push(behind(node));
   }
   const versions = new Set(nodes.flatMap(({ version }) => version ?? []));
@@ -59,9 +60,19 @@ function failed({ id }: NodeBody, failure: string): Finding {
   };
 }
 
-/** `spare` is the number of further node failures that writes can tolerate. */
+/** `spare` is the number of further node failures that writes can tolerate. It is negative without a majority. */
 function unreachable({ id }: NodeBody, spare: number): Finding {
   const title = { en: `Node ${id} is not responding`, de: `Knoten ${id} antwortet nicht` };
+  if (spare < 0) {
+    return {
+      state: 'broken',
+      title,
+      meaning: {
+        en: 'Fewer than a majority of the nodes respond, so writes may fail. Restart the node, or check the network.',
+        de: 'Es antwortet keine Mehrheit der Knoten, daher kann Schreiben scheitern. Neu starten oder das Netz prüfen.',
+      },
+    };
+  }
   if (spare > 0) {
     return {
       state: 'attention',

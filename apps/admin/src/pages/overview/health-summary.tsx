@@ -17,7 +17,7 @@ import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { Figures } from './figures.tsx';
-import { Demo } from './demo-pane.tsx';
+import { Demo, UnfinishedDemo } from './demo-pane.tsx';
 import { expiryFinding, findingsOf, type Finding } from './findings.ts';
 import { Attention, Collections, Nodes, Running } from './panes.tsx';
 import { words } from './texts.ts';
@@ -48,6 +48,7 @@ export function HealthSummary({ collections }: HealthSummaryProps): ReactElement
       ]}
     >
       <Verdict findings={findings} collections={collections} />
+      <UnfinishedDemo collections={collections} />
       <Figures topology={topology} />
       <div className="panes pair">
         <Attention findings={findings} />
@@ -62,6 +63,12 @@ export function HealthSummary({ collections }: HealthSummaryProps): ReactElement
     </Page>
   );
 }
+
+const looks = {
+  fine: ['fine', 'ok'],
+  attention: ['warning', 'warn'],
+  broken: ['broken', 'bad'],
+} as const;
 
 function Verdict({
   collections,
@@ -80,13 +87,14 @@ function Verdict({
     const leader = soleLeaderOf(data);
     if (data.nodes.length > 1 && leader !== null) facts.push(text.leader(leader));
   }
-  const sentences = [hasResponse ? (isBroken ? text.broken : text.fine) : text.offline];
-  if (hasResponse && findings.length > 0) sentences.push(text.needs(findings.length));
+  const needs = findings.length === 0 ? text.fine : text.needs(findings.length);
+  const sentence = !hasResponse ? text.offline : isBroken ? `${text.broken} ${needs}` : needs;
+  const [icon, color] = looks[isBroken ? 'broken' : findings.length > 0 ? 'attention' : 'fine'];
   return (
     <section className="pane head">
       <div className="row">
-        <Icon name={isBroken ? 'broken' : 'fine'} className={`big ${isBroken ? 'bad' : 'ok'}`} />
-        <h2 className="lead">{sentences.join(' ')}</h2>
+        <Icon name={icon} className={`big ${color}`} />
+        <h2 className="lead">{sentence}</h2>
       </div>
       <p className="dim">{hasResponse ? facts.join(' · ') : text.offlineWhy}</p>
     </section>

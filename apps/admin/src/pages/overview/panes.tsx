@@ -1,5 +1,6 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement, ReactNode } from 'react';
+import { CollectionCount } from '../../components/collection-count.tsx';
 import { AqlText } from '../../components/aql-text.tsx';
 import { Icon } from '../../theme/icon.tsx';
 import { errorDetail } from '../../i18n/errors.ts';
@@ -104,7 +105,6 @@ export function Collections({
   readonly collections: readonly CollectionBody[];
 }): ReactElement {
   const text = useWords(words);
-  const format = useFormat();
   const largest = collections.toSorted((a, b) => b.count - a.count).slice(0, shownMax);
   return (
     <ListPane
@@ -123,7 +123,7 @@ export function Collections({
               <bdi>{collection.name}</bdi>
             </Link>
             <span className="cap">{text.inNamespace(collection.namespace)}</span>
-            <span className="nr">{format.number(collection.count)}</span>
+            <span className="nr"><CollectionCount collection={collection} /></span>
           </li>
         ))}
       </ul>

@@ -1,4 +1,3 @@
-import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactElement } from 'react';
 import { Icon } from '../../theme/icon.tsx';
 import type { IconName } from '../../theme/icons.ts';
@@ -7,22 +6,14 @@ import { Segments } from '../../components/segments.tsx';
 import { FailureBar } from '../../components/states.tsx';
 import { Status } from '../../components/status.tsx';
 import { useStore } from '../../lib/store.ts';
-import { showToast } from '../../components/toast.tsx';
 import { collectionIcon } from '../../server/collections.ts';
-import { rememberNamespace } from '../../server/namespaces.ts';
-import { go, pathTo } from '../../routing/address.ts';
+import { pathTo } from '../../routing/address.ts';
 import { openDialog } from '../../shell/keys.ts';
 import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
-import {
-  demoLoad,
-  demoNamespace,
-  loadDemoData,
-  readDemoList,
-  type DemoCollection,
-} from './demo-data.ts';
+import { demoLoad, startDemoLoad, useDemoList } from './demo-data.ts';
 import { snippets, type SnippetLanguage } from './snippets.ts';
 import { words } from './texts.ts';
 
@@ -76,26 +67,8 @@ function Next({ icon, title, why }: NextProps): ReactElement {
 function DemoData(): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const { data: list } = useQuery({
-    queryKey: ['demo'],
-    queryFn: async () => (await readDemoList()) ?? [],
-  });
+  const list = useDemoList();
   const { loaded, error } = useStore(demoLoad) ?? {};
-  const load = async (collections: readonly DemoCollection[]): Promise<void> => {
-    const startedAt = location.pathname;
-    demoLoad.set({ loaded: [] });
-    try {
-      rememberNamespace(demoNamespace);
-      await loadDemoData(collections, (name) =>
-        demoLoad.set((before) => ({ loaded: [...(before?.loaded ?? []), name] })),
-      );
-      showToast(text.loaded);
-      if (location.pathname === startedAt) go(pathTo(['query']));
-      demoLoad.set(undefined);
-    } catch (reason) {
-      demoLoad.set({ error: reason });
-    }
-  };
   if (list === undefined) return <div />;
   const bytes = list.reduce((sum, entry) => sum + entry.bytes, 0);
   return (
@@ -124,7 +97,7 @@ function DemoData(): ReactElement {
         <button
           className="btn main-act lg"
           disabled={list.length === 0 || loaded !== undefined}
-          onClick={() => void load(list)}
+          onClick={() => void startDemoLoad(list, text.loaded)}
         >
           <Icon name="download" />
           {loaded === undefined ? text.load : text.loading(loaded.length, list.length)}

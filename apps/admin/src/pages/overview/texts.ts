@@ -12,6 +12,8 @@ export const words = {
     load: 'Load demo data',
     loading: (done: number, all: number) => `Loading, ${done} of ${all}`,
     loaded: 'The demo data is loaded. Try a query.',
+    unfinished: (names: string) => `The demo data is incomplete. Not loaded: ${names}.`,
+    finish: 'Finish loading',
     remove: 'Remove the demo data',
     removeWhy:
       'This drops the demo collections in the namespace demo, including your changes. You can load them again later.',
@@ -88,6 +90,8 @@ export const words = {
     load: 'Demodaten laden',
     loading: (done: number, all: number) => `Wird geladen, ${done} von ${all}`,
     loaded: 'Die Demodaten sind geladen und können abgefragt werden.',
+    unfinished: (names: string) => `Die Demodaten sind unvollständig. Es fehlt: ${names}.`,
+    finish: 'Fertig laden',
     remove: 'Demodaten entfernen',
     removeWhy:
       'Ihre Collections im Namespace demo verschwinden, mit allem, was darin geändert wurde. Sie lassen sich wieder laden.',

@@ -1,4 +1,5 @@
 import { useState, type ReactElement } from 'react';
+import { CollectionCount } from '../../components/collection-count.tsx';
 import { Icon } from '../../theme/icon.tsx';
 import { Segments } from '../../components/segments.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
@@ -70,13 +71,12 @@ interface CollectionItemProps {
 }
 
 function CollectionItem({ collection, isOpen, onToggle }: CollectionItemProps): ReactElement {
-  const format = useFormat();
   return (
     <li>
       <button className={`ci ${isOpen ? 'on' : ''}`} aria-expanded={isOpen} onClick={onToggle}>
         <Icon name={collectionIcon(collection)} isSmall />
         <bdi className="grow cut">{collection.name}</bdi>
-        <span className="cap">{format.short(collection.count)}</span>
+        <span className="cap"><CollectionCount collection={collection} isShort /></span>
       </button>
       {isOpen && <Fields collection={collection} />}
     </li>

@@ -1,4 +1,5 @@
 import { useEffect, useState, type ReactElement } from 'react';
+import { CollectionCount } from '../../components/collection-count.tsx';
 import type { CollectionBody } from '@themisdb/protocol';
 import { Icon } from '../../theme/icon.tsx';
 import { CollectionPlace } from '../../components/collection-menu.tsx';
@@ -11,7 +12,6 @@ import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
-import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { CollectionView } from './collection-view.tsx';
 import { CreateCollection } from './create-collection.tsx';
@@ -89,7 +89,6 @@ export function SchemaPage(): ReactElement {
 
 function All({ collections }: { readonly collections: readonly CollectionBody[] }): ReactElement {
   const text = useWords(words);
-  const format = useFormat();
   return (
     <div className="tw" tabIndex={0} role="region" aria-label={text.collections}>
       <table>
@@ -110,7 +109,7 @@ function All({ collections }: { readonly collections: readonly CollectionBody[] 
                   <bdi>{collection.name}</bdi>
                 </Link>
               </td>
-              <td className="r">{format.number(collection.count)}</td>
+              <td className="r"><CollectionCount collection={collection} /></td>
               <td className="dim cut">
                 {collection.indexes.map((index) => index.name).join(', ') || '–'}
               </td>

@@ -64,7 +64,7 @@ export function ReplicaMatrix({ topology, chosen, rates }: ReplicaMatrixProps): 
             className: 'r',
             cell: ({ id }) => (rates.has(id) ? `${format.number(rates.get(id)!)}/s` : '–'),
           },
-          { title: text.state, className: 'r', cell: health },
+          { title: text.state, className: 'r pinned', cell: health },
         ]}
       />
     </Pane>

@@ -1,5 +1,6 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import { aqlName } from '../../lib/aql-name.ts';
+import { valueOf } from '../../lib/typed-value.ts';
 import { conditionOf, type Filter } from '../../components/filters/filters.ts';
 import { labelNames } from '../../components/graph/graph-of.ts';
 import { clientOf } from '../../server/client.ts';
@@ -38,15 +39,30 @@ export interface Search {
   readonly isVector: boolean;
 }
 
-/** Returns a readable nearest neighbour query with the bind parameter `near`. */
-export function searchText({ collection, index, filters, count, isVector }: Search): string {
+/** Parses a key, an id, or the numbers of a vector; undefined when nothing was typed. */
+export function nearOf(typed: string, collection: string): string | readonly number[] | undefined {
+  const value = valueOf(typed)?.value;
+  if (value === undefined) return undefined;
+  if (Array.isArray(value)) return value as number[];
+  return typed.includes('/') ? typed : `${collection}/${typed}`;
+}
+
+/** The AQL that defines the vector `near`, scores the document `d` against it, and sorts the best first. */
+export function nearness(index: VectorIndex, isVector: boolean): { readonly target: string; readonly score: string; readonly order: string } {
   const [compare, order] = functions[index.metric];
   const field = aqlName(index.field);
+  const target = `LET near = ${isVector ? '@near' : `DOCUMENT(@near).${field}`}`;
+  return { target, score: `${compare}(d.${field}, near)`, order };
+}
+
+/** Returns a readable nearest neighbour query with the bind parameter `near`. */
+export function searchText({ collection, index, filters, count, isVector }: Search): string {
+  const { target, score, order } = nearness(index, isVector);
   return [
-    `LET near = ${isVector ? '@near' : `DOCUMENT(@near).${field}`}`,
+    target,
     `FOR d IN ${aqlName(collection)}`,
     ...filters.map((filter) => `  FILTER ${conditionOf(filter, stringifyJson(filter.value))}`),
-    `  LET score = ${compare}(d.${field}, near)`,
+    `  LET score = ${score}`,
     `  SORT score${order}`,
     `  LIMIT ${count}`,
     '  RETURN { score, d }',

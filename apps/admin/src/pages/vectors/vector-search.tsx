@@ -9,13 +9,12 @@ import { labelOf } from '../../components/graph/graph-of.ts';
 import { ResultGrid } from '../../components/grid/result-grid.tsx';
 import { Segments } from '../../components/segments.tsx';
 import { Failure, FailureBar, Loading } from '../../components/states.tsx';
-import { valueOf } from '../../lib/typed-value.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { Hits } from './hits.tsx';
-import { search, searchText, type Hit, type VectorIndex } from './queries.ts';
+import { nearOf, search, searchText, type Hit, type VectorIndex } from './queries.ts';
 import { useMap } from './use-map.ts';
 import { words } from './texts.ts';
 
@@ -99,6 +98,7 @@ export function VectorSearch({ collection, index }: VectorSearchProps): ReactEle
             chosen={id}
             onChoose={(chosen) => chosen !== undefined && set({ near: chosen })}
             places={places}
+            fitsAll
           />
         )}
         <aside className="drawer" aria-label={text.nearest}>
@@ -138,14 +138,6 @@ export function VectorSearch({ collection, index }: VectorSearchProps): ReactEle
 }
 
 const hidden = ['_id', '_urn', '_rev'];
-
-/** A key, an id, or the numbers of a vector; undefined when nothing was typed. */
-function nearOf(typed: string, collection: string): string | readonly number[] | undefined {
-  const value = valueOf(typed)?.value;
-  if (value === undefined) return undefined;
-  if (Array.isArray(value)) return value as number[];
-  return typed.includes('/') ? typed : `${collection}/${typed}`;
-}
 
 function typedOf(near: string | readonly number[]): string {
   return typeof near === 'string' ? near : JSON.stringify(near);

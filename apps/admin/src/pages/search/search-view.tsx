@@ -1,0 +1,128 @@
+import type { CollectionBody } from '@themisdb/protocol';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { useRef, useState, type ReactElement } from 'react';
+import { EquivalentRequest } from '../../components/equivalent-request.tsx';
+import { FilterBar } from '../../components/filters/filter-bar.tsx';
+import { readFilters, writeFilters } from '../../components/filters/filters.ts';
+import { Checkbox } from '../../components/inputs.tsx';
+import { Empty, FailureBar } from '../../components/states.tsx';
+import { useFormat } from '../../i18n/format.ts';
+import { useWords } from '../../i18n/language.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
+import { clientOf } from '../../server/client.ts';
+import { useKeys } from '../../shell/keys.ts';
+import { nearOf, vectorIndexOf } from '../vectors/queries.ts';
+import { Hit } from './hit.tsx';
+import { pageSize, searchQueries, textFieldsOf, whileTyping, type TextHit } from './queries.ts';
+import { words } from './texts.ts';
+import '../../components/graph/graph.css';
+import './search.css';
+
+/** Searches while the user types, and shows the hits with highlights. The search is stored in the URL. */
+export function SearchView({ collection }: { readonly collection: CollectionBody }): ReactElement {
+  const text = useWords(words);
+  const format = useFormat();
+  const { namespace, name } = collection;
+  const { query } = useAddress();
+  const [typed, setTyped] = useState(query.get('words') ?? '');
+  const box = useRef<HTMLInputElement>(null);
+  useKeys({ f: () => box.current?.focus() });
+  const set = (change: Readonly<Record<string, string | undefined>>): void => {
+    const next = { ...Object.fromEntries(query), offset: undefined, ...change };
+    go(pathTo(['search', namespace, name], next), { replace: true });
+  };
+
+  const hasVectors = vectorIndexOf(collection) !== undefined;
+  const typedNear = query.get('near') ?? '';
+  const search = {
+    filters: readFilters(query.get('filter')),
+    isFuzzy: query.has('fuzzy'),
+    isAny: query.has('any'),
+    offset: Math.max(0, Math.trunc(Number(query.get('offset'))) || 0),
+    near: hasVectors ? nearOf(typedNear, name) : undefined,
+  };
+  const { near, offset } = search;
+  const queries = searchQueries(collection, search);
+  const params = { words: whileTyping(typed), ...(near !== undefined && { near }) };
+  const isAsked = typed.trim() !== '';
+  const found = useQuery({
+    queryKey: ['search', namespace, queries.hits, params],
+    enabled: isAsked,
+    placeholderData: keepPreviousData,
+    queryFn: async () => {
+      const client = clientOf(namespace);
+      const [hits, counts] = await Promise.all([
+        client.query<TextHit>(queries.hits, params).all(),
+        queries.total === undefined ? undefined : client.query<number>(queries.total, params).all(),
+      ]);
+      return { hits, total: counts?.[0] };
+    },
+  });
+  const { hits, total } = (isAsked ? found.data : undefined) ?? {};
+  const hasNext = total === undefined ? hits?.length === pageSize : offset + pageSize < total;
+  const label = text.box(textFieldsOf(collection).join(', '));
+  return (
+    <div className="canvas-page text-search">
+      <div className="bar">
+        <input
+          ref={box}
+          className="field search-box"
+          type="search"
+          aria-label={label}
+          placeholder={label}
+          autoComplete="off"
+          value={typed}
+          onChange={({ target }) => {
+            setTyped(target.value);
+            set({ words: target.value });
+          }}
+        />
+        <FilterBar collection={collection} filters={search.filters} onChange={(next) => set({ filter: writeFilters(next) })} />
+        <div className="grow" />
+        <span className="cap nw" role="status">
+          {hits !== undefined && (total === undefined ? text.fused : text.matches(format.number(total)))}
+        </span>
+      </div>
+      <div className="graph">
+        <div className="search-results" tabIndex={0} role="region" aria-label={text.results}>
+          {found.error !== null && <FailureBar error={found.error} />}
+          {!isAsked && <Empty title={text.start} why={text.syntax} />}
+          {hits?.length === 0 && <Empty title={text.nothing} why={text.nothingWhy} />}
+          {hits?.map((hit) => <Hit key={String(hit.d['_key'])} collection={collection} hit={hit} />)}
+          {hits !== undefined && (offset > 0 || hasNext) && (
+            <div className="sect row">
+              <button className="btn sm" disabled={offset === 0} onClick={() => set({ offset: String(Math.max(0, offset - pageSize)) })}>
+                {text.previous}
+              </button>
+              <button className="btn sm" disabled={!hasNext} onClick={() => set({ offset: String(offset + pageSize) })}>
+                {text.next}
+              </button>
+            </div>
+          )}
+        </div>
+        <aside className="drawer" aria-label={text.options}>
+          <div className="scroll" tabIndex={0} role="region" aria-label={text.options}>
+            <section className="sect search-options">
+              <h2>{text.options}</h2>
+              <Checkbox label={text.fuzzy} value={search.isFuzzy} onChange={(isOn) => set({ fuzzy: isOn ? '1' : undefined })} />
+              <Checkbox label={text.any} value={search.isAny} onChange={(isOn) => set({ any: isOn ? '1' : undefined })} />
+              {hasVectors && (
+                <label className="l">
+                  {text.near}
+                  <input className="field mono" placeholder={text.nearHint} defaultValue={typedNear} onChange={({ target }) => set({ near: target.value })} />
+                </label>
+              )}
+            </section>
+            <section className="sect">
+              <EquivalentRequest
+                text={queries.hits}
+                namespace={namespace}
+                typed={{ words: JSON.stringify(params.words), ...(near !== undefined && { near: JSON.stringify(near) }) }}
+              />
+            </section>
+          </div>
+        </aside>
+      </div>
+    </div>
+  );
+}

@@ -265,7 +265,16 @@ class Run {
       case 'search':
         return scope.search(given(step, ['query', 'filter']) as FulltextSearchRequest);
       case 'search_page':
-        return scope.searchPage(given(step, ['query', 'fields', 'fuzzy', 'offset', 'limit', 'facets']) as FulltextSearchRequest);
+        return scope.searchPage(
+          given(step, [
+            'query',
+            'fields',
+            'fuzzy',
+            'offset',
+            'limit',
+            'facets',
+          ]) as FulltextSearchRequest,
+        );
       case 'hybrid_search':
         return scope.hybridSearch(given(step, ['query', 'embedding', 'k']) as HybridSearchRequest);
       case 'ts_put': {

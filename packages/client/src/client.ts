@@ -289,7 +289,11 @@ export class Scope {
     options?: CallOptions,
   ): Promise<Required<Omit<FulltextSearchResponse, 'warnings'>>> {
     const counted = { ...request, facets: request.facets ?? [] };
-    const { results, total, facets } = await this.#post<Required<FulltextSearchResponse>>('/search/fulltext', counted, options);
+    const { results, total, facets } = await this.#post<Required<FulltextSearchResponse>>(
+      '/search/fulltext',
+      counted,
+      options,
+    );
     return { results, total, facets };
   }
 

@@ -81,8 +81,13 @@ test.skipIf(!isMounted)(
     // Point reads, queries and the change feed still work.
     expect((await server.send('GET', '/entity/docs/k3')).json.n).toBe(3);
     expect((await keysOf(server)).sort()).toEqual([...acknowledged].sort());
-    const feed = await server.send('GET', '/changefeed?limit=10000');
-    expect(feed.json.changes).toHaveLength(acknowledged.size);
+    let page = (await server.send('GET', '/changefeed')).json;
+    let changeCount: number = page.changes.length;
+    while (page.has_more === true) {
+      page = (await server.send('GET', `/changefeed?after=${page.next}`)).json;
+      changeCount += page.changes.length;
+    }
+    expect(changeCount).toBe(acknowledged.size);
     expect((await server.send('GET', '/readyz')).status).toBe(200);
 
     // Once space is freed, the server recovers without a restart.

@@ -26,7 +26,10 @@ interface CollectionCountProps {
 }
 
 /** The size of a collection: its number of entities, or of series and points. */
-export function CollectionCount({ collection, isShort = false }: CollectionCountProps): ReactElement {
+export function CollectionCount({
+  collection,
+  isShort = false,
+}: CollectionCountProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   const { namespace, name, model, count } = collection;
@@ -35,7 +38,11 @@ export function CollectionCount({ collection, isShort = false }: CollectionCount
     enabled: model === 'timeseries' && !isShort && count <= countedSeriesMax,
     staleTime: 300_000,
     queryFn: async () => {
-      const groups = await clientOf(namespace).tsAggregate({ collection: name, functions: ['count'], by: [] });
+      const groups = await clientOf(namespace).tsAggregate({
+        collection: name,
+        functions: ['count'],
+        by: [],
+      });
       return groups[0]?.columns['count']?.[0] ?? 0;
     },
   });

@@ -50,13 +50,15 @@ export function columnsOf(
   }
   for (const name of hidden) found.delete(name);
   // An edge is known by its ends, and its key is usually generated.
-  const isLast = (name: string | undefined): number => 
+  const isLast = (name: string | undefined): number =>
     Number(bookkeeping.has(name) || (name === '_key' && found.has('_from')));
-  return [...found].sort(([a], [b]) => isLast(a) - isLast(b)).map(([name, { types, characters }]) => ({
-    name,
-    type: commonType(types),
-    width: Math.round(Math.min(320, 26 + characters * characterPx)),
-  }));
+  return [...found]
+    .sort(([a], [b]) => isLast(a) - isLast(b))
+    .map(([name, { types, characters }]) => ({
+      name,
+      type: commonType(types),
+      width: Math.round(Math.min(320, 26 + characters * characterPx)),
+    }));
 }
 
 function commonType(types: ReadonlySet<ValueType>): ValueType | 'mixed' {

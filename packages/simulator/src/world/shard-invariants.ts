@@ -55,6 +55,8 @@ export class ShardInvariants {
       prepare: (...given) => this.#stamped(answered, () => shard.prepare(...given)),
       decide: async (id, decision) => {
         const { own } = decision;
+        // Without other writers no decision is recorded, because no shard will ask for it.
+        if (decision.others.length === 0) this.#forgotten.add(id);
         const decide = (): Promise<Timestamp> => shard.decide(id, decision);
         // If the primary shard has prepared too, the version is not one of its timestamps.
         const version = await (typeof own === 'bigint'

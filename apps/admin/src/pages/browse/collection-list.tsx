@@ -28,7 +28,9 @@ export function CollectionList({
             >
               <bdi>{collection.name}</bdi>
             </Link>
-            <span><CollectionCount collection={collection} /></span>
+            <span>
+              <CollectionCount collection={collection} />
+            </span>
           </li>
         ))}
       </ul>

@@ -35,8 +35,15 @@ export function useDemoList(): readonly DemoCollection[] | undefined {
 }
 
 /** The demo collections that are missing or empty after an interrupted load. None if no load was started. */
-export function unfinishedOf(list: readonly DemoCollection[], collections: readonly CollectionBody[]): readonly DemoCollection[] {
-  const counts = list.map(({ spec }) => collections.find(({ namespace, name }) => namespace === demoNamespace && name === spec.name)?.count);
+export function unfinishedOf(
+  list: readonly DemoCollection[],
+  collections: readonly CollectionBody[],
+): readonly DemoCollection[] {
+  const counts = list.map(
+    ({ spec }) =>
+      collections.find(({ namespace, name }) => namespace === demoNamespace && name === spec.name)
+        ?.count,
+  );
   return counts[0] === undefined ? [] : list.filter((_, i) => (counts[i] ?? 0) === 0);
 }
 

@@ -7,7 +7,13 @@ import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useLanguage, useWords } from '../../i18n/language.ts';
 import { examplesFor } from '../query/example-queries.ts';
-import { demoNamespace, removeDemoData, startDemoLoad, unfinishedOf, useDemoList } from './demo-data.ts';
+import {
+  demoNamespace,
+  removeDemoData,
+  startDemoLoad,
+  unfinishedOf,
+  useDemoList,
+} from './demo-data.ts';
 import { words } from './texts.ts';
 
 /**
@@ -73,7 +79,11 @@ export function Demo({
 }
 
 /** Offers to finish a load of the demo data that was interrupted, for example by closing the tab. */
-export function UnfinishedDemo({ collections }: { readonly collections: readonly CollectionBody[] }): ReactElement | null {
+export function UnfinishedDemo({
+  collections,
+}: {
+  readonly collections: readonly CollectionBody[];
+}): ReactElement | null {
   const text = useWords(words);
   const list = useDemoList() ?? [];
   const missing = unfinishedOf(list, collections).map(({ spec }) => spec.name);

@@ -54,5 +54,8 @@ test('a shard without a leader is named', () => {
 
 test('a cluster without a responding majority is broken, even if a leader is still reported', () => {
   const gone = [2, 3].map((id) => node(id, { is_reachable: false }));
-  expect(findingsOf(cluster([node(1), ...gone])).map(({ state }) => state)).toEqual(['broken', 'broken']);
+  expect(findingsOf(cluster([node(1), ...gone])).map(({ state }) => state)).toEqual([
+    'broken',
+    'broken',
+  ]);
 });

@@ -123,7 +123,9 @@ export function Collections({
               <bdi>{collection.name}</bdi>
             </Link>
             <span className="cap">{text.inNamespace(collection.namespace)}</span>
-            <span className="nr"><CollectionCount collection={collection} /></span>
+            <span className="nr">
+              <CollectionCount collection={collection} />
+            </span>
           </li>
         ))}
       </ul>

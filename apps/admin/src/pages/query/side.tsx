@@ -76,7 +76,9 @@ function CollectionItem({ collection, isOpen, onToggle }: CollectionItemProps): 
       <button className={`ci ${isOpen ? 'on' : ''}`} aria-expanded={isOpen} onClick={onToggle}>
         <Icon name={collectionIcon(collection)} isSmall />
         <bdi className="grow cut">{collection.name}</bdi>
-        <span className="cap"><CollectionCount collection={collection} isShort /></span>
+        <span className="cap">
+          <CollectionCount collection={collection} isShort />
+        </span>
       </button>
       {isOpen && <Fields collection={collection} />}
     </li>

@@ -109,7 +109,9 @@ function All({ collections }: { readonly collections: readonly CollectionBody[] 
                   <bdi>{collection.name}</bdi>
                 </Link>
               </td>
-              <td className="r"><CollectionCount collection={collection} /></td>
+              <td className="r">
+                <CollectionCount collection={collection} />
+              </td>
               <td className="dim cut">
                 {collection.indexes.map((index) => index.name).join(', ') || '–'}
               </td>

@@ -22,16 +22,27 @@ export function Hit({ collection, hit: { score, d, marked } }: HitProps): ReactE
   const key = String(d['_key']);
   const fields = textFieldsOf(collection);
   const [title, ...others] = marked
-    .map((value) => [value].flat(Infinity).filter((each) => typeof each === 'string').join(' · '))
+    .map((value) =>
+      [value]
+        .flat(Infinity)
+        .filter((each) => typeof each === 'string')
+        .join(' · '),
+    )
     .filter((html) => html !== '');
   const facts = Object.entries(d)
-    .filter(([name, value]) => !name.startsWith('_') && !fields.includes(name) && typeof value !== 'object')
+    .filter(
+      ([name, value]) =>
+        !name.startsWith('_') && !fields.includes(name) && typeof value !== 'object',
+    )
     .slice(0, factsMax)
     .map(([name, value]) => `${name}: ${preview(value, 40)}`);
   return (
     <article className="sect search-hit">
       <div className="row">
-        <Link className="grow m" href={pathTo(['browse', collection.namespace, collection.name], { key })}>
+        <Link
+          className="grow m"
+          href={pathTo(['browse', collection.namespace, collection.name], { key })}
+        >
           {title === undefined ? key : <Marked html={title} />}
         </Link>
         <span className="cap" title={text.score}>
@@ -49,5 +60,9 @@ export function Hit({ collection, hit: { score, d, marked } }: HitProps): ReactE
 }
 
 function Marked({ html }: { readonly html: string }): ReactElement {
-  return <bdi>{piecesOf(html).map((piece, i) => (i % 2 === 0 ? piece : <mark key={i}>{piece}</mark>))}</bdi>;
+  return (
+    <bdi>
+      {piecesOf(html).map((piece, i) => (i % 2 === 0 ? piece : <mark key={i}>{piece}</mark>))}
+    </bdi>
+  );
 }

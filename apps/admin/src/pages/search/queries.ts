@@ -34,13 +34,19 @@ export function searchQueries(
   collection: CollectionBody,
   { filters, isFuzzy, isAny, offset, near }: TextSearch,
 ): { readonly hits: string; readonly total: string | undefined } {
-  const attributes = textFieldsOf(collection).map((field) => `d.${field.split('.').map(aqlName).join('.')}`);
+  const attributes = textFieldsOf(collection).map(
+    (field) => `d.${field.split('.').map(aqlName).join('.')}`,
+  );
   const fuzzy = isFuzzy ? ['fuzzy: true'] : [];
   const options = [...(isAny ? ['match: "any"'] : []), ...fuzzy].join(', ');
   const fulltext = `FULLTEXT([${attributes.join(', ')}], @words${options && `, { ${options} }`})`;
   const loop = `FOR d IN ${aqlName(collection.name)}`;
-  const conditions = filters.map((filter) => `  FILTER ${conditionOf(filter, stringifyJson(filter.value))}`);
-  const marked = attributes.map((each) => `HIGHLIGHT(${each}, @words, { ${['length: 200', ...fuzzy].join(', ')} })`);
+  const conditions = filters.map(
+    (filter) => `  FILTER ${conditionOf(filter, stringifyJson(filter.value))}`,
+  );
+  const marked = attributes.map(
+    (each) => `HIGHLIGHT(${each}, @words, { ${['length: 200', ...fuzzy].join(', ')} })`,
+  );
   const page = [
     '  SORT score DESC',
     `  LIMIT ${offset}, ${pageSize}`,
@@ -66,11 +72,19 @@ export function whileTyping(typed: string): string {
   return !isQuoted && /(?:^|\s)(?!-)\S*[\p{L}\p{N}]$/u.test(typed) ? `${typed}*` : typed;
 }
 
-const characters: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'" };
+const characters: Readonly<Record<string, string>> = {
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  '#39': "'",
+};
 
 /** Splits the HTML of a highlight into plain texts, of which every second is a match. */
 export function piecesOf(html: string): readonly string[] {
   return html
     .split(/<\/?em>/)
-    .map((piece) => piece.replaceAll(/&(amp|lt|gt|quot|#39);/g, (_, name: string) => characters[name]!));
+    .map((piece) =>
+      piece.replaceAll(/&(amp|lt|gt|quot|#39);/g, (_, name: string) => characters[name]!),
+    );
 }

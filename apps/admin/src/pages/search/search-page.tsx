@@ -50,10 +50,7 @@ export function SearchPage(): ReactElement {
         </Empty>
       )}
       {collection !== undefined && (
-        <SearchView
-          key={`${namespace} ${collection.name}`}
-          collection={collection}
-        />
+        <SearchView key={`${namespace} ${collection.name}`} collection={collection} />
       )}
     </Page>
   );

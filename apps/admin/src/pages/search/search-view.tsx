@@ -77,10 +77,15 @@ export function SearchView({ collection }: { readonly collection: CollectionBody
             set({ words: target.value });
           }}
         />
-        <FilterBar collection={collection} filters={search.filters} onChange={(next) => set({ filter: writeFilters(next) })} />
+        <FilterBar
+          collection={collection}
+          filters={search.filters}
+          onChange={(next) => set({ filter: writeFilters(next) })}
+        />
         <div className="grow" />
         <span className="cap nw" role="status">
-          {hits !== undefined && (total === undefined ? text.fused : text.matches(format.number(total)))}
+          {hits !== undefined &&
+            (total === undefined ? text.fused : text.matches(format.number(total)))}
         </span>
       </div>
       <div className="graph">
@@ -88,13 +93,23 @@ export function SearchView({ collection }: { readonly collection: CollectionBody
           {found.error !== null && <FailureBar error={found.error} />}
           {!isAsked && <Empty title={text.start} why={text.syntax} />}
           {hits?.length === 0 && <Empty title={text.nothing} why={text.nothingWhy} />}
-          {hits?.map((hit) => <Hit key={String(hit.d['_key'])} collection={collection} hit={hit} />)}
+          {hits?.map((hit) => (
+            <Hit key={String(hit.d['_key'])} collection={collection} hit={hit} />
+          ))}
           {hits !== undefined && (offset > 0 || hasNext) && (
             <div className="sect row">
-              <button className="btn sm" disabled={offset === 0} onClick={() => set({ offset: String(Math.max(0, offset - pageSize)) })}>
+              <button
+                className="btn sm"
+                disabled={offset === 0}
+                onClick={() => set({ offset: String(Math.max(0, offset - pageSize)) })}
+              >
                 {text.previous}
               </button>
-              <button className="btn sm" disabled={!hasNext} onClick={() => set({ offset: String(offset + pageSize) })}>
+              <button
+                className="btn sm"
+                disabled={!hasNext}
+                onClick={() => set({ offset: String(offset + pageSize) })}
+              >
                 {text.next}
               </button>
             </div>
@@ -104,12 +119,25 @@ export function SearchView({ collection }: { readonly collection: CollectionBody
           <div className="scroll" tabIndex={0} role="region" aria-label={text.options}>
             <section className="sect search-options">
               <h2>{text.options}</h2>
-              <Checkbox label={text.fuzzy} value={search.isFuzzy} onChange={(isOn) => set({ fuzzy: isOn ? '1' : undefined })} />
-              <Checkbox label={text.any} value={search.isAny} onChange={(isOn) => set({ any: isOn ? '1' : undefined })} />
+              <Checkbox
+                label={text.fuzzy}
+                value={search.isFuzzy}
+                onChange={(isOn) => set({ fuzzy: isOn ? '1' : undefined })}
+              />
+              <Checkbox
+                label={text.any}
+                value={search.isAny}
+                onChange={(isOn) => set({ any: isOn ? '1' : undefined })}
+              />
               {hasVectors && (
                 <label className="l">
                   {text.near}
-                  <input className="field mono" placeholder={text.nearHint} defaultValue={typedNear} onChange={({ target }) => set({ near: target.value })} />
+                  <input
+                    className="field mono"
+                    placeholder={text.nearHint}
+                    defaultValue={typedNear}
+                    onChange={({ target }) => set({ near: target.value })}
+                  />
                 </label>
               )}
             </section>
@@ -117,7 +145,10 @@ export function SearchView({ collection }: { readonly collection: CollectionBody
               <EquivalentRequest
                 text={queries.hits}
                 namespace={namespace}
-                typed={{ words: JSON.stringify(params.words), ...(near !== undefined && { near: JSON.stringify(near) }) }}
+                typed={{
+                  words: JSON.stringify(params.words),
+                  ...(near !== undefined && { near: JSON.stringify(near) }),
+                }}
               />
             </section>
           </div>

@@ -48,7 +48,10 @@ export function nearOf(typed: string, collection: string): string | readonly num
 }
 
 /** The AQL that defines the vector `near`, scores the document `d` against it, and sorts the best first. */
-export function nearness(index: VectorIndex, isVector: boolean): { readonly target: string; readonly score: string; readonly order: string } {
+export function nearness(
+  index: VectorIndex,
+  isVector: boolean,
+): { readonly target: string; readonly score: string; readonly order: string } {
   const [compare, order] = functions[index.metric];
   const field = aqlName(index.field);
   const target = `LET near = ${isVector ? '@near' : `DOCUMENT(@near).${field}`}`;

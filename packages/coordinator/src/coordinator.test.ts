@@ -63,3 +63,13 @@ test('an insert with an idempotency key and a generated key commits on one shard
     expect(commits() - before).toBe(inserts);
     for (const each of stores.values()) expect(each.approximateCount(books)).toBeGreaterThan(5);
   }));
+
+test('a transaction that has written without reading does not adopt a newer definition', () =>
+  withShards(1, 2, async ({ store }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const t = store.begin();
+    await t.insertMany(books, [doc({ isbn: 1 }), doc({ isbn: 1 })]);
+    await store.createIndex(books, { type: 'persistent', fields: ['isbn'], unique: true });
+    t.refreshCatalog();
+    await expect(t.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+  }));

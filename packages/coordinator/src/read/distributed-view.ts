@@ -231,11 +231,12 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this.#validate();
   }
 
-  refreshCatalog(): void {
+  refreshCatalog(hasWrites: boolean): void {
     const newest = this.#deps.catalog();
     if (newest.version === this.catalog.version) return;
-    // A definition that is newer than a pinned state would only conflict there.
-    const isPinned = this.#fixed !== undefined || this.#joined.size > 0;
+    // A definition that is newer than a pinned state would only conflict there. Buffered writes lack its
+    // index entries and checks, and the commit must name the definition that they were made with.
+    const isPinned = hasWrites || this.#fixed !== undefined || this.#joined.size > 0;
     const ids = isPinned ? this.catalog.all().map(({ id }) => id) : [...this.schema.keys()];
     const versionIn = (catalog: CatalogView, id: number): unknown =>
       catalog.entry(id)?.info.schemaVersion;

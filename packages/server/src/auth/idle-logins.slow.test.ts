@@ -20,9 +20,16 @@ test('a login that is used on one node stays alive on all, and an idle one ends 
   const use = async (node: TestNode, token: string): Promise<number> =>
     (await node.send('GET', '/auth/whoami', { headers: { authorization: `Bearer ${token}` } }))
       .status;
+  const passFortyMinutes = async (): Promise<void> => {
+    vi.setSystemTime(Date.now() + 40 * 60_000);
+    // Cluster time follows the wall clocks with its next sample.
+    for (const node of cluster.nodes)
+      while ((await node.send('GET', '/readyz')).json.clock_offset_ms !== undefined)
+        await sleep(100);
+  };
   const [used, idle] = [await logIn(), await logIn()];
 
-  vi.setSystemTime(Date.now() + 40 * 60_000);
+  await passFortyMinutes();
   await use(
     cluster.nodes.find((node) => node !== leader)!,
     used,
@@ -31,7 +38,7 @@ test('a login that is used on one node stays alive on all, and an idle one ends 
     !(await leader.send('GET', '/api/admin/backup', { headers: root })).text.includes('usedMs')
   )
     await sleep(500);
-  vi.setSystemTime(Date.now() + 40 * 60_000);
+  await passFortyMinutes();
   for (const node of cluster.nodes)
     expect([await use(node, used), await use(node, idle)]).toEqual([200, 401]);
 });

@@ -92,7 +92,7 @@ test('a job that was forged or changed in the metadata store is rejected', async
   for (const change of [
     { id: 2 },
     { moves: [{ ...move, to: 3 }] },
-    { request: undefined },
+    { order: undefined },
     { proof: undefined },
   ]) {
     await expect(requests.check({ ...job, ...change })).rejects.toThrow(/no operator has signed/);

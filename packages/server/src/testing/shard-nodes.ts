@@ -173,7 +173,8 @@ export async function writeToAll(of: readonly TestNode[], name: string): Promise
     const documents = Array.from({ length: 40 }, (_, n) => objectFrom({ n }));
     await t.insertMany(t.catalog.find('default', name)!, documents);
   });
-  const t = await reader.beginSnapshot({ readOnly: true });
-  expect(await t.count(t.catalog.find('default', name)!)).toBe(40);
-  t.rollback();
+  const { result } = await runTransaction(reader, { readOnly: true }, (t) =>
+    t.count(t.catalog.find('default', name)!),
+  );
+  expect(result).toBe(40);
 }

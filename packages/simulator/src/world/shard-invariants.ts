@@ -17,7 +17,6 @@ export class ShardInvariants {
   readonly #newestStore: (shard: number) => Store | undefined;
   readonly #returned = new Map<number, ReturnedTimestamps>();
   readonly #outcomes = new Map<string, Timestamp | 'aborted'>();
-  readonly #forgotten = new Set<string>();
 
   /** `newestStore` returns a replica's store that has applied all committed entries, if one exists. */
   constructor(violations: Violations, newestStore: (shard: number) => Store | undefined) {
@@ -55,8 +54,7 @@ export class ShardInvariants {
       prepare: (...given) => this.#stamped(answered, () => shard.prepare(...given)),
       decide: async (id, decision) => {
         const { own } = decision;
-        // Without other writers no decision is recorded, because no shard will ask for it.
-        if (decision.others.length === 0) this.#forgotten.add(id);
+
         const decide = (): Promise<Timestamp> => shard.decide(id, decision);
         // If the primary shard has prepared too, the version is not one of its timestamps.
         const version = await (typeof own === 'bigint'
@@ -83,20 +81,14 @@ export class ShardInvariants {
         return wasThere;
       },
       abort: (id) => {
-        // A late abort is harmless once all participants have finished and the decision record is deleted.
-        if (!this.#forgotten.has(id)) this.#noteOutcome(id, 'aborted');
+        this.#noteAbort(id);
         return shard.abort(id);
       },
       outcome: async (id) => {
         const outcome = await shard.outcome(id);
         if (outcome.type === 'committed') this.#noteOutcome(id, outcome.version);
-        if (outcome.type === 'aborted' && !this.#forgotten.has(id))
-          this.#noteOutcome(id, 'aborted');
+        if (outcome.type === 'aborted') this.#noteAbort(id);
         return outcome;
-      },
-      forget: (ids) => {
-        for (const id of ids) this.#forgotten.add(id);
-        return shard.forget(ids);
       },
     });
   }
@@ -115,6 +107,15 @@ export class ShardInvariants {
 
   #mustBeAbove(later: Timestamp, earlier: Timestamp, invariant: string): void {
     this.#violations.check(later > earlier, invariant, () => `${later} came after ${earlier}`);
+  }
+
+  /** Once all participants have applied a commit, its decision is deleted and a late abort is harmless. */
+  #noteAbort(id: string): void {
+    const isPrepared = [...this.#returned.keys()].some((shard) => {
+      const store = this.#newestStore(shard);
+      return store !== undefined && preparedOn(store).includes(id);
+    });
+    if (isPrepared) this.#noteOutcome(id, 'aborted');
   }
 
   #noteOutcome(id: string, outcome: Timestamp | 'aborted'): void {

@@ -169,7 +169,7 @@ export interface TransactionView {
   /** See `Transaction.validate`. A view of one shard needs none of these three methods. */
   validate?(): Promise<void> | undefined;
   pin?(ringRanges: readonly TokenRange[] | undefined): Promise<void> | undefined;
-  refreshCatalog?(): void;
+  refreshCatalog?(hasWrites: boolean): void;
   /** Returns the shard that owns a ring token. Absent if there is only one shard. */
   shardOf?(token: bigint): number;
 }

@@ -157,7 +157,9 @@ export class StoreTransaction implements Transaction {
   }
 
   refreshCatalog(): void {
-    this.#state.view.refreshCatalog?.();
+    this.#state.view.refreshCatalog?.(
+      !this.#state.writeBuffer.isEmpty || this.#state.points !== undefined,
+    );
   }
 
   async count(collection: CollectionInfo): Promise<number> {

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.themisdb.BatchResult;
 import org.themisdb.ImportResult;
+import org.themisdb.SeriesPutResult;
 import org.themisdb.ThemisException;
 import org.themisdb.Urn;
 import org.themisdb.WriteResult;
@@ -54,6 +55,10 @@ final class Results {
                   result.errors().stream()
                       .map(each -> Map.of("line", each.line(), "error", code(each.error())))
                       .toList()));
+    }
+    if (value instanceof SeriesPutResult result && result.merged().isEmpty()) {
+      // The server omits an empty list.
+      return mapper.<ObjectNode>valueToTree(result).without("merged");
     }
     if (value instanceof Urn urn) {
       return json(

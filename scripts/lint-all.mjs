@@ -51,7 +51,9 @@ function lintJava() {
     );
   }
   // ErrorCode.java is generated.
-  const files = sourceFiles('clients/java/*.java', ':!*/ErrorCode.java');
+  const files = sourceFiles('clients/java/*.java').filter(
+    (file) => !file.endsWith('/ErrorCode.java'),
+  );
   const mode = values.write ? ['--replace'] : ['--dry-run', '--set-exit-if-changed'];
   runIn('.', 'java', '-jar', jar, '--skip-reflowing-long-strings', ...mode, ...files);
   // The compiler is the linter: pom.xml enables -Xlint and -Werror.

@@ -24,6 +24,7 @@ public record BatchResult(List<Item> items, int written, int failed) {
               : new Item(
                   Optional.empty(), false, Optional.of(ThemisException.of(error, 400, error))));
     }
-    return new BatchResult(items, response.path("written").asInt(), response.path("failed").asInt());
+    return new BatchResult(
+        items, response.path("written").asInt(), response.path("failed").asInt());
   }
 }

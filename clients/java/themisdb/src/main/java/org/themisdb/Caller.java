@@ -17,8 +17,8 @@ final class Caller {
   private static final Duration MAP_TIMEOUT = Duration.ofSeconds(2);
 
   /**
-   * The maximum number of signatures for one call. A leader that steps down forwards the request
-   * to its successor, which rejects the used signature as a replay.
+   * The maximum number of signatures for one call. A leader that steps down forwards the request to
+   * its successor, which rejects the used signature as a replay.
    */
   private static final int SIGNATURES_MAX = 4;
 

@@ -56,8 +56,7 @@ final class Certificates {
     PrivateKey key =
         readKey(folder.resolve("client.key"), chain.get(0).getPublicKey().getAlgorithm());
     store.setKeyEntry("client", key, password, chain.toArray(Certificate[]::new));
-    KeyManagerFactory keys =
-        KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+    KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
     keys.init(store, password);
     return keys.getKeyManagers();
   }
@@ -68,8 +67,7 @@ final class Certificates {
     return store;
   }
 
-  static List<? extends Certificate> read(Path path)
-      throws GeneralSecurityException, IOException {
+  static List<? extends Certificate> read(Path path) throws GeneralSecurityException, IOException {
     try (InputStream in = Files.newInputStream(path)) {
       return List.copyOf(CertificateFactory.getInstance("X.509").generateCertificates(in));
     }

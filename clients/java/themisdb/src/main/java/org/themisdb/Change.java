@@ -4,9 +4,9 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 
 /**
- * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove},
- * {@code truncate}, {@code drop} or {@code rewrite}. {@code document} is the entity after the
- * change, or null.
+ * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove}, {@code
+ * truncate}, {@code drop} or {@code rewrite}. {@code document} is the entity after the change, or
+ * null.
  */
 public record Change(
     String token,

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * An endless change feed that uses long polling and survives server restarts. To resume later,
- * save {@link #token} after processing a change and pass it to {@link ThemisClient#changes}.
+ * An endless change feed that uses long polling and survives server restarts. To resume later, save
+ * {@link #token} after processing a change and pass it to {@link ThemisClient#changes}.
  */
 public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
   private static final Duration wait = Duration.ofSeconds(25);

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Chooses the node for each call. Uses one node until it fails, then fails over to the next.
- * Writes go directly to the leader if it is a configured endpoint, which saves a forwarding hop.
+ * Chooses the node for each call. Uses one node until it fails, then fails over to the next. Writes
+ * go directly to the leader if it is a configured endpoint, which saves a forwarding hop.
  */
 final class Endpoints {
   /** How long a failed node is avoided, even if it leads a shard. */
@@ -104,6 +104,8 @@ final class Endpoints {
     }
     throw new ThemisException(
         ErrorCode.INVALID_FIELD,
-        "\"" + address + "\" is not a valid server address; expected a URL like http://127.0.0.1:8080");
+        "\""
+            + address
+            + "\" is not a valid server address; expected a URL like http://127.0.0.1:8080");
   }
 }

@@ -46,7 +46,8 @@ final class FrameConnection {
   private final Socket socket = new Socket();
   private final Map<String, String> defaults;
   private final BlockingQueue<Frame> outgoing = new LinkedBlockingQueue<>();
-  private final Map<Integer, CompletableFuture<Transport.Response>> calls = new ConcurrentHashMap<>();
+  private final Map<Integer, CompletableFuture<Transport.Response>> calls =
+      new ConcurrentHashMap<>();
   private int lastCall;
 
   /** The server's limits, or null while the connection does not accept calls. */
@@ -56,8 +57,7 @@ final class FrameConnection {
   private volatile Deadline pause;
 
   /**
-   * Starts connecting. {@code defaults} are the headers that apply unless a request overrides
-   * them.
+   * Starts connecting. {@code defaults} are the headers that apply unless a request overrides them.
    */
   FrameConnection(URI origin, SSLContext tls, Map<String, String> defaults) {
     this.defaults = defaults;

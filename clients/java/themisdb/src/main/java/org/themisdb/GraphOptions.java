@@ -29,8 +29,8 @@ public final class GraphOptions {
   }
 
   /**
-   * Follows only the edge collection with this name, or edges whose {@code type} attribute has
-   * this value.
+   * Follows only the edge collection with this name, or edges whose {@code type} attribute has this
+   * value.
    */
   public GraphOptions edgeType(String type) {
     return with("edge_type", type);

@@ -105,11 +105,16 @@ final class Json {
     } else if (node.isFloatingPointNumber() && !Double.isFinite(node.doubleValue())) {
       throw new ThemisException(
           ErrorCode.NUMBER_OUT_OF_RANGE,
-          "the number " + node.doubleValue() + locationOf(path) + " cannot be represented in JSON; use null");
+          "the number "
+              + node.doubleValue()
+              + locationOf(path)
+              + " cannot be represented in JSON; use null");
     } else if (node.isBinary()) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
-          "bytes" + locationOf(path) + " cannot be represented in JSON; send a string, such as base64");
+          "bytes"
+              + locationOf(path)
+              + " cannot be represented in JSON; send a string, such as base64");
     }
   }
 

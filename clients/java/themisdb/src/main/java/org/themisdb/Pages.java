@@ -6,8 +6,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.regex.Pattern;
 
 /**
- * Fetches the pages of a query. A modifying query is sent immediately, because the caller may
- * never read a row.
+ * Fetches the pages of a query. A modifying query is sent immediately, because the caller may never
+ * read a row.
  */
 final class Pages {
   // Detects modifying queries. A false positive only sends a read to the leader.
@@ -92,8 +92,7 @@ final class Pages {
     ObjectNode body = Json.object().put("query", query);
     body.set("params", params);
     body.set("options", options.body());
-    Call call =
-        isWrite ? Call.write("POST", "/query/aql") : Call.read("POST", "/query/aql");
+    Call call = isWrite ? Call.write("POST", "/query/aql") : Call.read("POST", "/query/aql");
     call.about(session.caller().routes.placementOfValue(options.body().path("shardKey")));
     return session.write(
         call.json(body).consistency(options.consistency).timeout(options.timeout), null);

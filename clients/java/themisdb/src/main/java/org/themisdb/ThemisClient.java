@@ -7,7 +7,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -230,10 +229,10 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * Creates a collection and returns a handle for it.
    *
    * @param definition The collection definition, as in {@code POST /collections}: {@code name},
-   *   {@code type}, {@code schema} and so on.
+   *     {@code type}, {@code schema} and so on.
    * @param ifNotExists Leaves an existing collection unchanged instead of failing.
    * @throws ThemisException COLLECTION_EXISTS if the name is taken and the call does not allow an
-   *   existing collection.
+   *     existing collection.
    */
   public ThemisCollection<ObjectNode> createCollection(Object definition, boolean ifNotExists) {
     JsonNode body = Json.tree(definition);
@@ -289,11 +288,11 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * }</pre>
    *
    * @param body The work to do. It may run several times, so it must have no side effects outside
-   *   the database.
+   *     the database.
    * @return The result of {@code body}.
    * @throws ThemisException WRITE_CONFLICT if the last attempt also conflicts.
    * @throws ThemisException UNKNOWN_OUTCOME if the client cannot determine whether the commit
-   *   succeeded.
+   *     succeeded.
    */
   public <R> R transaction(Function<Transaction, R> body) {
     return transaction(Map.of(), body);
@@ -334,10 +333,10 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * }</pre>
    *
    * @param after The resume token to continue from, or {@code "now"} for new changes only. With
-   *   null, starts at the oldest retained change.
+   *     null, starts at the oldest retained change.
    * @param collection The collection to follow, or null for all collections.
-   * @throws ThemisException CHANGES_TRIMMED during iteration, if the changes after the resume
-   *   token are no longer retained.
+   * @throws ThemisException CHANGES_TRIMMED during iteration, if the changes after the resume token
+   *     are no longer retained.
    */
   public ChangeFeed changes(String after, String collection) {
     return new ChangeFeed(this, after, collection);
@@ -347,13 +346,13 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * Reads one page of the change feed.
    *
    * @param after The resume token to continue from, or {@code "now"} for new changes only. With
-   *   null, starts at the oldest retained change.
+   *     null, starts at the oldest retained change.
    * @param collection The collection to read, or null for all collections.
    * @param limit The maximum number of changes, or null for the server's default.
    * @param wait How long to wait for a change.
    * @return The changes, which may be empty, and the next resume token.
    * @throws ThemisException CHANGES_TRIMMED if the changes after the resume token are no longer
-   *   retained.
+   *     retained.
    */
   public Changes readChanges(String after, String collection, Integer limit, Duration wait) {
     StringBuilder path = new StringBuilder("/changefeed?wait_ms=").append(wait.toMillis());
@@ -372,7 +371,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * @param json The JSON request body, or null.
    * @return The parsed response body.
    * @throws ThemisException INVALID_FIELD if the path does not start with a slash or contains
-   *   control characters.
+   *     control characters.
    */
   public JsonNode request(String method, String path, Object json) {
     if (!path.matches("/\\P{Cc}*")) {

@@ -114,7 +114,7 @@ public final class ThemisCollection<T> {
    * @return The document's identifiers and new revision.
    * @throws ThemisException ENTITY_NOT_FOUND if the document does not exist.
    * @throws ThemisException PRECONDITION_FAILED if the document does not have the expected
-   *   revision.
+   *     revision.
    */
   public WriteResult patch(String key, Object changes, WriteOptions options) {
     return scope.patch(reference(key), changes, options);
@@ -137,7 +137,7 @@ public final class ThemisCollection<T> {
    * @param options Preconditions, idempotency key and timeout.
    * @throws ThemisException ENTITY_NOT_FOUND if the document does not exist.
    * @throws ThemisException PRECONDITION_FAILED if the document does not have the expected
-   *   revision.
+   *     revision.
    */
   public WriteResult delete(String key, WriteOptions options) {
     return scope.delete(reference(key), options);
@@ -184,7 +184,7 @@ public final class ThemisCollection<T> {
    *
    * @param lines Newline-delimited JSON, one document on each line.
    * @param onDuplicate How to handle an existing key: {@code error}, {@code ignore}, {@code
-   *   replace} or {@code update}.
+   *     replace} or {@code update}.
    * @return The counts of created, updated, ignored and failed lines, and the first errors.
    */
   public ImportResult importLines(String lines, String onDuplicate) {
@@ -203,8 +203,7 @@ public final class ThemisCollection<T> {
   /**
    * Creates and builds an index. The call times out after ten minutes.
    *
-   * @param definition The index definition: {@code fields}, {@code type}, {@code unique} and so
-   *   on.
+   * @param definition The index definition: {@code fields}, {@code type}, {@code unique} and so on.
    */
   public JsonNode createIndex(Object definition) {
     Call call = Call.write("POST", path + "/indexes").json(Json.tree(definition));

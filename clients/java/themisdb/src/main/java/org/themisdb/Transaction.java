@@ -26,13 +26,13 @@ public final class Transaction extends Scope implements AutoCloseable {
   }
 
   /**
-   * Commits the transaction. Its writes are durable when this returns. If the response is lost,
-   * the commit is resent with the same idempotency key.
+   * Commits the transaction. Its writes are durable when this returns. If the response is lost, the
+   * commit is resent with the same idempotency key.
    *
    * @throws ThemisException WRITE_CONFLICT if the transaction conflicts with a concurrent one.
    * @throws ThemisException TRANSACTION_LOST if the node that held the transaction has lost it.
-   * @throws ThemisException UNKNOWN_OUTCOME if no node reports the outcome before the timeout.
-   *   Call {@code commit} again to find out.
+   * @throws ThemisException UNKNOWN_OUTCOME if no node reports the outcome before the timeout. Call
+   *     {@code commit} again to find out.
    */
   public String commit() {
     // The suffix stores the idempotency record on a shard that is already a participant.

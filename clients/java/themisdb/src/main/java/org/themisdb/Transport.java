@@ -87,7 +87,8 @@ final class Transport {
   }
 
   private Response byHttp(Request request, Deadline deadline) throws ExecutionException {
-    HttpRequest.Builder sent = HttpRequest.newBuilder(URI.create(request.origin() + request.path()));
+    HttpRequest.Builder sent =
+        HttpRequest.newBuilder(URI.create(request.origin() + request.path()));
     sent.method(
         request.method(),
         request.body() == null ? BodyPublishers.noBody() : BodyPublishers.ofString(request.body()));
@@ -112,9 +113,12 @@ final class Transport {
     boolean isUntrusted = reason.contains("certification path");
     String message =
         isUntrusted
-            ? "the certificate of " + origin + " is not trusted: specify its certificate authority with certs()"
+            ? "the certificate of "
+                + origin
+                + " is not trusted: specify its certificate authority with certs()"
             : "no response from " + origin + " (" + reason + "); is the server running there?";
-    if (!isUntrusted && (!isUnsent || cause instanceof SSLException)) message += schemeAdvice(origin);
+    if (!isUntrusted && (!isUnsent || cause instanceof SSLException))
+      message += schemeAdvice(origin);
     return new ThemisException(ErrorCode.CONNECTION_FAILED, message, details);
   }
 

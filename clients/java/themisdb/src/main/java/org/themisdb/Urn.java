@@ -17,7 +17,8 @@ public record Urn(String model, String namespace, String collection, UUID uuid) 
       List.of("relational", "document", "graph", "vector", "timeseries");
   private static final Pattern name = Pattern.compile("[A-Za-z_][A-Za-z0-9_-]{0,255}");
   private static final Pattern uuidForm =
-      Pattern.compile("[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}");
+      Pattern.compile(
+          "[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}");
   private static final UUID root =
       uuidV5(UUID.fromString("6ba7b810-9dad-11d1-80b4-00c04fd430c8"), "themisdb.org");
 
@@ -25,12 +26,15 @@ public record Urn(String model, String namespace, String collection, UUID uuid) 
   public static Urn parse(String text) {
     String[] parts = text.split(":", -1);
     String rule = " must be 1 to 256 letters, digits, _ or -, a letter or _ first";
-    if (!part(parts, 0).equalsIgnoreCase("urn")) throw parseError(text, 0, "it must start with \"urn:\"");
+    if (!part(parts, 0).equalsIgnoreCase("urn"))
+      throw parseError(text, 0, "it must start with \"urn:\"");
     if (!part(parts, 1).equalsIgnoreCase("themis")) {
       throw parseError(text, 1, "the namespace identifier must be \"themis\"");
     }
-    if (!models.contains(part(parts, 2))) throw parseError(text, 2, "the model must be one of " + models);
-    if (parts.length == 5) throw parseError(text, 4, "the short form without a collection is not supported");
+    if (!models.contains(part(parts, 2)))
+      throw parseError(text, 2, "the model must be one of " + models);
+    if (parts.length == 5)
+      throw parseError(text, 4, "the short form without a collection is not supported");
     if (!name.matcher(part(parts, 3)).matches()) throw parseError(text, 3, "the namespace" + rule);
     if (!name.matcher(part(parts, 4)).matches()) throw parseError(text, 4, "the collection" + rule);
     if (!uuidForm.matcher(part(parts, 5)).matches()) {

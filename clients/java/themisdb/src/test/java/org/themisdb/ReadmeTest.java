@@ -37,7 +37,8 @@ class ReadmeTest {
       }
     }
     String output = printed.toString(StandardCharsets.UTF_8);
-    for (String part : List.of("Ada\n", "changed meanwhile", "INVALID_KEY", "COLLECTION_NOT_FOUND")) {
+    for (String part :
+        List.of("Ada\n", "changed meanwhile", "INVALID_KEY", "COLLECTION_NOT_FOUND")) {
       assertTrue(output.contains(part), output);
     }
   }

@@ -11,8 +11,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * The Java runner of {@code conformance/sdk}. Runs the cases in the given file, and prints one
- * line of JSON for each.
+ * The Java runner of {@code conformance/sdk}. Runs the cases in the given file, and prints one line
+ * of JSON for each.
  */
 public final class Main {
   private Main() {}

@@ -34,7 +34,14 @@ final class Results {
     if (value instanceof WriteResult result) {
       return json(
           Map.of(
-              "_key", result.key(), "_id", result.id(), "_rev", result.rev(), "_urn", result.urn()));
+              "_key",
+              result.key(),
+              "_id",
+              result.id(),
+              "_rev",
+              result.rev(),
+              "_urn",
+              result.urn()));
     }
     if (value instanceof BatchResult batch) {
       return json(

@@ -48,9 +48,7 @@ final class DocumentExamples {
 
   static void bulkImport(ThemisClient client) {
     String lines =
-        IntStream.range(0, 1000)
-            .mapToObj("{\"n\":%d}\n"::formatted)
-            .collect(Collectors.joining());
+        IntStream.range(0, 1000).mapToObj("{\"n\":%d}\n"::formatted).collect(Collectors.joining());
     var response = client.createCollection("numbers").importLines(lines, "error");
     System.out.println(response.created() + " created");
   }

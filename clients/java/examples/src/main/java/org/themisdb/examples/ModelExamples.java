@@ -55,8 +55,7 @@ final class ModelExamples {
 
   private static org.themisdb.ThemisCollection<?> vectorCollection(
       ThemisClient client, String name) {
-    Map<String, ?> spec =
-        Map.of("name", name, "model", "vector", "vector", Map.of("dimension", 2));
+    Map<String, ?> spec = Map.of("name", name, "model", "vector", "vector", Map.of("dimension", 2));
     return client.createCollection(spec, false);
   }
 

@@ -65,6 +65,7 @@ final class QueryExamples {
     String text = "FOR p IN prices RETURN p.euros";
     QueryOptions then = QueryOptions.none().asOf(before.rev());
     JsonNode now = client.query(text).first().orElseThrow();
-    System.out.println(now + ", before " + client.query(text, Map.of(), then).first().orElseThrow());
+    System.out.println(
+        now + ", before " + client.query(text, Map.of(), then).first().orElseThrow());
   }
 }

@@ -16,10 +16,10 @@ function importerOn(commits: readonly (Error | undefined)[]): Importer {
       return error === undefined ? Promise.resolve() : Promise.reject(error);
     },
     rollback: () => undefined,
+    catalog: { find: () => undefined },
   };
   const store = {
     rowEncoder: () => undefined,
-    refresh: () => undefined,
     begin: () => transaction,
   } as unknown as Store;
   return new Importer({

@@ -5,7 +5,8 @@ import { useWords } from '../../i18n/language.ts';
 import { preview } from '../../lib/preview.ts';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
-import { piecesOf, textFieldsOf, type TextHit } from './queries.ts';
+import { textFieldsOf, type TextHit } from './queries.ts';
+import { piecesOf } from './words.ts';
 import { words } from './texts.ts';
 
 const factsMax = 5;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { piecesOf, whileTyping } from './queries.ts';
+import { piecesOf, whileTyping } from './words.ts';
 
 test.each([
   ['star wa', 'star wa*'],

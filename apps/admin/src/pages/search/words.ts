@@ -1,0 +1,22 @@
+/** Makes the word that is being typed a prefix, unless it is excluded or inside quotes. */
+export function whileTyping(typed: string): string {
+  const isQuoted = typed.split('"').length % 2 === 0;
+  return !isQuoted && /(?:^|\s)(?!-)\S*[\p{L}\p{N}]$/u.test(typed) ? `${typed}*` : typed;
+}
+
+const characters: Readonly<Record<string, string>> = {
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  '#39': "'",
+};
+
+/** Splits the HTML of a highlight into plain texts, of which every second is a match. */
+export function piecesOf(html: string): readonly string[] {
+  return html
+    .split(/<\/?em>/)
+    .map((piece) =>
+      piece.replaceAll(/&(amp|lt|gt|quot|#39);/g, (_, name: string) => characters[name]!),
+    );
+}

@@ -57,7 +57,7 @@ export class RetentionHold {
     return Math.max(0, gapMs / jumpPerHeld - (monotonicMs - this.#heldSinceMs));
   }
 
-  /** Sets the trusted time, and starts the count for any remaining gap anew. */
+  /** Sets the trusted time, and restarts the count for any remaining gap. */
   trust(nowMs: number, monotonicMs: number): void {
     this.#originMs = nowMs - monotonicMs;
     this.#heldSinceMs = monotonicMs;

@@ -11,7 +11,7 @@ import { openTestDatabase, type TestDatabase, type TestDatabaseOptions } from '.
 /** The chunks of one part of a backup. */
 export type Part = readonly string[];
 
-/** Takes a backup that continues `parts`. Like the command line, it starts anew if the server asks for that. */
+/** Takes a backup that continues `parts`. Like the command line, it takes a full one if the server asks. */
 export async function takeBackup(
   { open }: Pick<TestDatabase, 'open'>,
   parts: readonly Part[] = [],

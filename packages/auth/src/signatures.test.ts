@@ -45,7 +45,7 @@ test('token signatures match the Wycheproof vectors', async () => {
     const tokens = new OidcVerifier({ ...settings, issuer }, env);
     for (const [id, isValid, token] of cases) {
       // No vector has claims, so a token with a valid signature fails later, on its missing claims.
-      const refusal = await Promise.resolve(tokens.userNameOf(token)).catch(String);
+      const refusal = await Promise.resolve(tokens.verify(token)).then(() => "", String);
       expect(refusal).toContain('the token is not valid');
       expect([id, refusal.includes('Claims Set')]).toEqual([id, isValid]);
     }
@@ -57,14 +57,14 @@ test('a token must have the claims in oidc.require', async () => {
   onTestFinished(close);
   const tokens = new OidcVerifier({ ...settings, issuer, require: ['scope=db', 'amr=mfa'] }, env);
   const good = { scope: 'openid db', amr: ['pwd', 'mfa'] };
-  expect(await tokens.userNameOf(await tokenWith(good))).toBe('anna');
+  expect(await tokens.verify(await tokenWith(good))).toMatchObject({ name: 'anna' });
   for (const change of [
     { scope: 'dbx' },
     { scope: undefined },
     { amr: ['pwd'] },
     { amr: 'no mfa' },
   ])
-    await expect(tokens.userNameOf(await tokenWith({ ...good, ...change }))).rejects.toThrow(
+    await expect(tokens.verify(await tokenWith({ ...good, ...change }))).rejects.toThrow(
       /lacks the claim/,
     );
 });
@@ -79,7 +79,7 @@ test.each([
   const logged: unknown[] = [];
   const log = { ...silentLog, write: (...entry: unknown[]) => void logged.push(entry) };
   const tokens = new OidcVerifier({ ...settings, issuer }, { ...env, log });
-  await expect(tokens.userNameOf(await provider.tokenWith({ iss: issuer }))).rejects.toThrow(
+  await expect(tokens.verify(await provider.tokenWith({ iss: issuer }))).rejects.toThrow(
     /cannot get a key/,
   );
   expect(JSON.stringify(logged)).toMatch(reason);

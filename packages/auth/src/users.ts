@@ -259,8 +259,8 @@ export class Users {
     return this.#addToken((change) => {
       const token = assertStillValid(change, principal);
       const parent = token?.id ?? principal.certificate;
-      // The resulting login must not outlive the token that requested the code.
-      const endsMs = token?.expiresMs;
+      // The resulting login must not outlive the credential that requested the code.
+      const { endsMs } = principal;
       return {
         kind: 'code',
         user: principal.name,

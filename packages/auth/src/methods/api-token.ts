@@ -61,10 +61,11 @@ export class ApiTokenMethod implements AuthMethod {
     // A login from a time when the clock was ahead would otherwise last that much longer.
     if (record.kind === 'login' && record.createdMs > nowMs + futureMsMax) return undefined;
     loginActivity.note(record, nowMs);
+    const holder = { name, token, ...(expiresMs !== Infinity && { endsMs: expiresMs }) };
     const principal: Principal =
       certificate === undefined
-        ? { type: 'user', name, token }
-        : { type: 'operator', name, token, certificate, capabilities: record.capabilities };
+        ? { type: 'user', ...holder }
+        : { type: 'operator', ...holder, certificate, capabilities: record.capabilities };
     this.#cache.set(text, { principal, endsMs: Math.min(expiresMs, nowMs + cacheMs) });
     return principal;
   }

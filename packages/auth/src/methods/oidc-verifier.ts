@@ -14,6 +14,12 @@ export interface OidcOptions {
   readonly isSafeUrl: (url: string) => boolean;
 }
 
+export interface VerifiedToken {
+  readonly name: string;
+  /** The time from which the token is no longer accepted. */
+  readonly endsMs: number;
+}
+
 /** Asymmetric algorithms only: with HMAC, anyone who knows the issuer's public key could forge a token. */
 const algorithms = 'ES256 ES384 ES512 RS256 RS384 RS512 PS256 PS384 PS512 EdDSA Ed25519'.split(' ');
 const clockToleranceSeconds = 60;
@@ -32,7 +38,7 @@ const cachedMax = 2000;
 export class OidcVerifier {
   readonly #config: OidcOptions;
   readonly #env: Pick<Env, 'clock' | 'timers' | 'log'>;
-  readonly #known = new LRUCache<string, { readonly name: string; readonly untilMs: number }>({
+  readonly #known = new LRUCache<string, VerifiedToken & { readonly untilMs: number }>({
     max: cachedMax,
   });
   #keys: Promise<JWTVerifyGetKey> | undefined;
@@ -43,16 +49,16 @@ export class OidcVerifier {
   }
 
   /**
-   * Returns the user name in a token; synchronously if the token was verified recently.
+   * Returns the user name and expiry time of a token; synchronously if the token was verified recently.
    *
    * @throws UNAUTHENTICATED if the token is invalid.
    */
-  userNameOf(token: string): string | Promise<string> {
+  verify(token: string): VerifiedToken | Promise<VerifiedToken> {
     const known = this.#known.get(token);
-    return known && known.untilMs > this.#env.clock.nowMs() ? known.name : this.#check(token);
+    return known && known.untilMs > this.#env.clock.nowMs() ? known : this.#check(token);
   }
 
-  async #check(token: string): Promise<string> {
+  async #check(token: string): Promise<VerifiedToken> {
     const { payload, protectedHeader } = await this.#verify(token);
     const { nameClaim } = this.#config;
     const { typ: type = 'jwt' } = protectedHeader;
@@ -66,8 +72,9 @@ export class OidcVerifier {
     const missing = this.#config.require.find((one) => !hasClaim(payload, one));
     if (missing !== undefined) throw refused(`it lacks the claim ${missing}`);
     const untilMs = Math.min(payload.exp! * 1000, this.#env.clock.nowMs() + cacheMs);
-    this.#known.set(token, { name, untilMs });
-    return name;
+    const verified = { name, endsMs: (payload.exp! + clockToleranceSeconds) * 1000 };
+    this.#known.set(token, { ...verified, untilMs });
+    return verified;
   }
 
   async #verify(token: string): Promise<JWTVerifyResult> {

@@ -25,6 +25,8 @@ export type Principal =
        * invalidates this principal.
        */
       readonly passwordId?: string;
+      /** The expiry time of the token or certificate that authenticated the user. */
+      readonly endsMs?: number;
       /** The capabilities of the router that the request came through, if they limit it. */
       readonly via?: readonly string[];
     }
@@ -34,6 +36,7 @@ export type Principal =
       readonly name: string;
       readonly token?: string;
       readonly certificate: string;
+      readonly endsMs?: number;
       /** The capabilities to which the certificate limits the operator. Undefined means no limit. */
       readonly capabilities?: readonly string[] | undefined;
       readonly via?: readonly string[];

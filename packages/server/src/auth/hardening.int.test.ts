@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +12,7 @@ import { makeNodeEnv } from '../env/index.ts';
 import { routes } from '../http/routes/index.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep } from '../testing/test-cluster.ts';
-import { startTestServer, testClient, type TestResponse } from '../testing/test-server.ts';
+import { readResponse, startTestServer, testClient, type TestResponse } from '../testing/test-server.ts';
 
 const dayMs = 86_400_000;
 const root = mkdtempSync(join(tmpdir(), 'themis-hardening-'));
@@ -39,6 +40,26 @@ const logIn = async (user: string, password: string): Promise<string> =>
   (await visitor.send('POST', '/auth/login', { json: { user, password } })).json.token;
 const get = (path: string, headers = {}): Promise<TestResponse> =>
   visitor.send('GET', path, { headers });
+
+test('a login ends when the certificate that it was created with expires', async () => {
+  const nowMs = Math.floor(clock.nowMs() - 364.9 * dayMs);
+  const old = certificates.client('operator', 'old', { nowMs });
+  const { code } = (await testClient(server.url, old).send('POST', '/auth/codes')).json;
+  const { expires } = (await visitor.send('POST', '/auth/session', { json: { code } })).json;
+  expect(Date.parse(expires)).toBe(Date.parse(new X509Certificate(old.cert as string).validTo));
+});
+
+test('a change stream ends when its login expires', async () => {
+  const authorization = `Bearer ${await logIn('carl', await addUser('carl'))}`;
+  await admin.send('POST', '/collections', { json: { name: 'news' } });
+  const headers = { authorization, accept: 'text/event-stream' };
+  const stream = readResponse(await visitor.open('GET', '/changefeed/stream?after=now', { headers }));
+  aheadMs = dayMs;
+  await admin.send('PUT', '/entity/news/late', { json: {} });
+  const { text } = await stream;
+  aheadMs = 0;
+  expect([text.includes('UNAUTHENTICATED'), text.includes('"insert"')]).toEqual([true, false]);
+});
 
 test('a generated password is long and expires after a week; a chosen one does not expire', async () => {
   const [anna, ben] = [await addUser('anna'), await addUser('ben')];

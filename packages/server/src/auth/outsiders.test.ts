@@ -82,6 +82,13 @@ describe('OIDC tokens', () => {
     expect(response.text).toContain('no longer valid');
   });
 
+  test('create logins that end with them', async () => {
+    const exp = Math.floor(Date.now() / 1000) + 900;
+    const { code } = (await withToken(await tokenWith({ exp }), 'POST', '/auth/codes')).json;
+    const { expires } = (await server.send('POST', '/auth/session', { json: { code } })).json;
+    expect(Date.parse(expires)).toBe((exp + 60) * 1000);
+  });
+
   test('are refused if anything is wrong with them', async () => {
     for (const [name, token] of Object.entries(await wrongTokens())) {
       expect([name, (await withToken(token, 'GET', '/collections')).code]).toEqual([

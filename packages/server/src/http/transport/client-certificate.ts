@@ -14,7 +14,8 @@ export function principalOf(
   if (isRevoked(certificate.serialNumber)) return undefined;
   const identity = current.identify(certificate);
   if (identity === undefined || identity.kind === 'node') return undefined;
-  const holder = { name: identity.name, certificate: certificate.serialNumber };
+  const endsMs = Date.parse(certificate.validTo);
+  const holder = { name: identity.name, certificate: certificate.serialNumber, endsMs };
   if (identity.kind === 'user') return { type: 'user', ...holder };
   return { type: 'operator', ...holder, capabilities: identity.capabilities };
 }

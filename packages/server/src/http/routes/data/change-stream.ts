@@ -1,6 +1,6 @@
 import { Cancellation } from '@themisdb/base';
 import { readChanges, type ChangesFilter } from '@themisdb/database';
-import { stringifyJson } from '@themisdb/protocol';
+import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { ChangesPage, ResumeToken } from '@themisdb/storage';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { problemText } from '../../transport/problem.ts';
@@ -17,7 +17,7 @@ const pieceLength = 64 * 1024;
 
 /**
  * Streams all changes from the given page on as server-sent events (WHATWG HTML, 9.2), at the pace of the
- * client. Ends when the client disconnects, its time limit has passed, or the server stops.
+ * client. Ends when the client disconnects, its time limit has passed, its credential expires, or the server stops.
  */
 export async function* streamChanges(
   ctx: RequestContext,
@@ -32,6 +32,7 @@ export async function* streamChanges(
       for (const piece of piecesOf(page)) yield pulse.sent(piece);
       if (page.changes.length === 0) await pulse.wait(page.next);
       if (pulse.isOver) return;
+      mustNotHaveExpired(ctx);
       if (pulse.isDue) yield pulse.sent(remark('still here', page.next));
       page = await readChanges(ctx.session, filter, page.next);
     }
@@ -40,6 +41,13 @@ export async function* streamChanges(
   } finally {
     pulse.end();
   }
+}
+
+function mustNotHaveExpired({ principal, services }: RequestContext): void {
+  if (!('endsMs' in principal) || services.env.clock.nowMs() < principal.endsMs) return;
+  throw themisError('UNAUTHENTICATED', {
+    message: 'the credential of this stream has expired: resume it with a new one',
+  });
 }
 
 /** A comment that keeps the stream alive and updates the client's last event id without an event. */

@@ -93,7 +93,7 @@ export const changefeedRoutes: readonly Route[] = [
     permission: 'changes:read',
     summary: 'Follow the changes of the namespace as server-sent events.',
     description:
-      'Each change is one event. Its `id` is the resume token, and its data is the change as in GET /changefeed. Browsers resume automatically with `Last-Event-ID`. While there are no changes, a comment with the current id is sent every `limits.changefeedHeartbeatMs`. A failed stream ends with a `problem` event, whose data is a problem document. Otherwise the stream stays open indefinitely, unless X-Request-Timeout sets a limit.',
+      'Each change is one event. Its `id` is the resume token, and its data is the change as in GET /changefeed. Browsers resume automatically with `Last-Event-ID`. While there are no changes, a comment with the current id is sent every `limits.changefeedHeartbeatMs`. A failed stream ends with a `problem` event, whose data is a problem document. Otherwise the stream stays open until its credential expires, unless X-Request-Timeout sets a limit.',
     query: z.strictObject({ after, collection: z.string().optional() }),
     headers: ['Accept', 'Last-Event-ID'],
     responses: {

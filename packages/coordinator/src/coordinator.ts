@@ -281,6 +281,10 @@ export class Coordinator implements Store {
     return this.#change((schema) => schema.dropCollection(collection));
   }
 
+  dropNamespace(namespace: string): Promise<void> {
+    return this.#change((schema) => schema.dropNamespace(namespace));
+  }
+
   truncateCollection(collection: CollectionInfo): Promise<void> {
     return this.#change((schema) => schema.truncateCollection(collection));
   }

@@ -146,6 +146,10 @@ export class ShardStore implements Store {
     return this.schema.dropCollection(collection);
   }
 
+  dropNamespace(namespace: string): Promise<void> {
+    return this.schema.dropNamespace(namespace);
+  }
+
   truncateCollection(collection: CollectionInfo): Promise<void> {
     return this.schema.truncateCollection(collection);
   }

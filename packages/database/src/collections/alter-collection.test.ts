@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { objectFrom } from '@themisdb/base';
 import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
 import type { Collection, Database } from '../embedded/types.ts';
 import { restoreBackup, takeBackup } from '../testing/backups.ts';
@@ -123,6 +124,42 @@ describe.each([1, 3])('on %i shards', (shards) => {
       await expect(parent.drop()).rejects.toMatchObject(failure('FOREIGN_KEY_VIOLATION'));
       await database.dropNamespace();
       expect(database.collections()).toEqual([]);
+    }));
+
+  test('a namespace is dropped in one commit, or not at all', () =>
+    withDatabase({ shards }, async (source) => {
+      const { database, env, open } = source;
+      const table = await people(database, 500);
+      await database.createCollection({ name: 'parent' });
+      await database.createCollection(child);
+      const edgeDefinitions = [{ collection: 'knows', from: ['parent'], to: ['parent'] }];
+      await database.createGraph({ name: 'g', edgeDefinitions });
+      await open.store.createAnalyzer('default', 'plain', objectFrom({ type: 'identity' }));
+      await open.store.createCollection('other', { name: 'people' });
+      const state = (catalog = open.store.catalog()): string =>
+        [
+          catalog.collections('default').length,
+          catalog.graphs('default').length,
+          catalog.analyzers('default').length,
+          catalog.find('default', 'child')?.foreignKeys?.length ?? 0,
+          catalog.collections('other').length,
+        ].join();
+
+      const altering = table.alter({ alterColumns: [{ name: 'n', type: 'int' }] });
+      while (table.info().state === undefined) await env.timers.yield();
+      await expect(database.dropNamespace()).rejects.toMatchObject(failure('WRITE_CONFLICT'));
+      await altering;
+      expect(state()).toBe('4,1,1,1,1');
+
+      const full = await takeBackup(source);
+      await database.dropNamespace();
+      expect(state()).toBe('0,0,0,0,1');
+      const { changes } = await open.store.readChanges({ limit: 10_000, omitsDocuments: true });
+      const drops = changes.filter(({ operation }) => operation === 'drop');
+      expect([drops.length, new Set(drops.map(({ timestamp }) => timestamp)).size]).toEqual([4, 1]);
+      const copy = await restoreBackup(env, await takeBackup(source, full));
+      expect(state(copy.open.store.catalog())).toBe('0,0,0,0,1');
+      await copy.open.close();
     }));
 
   test('a foreign key binds transactions that were open when it was declared', () =>

@@ -91,25 +91,10 @@ export class Collections {
     return await new Alteration(this.#beginChange(), this.get(name), change).run();
   }
 
-  /**
-   * Drops all graphs, collections and analyzers of the namespace. After a failure, call it again to drop
-   * the rest. @throws NAMESPACE_NOT_FOUND
-   */
+  /** Drops all graphs, collections and analyzers of the namespace, atomically. @throws NAMESPACE_NOT_FOUND */
   async dropAll(): Promise<void> {
     const { database, namespace } = this.#beginChange();
-    const { store } = database;
-    if (!store.catalog().namespaces().includes(namespace))
-      throw themisError('NAMESPACE_NOT_FOUND', { message: `there is no namespace ${namespace}` });
-    for (const { name } of store.catalog().graphs(namespace))
-      await store.dropGraph(namespace, name);
-    // Foreign keys may form a cycle, in which no collection could be dropped first.
-    for (const collection of store.catalog().collections(namespace))
-      if (collection.foreignKeys !== undefined)
-        await store.alterCollection(collection, { foreignKeys: undefined });
-    for (const collection of store.catalog().collections(namespace))
-      await store.dropCollection(collection);
-    for (const { name } of store.catalog().analyzers(namespace))
-      await store.dropAnalyzer(namespace, name);
+    await database.store.dropNamespace(namespace);
   }
 
   async drop(name: string): Promise<void> {

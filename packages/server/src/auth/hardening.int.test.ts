@@ -12,7 +12,12 @@ import { makeNodeEnv } from '../env/index.ts';
 import { routes } from '../http/routes/index.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep } from '../testing/test-cluster.ts';
-import { readResponse, startTestServer, testClient, type TestResponse } from '../testing/test-server.ts';
+import {
+  readResponse,
+  startTestServer,
+  testClient,
+  type TestResponse,
+} from '../testing/test-server.ts';
 
 const dayMs = 86_400_000;
 const root = mkdtempSync(join(tmpdir(), 'themis-hardening-'));
@@ -53,7 +58,9 @@ test('a change stream ends when its login expires', async () => {
   const authorization = `Bearer ${await logIn('carl', await addUser('carl'))}`;
   await admin.send('POST', '/collections', { json: { name: 'news' } });
   const headers = { authorization, accept: 'text/event-stream' };
-  const stream = readResponse(await visitor.open('GET', '/changefeed/stream?after=now', { headers }));
+  const stream = readResponse(
+    await visitor.open('GET', '/changefeed/stream?after=now', { headers }),
+  );
   aheadMs = dayMs;
   await admin.send('PUT', '/entity/news/late', { json: {} });
   const { text } = await stream;

@@ -143,9 +143,11 @@ export class CatalogView implements Catalog {
     return new CatalogView(version, this.#entries.values(), this.#named, this.owned);
   }
 
-  with(entry: CatalogEntry): CatalogView {
-    const entries = [...this.#entries.values(), entry];
-    return new CatalogView(this.version + 1, entries, this.#named, this.owned);
+  /** Adds or replaces entries, each of which counts as a version. */
+  with(changed: CatalogEntry | readonly CatalogEntry[]): CatalogView {
+    const added = [changed].flat();
+    const entries = [...this.#entries.values(), ...added];
+    return new CatalogView(this.version + added.length, entries, this.#named, this.owned);
   }
 
   withNamed(changed: Partial<NamedEntries>): CatalogView {

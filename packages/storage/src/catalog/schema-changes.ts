@@ -111,6 +111,22 @@ export class SchemaChanges {
     });
   }
 
+  dropNamespace(namespace: string): Promise<void> {
+    return this.#exclusive(async () => {
+      const catalog = this.#catalog;
+      if (!catalog.namespaces().includes(namespace))
+        throw themisError('NAMESPACE_NOT_FOUND', { message: `there is no namespace ${namespace}` });
+      const names = catalog.collections(namespace).map(({ name }) => name);
+      const remains = (each: GraphInfo | AnalyzerInfo): boolean => each.namespace !== namespace;
+      await this.#commit({
+        type: 'namespace',
+        related: this.#related(namespace, names).map((entry) => ({ ...entry, isDropped: true })),
+        graphs: catalog.named.graphs.filter(remains),
+        analyzers: catalog.named.analyzers.filter(remains),
+      });
+    });
+  }
+
   async truncateCollection(collection: CollectionInfo): Promise<void> {
     await this.#alter(
       collection.id,

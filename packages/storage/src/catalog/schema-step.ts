@@ -4,7 +4,7 @@ import type { Timestamp } from '../contract/transaction.ts';
 import type { ChangeOperation } from '../format/change-codec.ts';
 import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
 import { decodeEntry, encodeEntry } from './catalog-codec.ts';
-import type { CatalogEntry, CatalogView } from './catalog.ts';
+import type { CatalogEntry, CatalogView, NamedEntries } from './catalog.ts';
 import { decodeGraphs, encodeGraphs } from './graphs.ts';
 
 /** One change to the catalog, applied identically on every shard. */
@@ -28,9 +28,17 @@ export type SchemaStep =
       readonly type: 'analyzers';
       readonly analyzers: readonly AnalyzerInfo[];
       readonly related?: readonly CatalogEntry[] | undefined;
-    };
+    }
+  /** Drops a namespace. `related` are its collections; the graphs and analyzers are those that remain. */
+  | ({ readonly type: 'namespace'; readonly related: readonly CatalogEntry[] } & NamedEntries);
 
-const kind = { collection: 1, graphs: 2, analyzers: 3 } as const;
+/** What a step deletes of one collection. */
+export type Clearing = Pick<
+  Extract<SchemaStep, { type: 'collection' }>,
+  'entry' | 'clear' | 'change'
+>;
+
+const kind = { collection: 1, graphs: 2, analyzers: 3, namespace: 4 } as const;
 const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite'];
 /** Ids of indexes start at 1. */
 const wholeCollection = 0;
@@ -44,14 +52,9 @@ export function encodeStep(step: SchemaStep): Uint8Array {
     out.u32(entry.info.id);
     out.sized(encodeEntry(entry));
   }
-  if (step.type === 'graphs') {
-    out.sized(encodeGraphs(step.graphs));
-    return out.slice();
-  }
-  if (step.type === 'analyzers') {
-    out.sized(encodeAnalyzers(step.analyzers));
-    return out.slice();
-  }
+  if ('graphs' in step) out.sized(encodeGraphs(step.graphs));
+  if ('analyzers' in step) out.sized(encodeAnalyzers(step.analyzers));
+  if (step.type !== 'collection') return out.slice();
   const { entry, clear, change } = step;
   out.u32(entry.info.id);
   out.sized(encodeEntry(entry));
@@ -71,6 +74,10 @@ export function decodeStep(bytes: Uint8Array): SchemaStep {
   if (type === kind.graphs) return { type: 'graphs', graphs: decodeGraphs(from.sized()), related };
   if (type === kind.analyzers)
     return { type: 'analyzers', analyzers: decodeAnalyzers(from.sized()), related };
+  if (type === kind.namespace) {
+    const graphs = decodeGraphs(from.sized());
+    return { type: 'namespace', graphs, analyzers: decodeAnalyzers(from.sized()), related };
+  }
   const entry = decodeEntry(from.u32(), from.sized());
   const cleared = Array.from({ length: from.varint() }, () => from.u32());
   return {
@@ -88,15 +95,27 @@ export function entriesOfStep(step: SchemaStep): readonly CatalogEntry[] {
   return step.type === 'collection' ? [step.entry, ...related] : related;
 }
 
+/** Returns the collections of which a step may delete data. */
+export function clearingsOf(step: SchemaStep): readonly Clearing[] {
+  if (step.type === 'namespace')
+    return step.related.map((entry) => ({ entry, clear: 'collection', change: 'drop' }));
+  return step.type === 'collection' ? [step] : [];
+}
+
 /** Returns the catalog after a step. */
 export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogView {
-  const next = entriesOfStep(step).reduce((view, entry) => view.with(entry), catalog);
-  if (step.type === 'graphs') return next.withNamed({ graphs: step.graphs });
-  return step.type === 'analyzers' ? next.withNamed({ analyzers: step.analyzers }) : next;
+  const next = catalog.with(entriesOfStep(step));
+  if (step.type === 'collection') return next;
+  return next.withNamed({
+    ...('graphs' in step && { graphs: step.graphs }),
+    ...('analyzers' in step && { analyzers: step.analyzers }),
+  });
 }
 
 /** Fills in the timestamps that a step gets from its commit. */
 export function stepAt(step: SchemaStep, version: Timestamp): SchemaStep {
+  if (step.type === 'namespace')
+    return { ...step, related: step.related.map((entry) => ({ ...entry, historyStart: version })) };
   if (step.type !== 'collection' || step.clear !== 'collection') return step;
   const related = step.related?.map((entry, n) =>
     step.change === 'rewrite' && n === 0

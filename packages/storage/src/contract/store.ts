@@ -68,6 +68,11 @@ export interface Store {
   migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
   /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
   dropCollection(collection: CollectionInfo): Promise<void>;
+  /**
+   * Drops all collections, graphs and analyzers of a namespace, atomically.
+   * @throws NAMESPACE_NOT_FOUND, or WRITE_CONFLICT while one of its collections is being migrated.
+   */
+  dropNamespace(namespace: string): Promise<void>;
   /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
   truncateCollection(collection: CollectionInfo): Promise<void>;
   /**

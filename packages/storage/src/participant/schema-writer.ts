@@ -3,7 +3,14 @@ import { encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry } from '../catalog/catalog.ts';
 import { encodeGraphs } from '../catalog/graphs.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
-import { catalogAfter, entriesOfStep, stepAt, type SchemaStep } from '../catalog/schema-step.ts';
+import {
+  catalogAfter,
+  clearingsOf,
+  entriesOfStep,
+  stepAt,
+  type Clearing,
+  type SchemaStep,
+} from '../catalog/schema-step.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { encodeChanges } from '../format/change-codec.ts';
@@ -53,8 +60,7 @@ export class SchemaWriter {
     const step = stepAt(given, at.version);
     const written = this.#putDefinitions(command, step);
     const catalog = catalogAfter(this.#context.pipeline.catalog, step);
-    if (step.type !== 'collection') return { written, catalog };
-    return { written, catalog, ...this.#clearData(command, step, at) };
+    return { written, catalog, ...this.#clearData(command, clearingsOf(step), at) };
   }
 
   /**
@@ -79,19 +85,19 @@ export class SchemaWriter {
     const { keys } = this.#context;
     const locked = entriesOfStep(step).map(({ info }) => keys.meta(metaName.collection, info.id));
     const texts = [...locked, keys.meta(metaName.ownedRanges)].map(keyText);
-    if (step.type !== 'collection') return { keys: texts, ranges: [] };
-    const { id } = step.entry.info;
-    const ranges = this.#clearedIndexes(id, step.clear).map(({ id: index }) =>
-      textRangeOf(keys.owned(space.index, index)),
-    );
-    if (step.clear === 'collection') ranges.push(textRangeOf(keys.owned(space.record, id)));
+    const ranges = clearingsOf(step).flatMap(({ entry: { info }, clear }) => {
+      const indexes = this.#clearedIndexes(info.id, clear);
+      const prefixes = indexes.map(({ id }) => keys.owned(space.index, id));
+      if (clear === 'collection') prefixes.push(keys.owned(space.record, info.id));
+      return prefixes.map(textRangeOf);
+    });
     return { keys: texts, ranges };
   }
 
   #putDefinitions(command: CommandWriter, step: SchemaStep): Written[] {
     const { keys, ids } = this.#context;
-    if (step.type === 'graphs') command.put(keys.meta(metaName.graphs), encodeGraphs(step.graphs));
-    if (step.type === 'analyzers')
+    if ('graphs' in step) command.put(keys.meta(metaName.graphs), encodeGraphs(step.graphs));
+    if ('analyzers' in step)
       command.put(keys.meta(metaName.analyzers), encodeAnalyzers(step.analyzers));
     const written = entriesOfStep(step).map((entry) => {
       const { id, indexes } = entry.info;
@@ -108,28 +114,33 @@ export class SchemaWriter {
 
   #clearData(
     command: CommandWriter,
-    { entry, clear, change }: Extract<SchemaStep, { type: 'collection' }>,
+    clearings: readonly Clearing[],
     at: CommitTimestamps,
   ): Pick<BuiltCommand, 'ranges' | 'applied' | 'undo'> {
     const { keys, statistics } = this.#context;
-    const { id } = entry.info;
     const ranges: TextRange[] = [];
-    const cleared = this.#clearedIndexes(id, clear);
+    const cleared = clearings.flatMap(({ entry, clear }) =>
+      this.#clearedIndexes(entry.info.id, clear),
+    );
     for (const index of cleared) {
       ranges.push(this.#clear(command, keys.owned(space.index, index.id)));
       // Claims are spread over the whole ring, so they are only marked void now and deleted later.
       if (index.unique) command.put(keys.meta(metaName.voidClaims, index.claimsId), noValue);
     }
-    const undo = clear === 'collection' ? this.#clearRecords(command, id, ranges) : undefined;
-    if (change !== undefined) {
+    const undos = clearings
+      .filter(({ clear }) => clear === 'collection')
+      .map(({ entry }) => this.#clearRecords(command, entry.info.id, ranges));
+    const changes = clearings.flatMap(({ entry, change: operation }) =>
+      operation === undefined ? [] : [{ operation, collectionId: entry.info.id }],
+    );
+    if (changes.length > 0) {
       const extras = at.version === at.timestamp ? undefined : { version: at.version };
-      const changes = [{ operation: change, collectionId: id }];
       command.changes(encodeChanges(at.timestamp, changes, extras));
     }
     return {
       ranges,
       applied: () => cleared.forEach((index) => statistics.drop(index.id)),
-      ...(undo && { undo }),
+      undo: () => undos.forEach((undo) => undo()),
     };
   }
 

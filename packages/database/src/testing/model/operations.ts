@@ -376,6 +376,19 @@ function graph(draw: Draw): Operation {
   };
 }
 
+function dropNamespace(draw: Draw): Operation {
+  // It is rare, because a run has to start again from nothing.
+  if (draw.prng.chance(0.7)) return graph(draw);
+  return {
+    text: 'drop namespace',
+    run: (database) => database.dropNamespace(),
+    apply({ tables, graphs }) {
+      tables.clear();
+      graphs.clear();
+    },
+  };
+}
+
 const changes = [
   create,
   create,
@@ -392,6 +405,7 @@ const changes = [
   declareSchema,
   declareRetention,
   graph,
+  dropNamespace,
 ];
 
 /** Draws a change of the catalog, which may be one that has to be refused. */

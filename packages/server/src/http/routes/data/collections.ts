@@ -92,7 +92,7 @@ export const collectionRoutes: readonly Route[] = [
     permission: 'collection:manage',
     summary: 'Drop a namespace with all its collections, graphs and analyzers.',
     description:
-      'The caller needs the permission in the namespace that is dropped, and in that of `X-Themis-Namespace`. After a failure, repeat the request to drop the rest.',
+      'The caller needs the permission in the namespace that is dropped, and in that of `X-Themis-Namespace`. The drop is atomic.',
     params: { name: 'Name of the namespace.' },
     responses: { 204: { description: 'Dropped.' } },
     errors: ['NAMESPACE_NOT_FOUND', 'INVALID_NAME'],

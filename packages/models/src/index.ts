@@ -61,3 +61,6 @@ export { convertValue } from './relational/convert-value.ts';
 export { checkReferences } from './relational/foreign-keys.ts';
 export { tryStoredTimestamp } from './relational/timestamps.ts';
 export { schemaRules } from './document/schema-rules.ts';
+export type * from './contract/row-expressions.ts';
+export { tryStoredBytes } from './relational/column-types.ts';
+export { Decimal, decimalDigitsMax, decimalSortKey, type Rounding } from './relational/decimal.ts';

@@ -202,7 +202,7 @@ export interface CollectionChangeBody {
   /** Replaces all columns. Those that are missing from the list are dropped with their values. */
   readonly columns?: readonly ColumnBody[];
   /** The properties to change in each named column. `default: null` removes the default. */
-  readonly alterColumns?: readonly (Partial<ColumnBody> & Pick<ColumnBody, 'name'>)[];
+  readonly alterColumns?: readonly ColumnChangeBody[];
   readonly addColumns?: readonly ColumnBody[];
   /** Replaces all foreign keys. */
   readonly foreignKeys?: readonly ForeignKeyBody[];
@@ -262,7 +262,21 @@ export interface ColumnBody {
   readonly notNull?: boolean;
   readonly unique?: boolean;
   readonly default?: Value;
+  /** For `decimal`: the total number of digits. Up to 15 the values are numbers, and otherwise strings. */
+  readonly precision?: number;
+  /** For `decimal` with a precision: the digits after the point. Default 0. */
+  readonly scale?: number;
+  /** An AQL expression that computes the default of each row, such as `NOW()` or `UUID()`. */
+  readonly defaultExpression?: string;
+  /** An AQL expression that computes the value from other columns at every write, such as `price * quantity`. */
+  readonly generated?: string;
 }
+
+type Removable = 'precision' | 'scale' | 'defaultExpression' | 'generated';
+
+/** The properties to change in a column. Null removes one, and a new type also replaces the precision and the scale. */
+export type ColumnChangeBody = Pick<ColumnBody, 'name'> &
+  Partial<Omit<ColumnBody, Removable>> & { readonly [Name in Removable]?: ColumnBody[Name] | null };
 
 export interface ForeignKeyBody {
   /** Whether the referenced entity must have the same shard key value, so that one shard checks the key. */

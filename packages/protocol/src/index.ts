@@ -20,3 +20,4 @@ export * from './urn.ts';
 export * from './uuid.ts';
 export { version } from './version.ts';
 export { asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';
+export * from './columns.ts';

@@ -2,3 +2,9 @@ export * from './contract/query-engine.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
 export { aggregateTable, functionFamilies, functionTable } from './functions/index.ts';
 export { planBytesPerCharacter } from './planner.ts';
+export { checkRowExpression, renameAttributes } from './aql/row-expression.ts';
+export {
+  indexKindsWithExpressions,
+  rowExpressionCompiler,
+  rulesWithExpressions,
+} from './storage-extensions.ts';

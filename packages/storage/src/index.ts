@@ -19,7 +19,7 @@ export {
 } from './catalog/encryption.ts';
 export { vectorSpecOf } from './catalog/definition.ts';
 export { parseAttributePath } from './catalog/attribute-path.ts';
-export { isPersistent, persistentIndex } from './catalog/persistent-index.ts';
+export { isPersistent, persistentIndex, persistentIndexWith } from './catalog/persistent-index.ts';
 export { PathReader, valueAt, valueOfPath } from './format/codec/path-reader.ts';
 export { openMachine, openStore, type OpenMachineOptions, type OpenStoreOptions } from './open.ts';
 export * as shardRules from './participant/rules.ts';

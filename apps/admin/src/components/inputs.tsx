@@ -137,12 +137,15 @@ export function InputRows<Row>({
   );
 }
 
-/** Splits comma-separated input. */
+/** Splits comma-separated input, except inside parentheses. */
 export function listOf(typed: string): string[] {
-  return typed
-    .split(',')
-    .map((entry) => entry.trim())
-    .filter(Boolean);
+  const entries: string[] = [];
+  let depth = 0;
+  for (const part of typed.split(',')) {
+    entries.push(depth > 0 ? `${entries.pop()!},${part}` : part);
+    depth += part.split('(').length - part.split(')').length;
+  }
+  return entries.map((entry) => entry.trim()).filter(Boolean);
 }
 
 /** Returns the list with an entry added or removed. */

@@ -1,3 +1,4 @@
+import { columnTypeText } from '@themisdb/protocol';
 import { parseJson, themisError, type CollectionChangeBody } from '@themisdb/protocol';
 import { connect, type ConnectionFlags } from '../connection.ts';
 import type { Setup } from './index.ts';
@@ -21,7 +22,9 @@ Examples:
       const client = connect(flags, terminal);
       try {
         const altered = await client.collection(name).alter(change);
-        const columns = altered.columns?.map((column) => `${column.name} ${column.type}`);
+        const columns = altered.columns?.map(
+          (column) => `${column.name} ${columnTypeText(column)}`,
+        );
         terminal.stdout.write(
           `altered ${altered.name}${columns ? ` (${columns.join(', ')})` : ''}\n`,
         );

@@ -76,6 +76,8 @@ const columnTypes: Readonly<Record<string, CellType>> = {
   timestamp: 'text',
   date: 'text',
   uuid: 'text',
+  bytes: 'text',
+  decimal: 'text',
   int: 'number',
   float: 'number',
   integer: 'number',

@@ -1,4 +1,4 @@
-import type { CollectionBody, ColumnBody } from '@themisdb/protocol';
+import { isWideDecimal, type CollectionBody, type ColumnBody } from '@themisdb/protocol';
 import { memberName, objectType, typeOfSchema, type Member } from './type-of-schema.ts';
 
 /**
@@ -37,8 +37,9 @@ function typeOf({ type, columns, schema }: CollectionBody): string {
   return parts.length === 0 ? 'Record<string, unknown>' : parts.join(' & ');
 }
 
-function memberOf({ name, type, notNull = false }: ColumnBody): Member {
-  const known = typeOfColumn[type] ?? 'unknown';
+function memberOf(column: ColumnBody): Member {
+  const { name, type, notNull = false } = column;
+  const known = isWideDecimal(column) ? 'string' : (typeOfColumn[type] ?? 'unknown');
   return { name, type: notNull ? known : `${known} | null`, isRequired: notNull };
 }
 
@@ -46,6 +47,8 @@ const typeOfColumn: Readonly<Record<string, string>> = {
   string: 'string',
   int: 'number',
   float: 'number',
+  decimal: 'number',
+  bytes: 'string',
   bool: 'boolean',
   timestamp: 'string',
   date: 'string',

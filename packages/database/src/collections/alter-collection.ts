@@ -7,6 +7,7 @@ import {
 } from '@themisdb/base';
 import { checkReferences, columnRules, convertValue, schemaRules } from '@themisdb/models';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
+import { rowExpressionCompiler } from '@themisdb/query';
 import {
   hasServerKeys,
   isKnownToHold,
@@ -142,15 +143,18 @@ export class Alteration {
     for (const name of ['_key', '_from', '_to'])
       if (Object.hasOwn(document, name)) row[name] = document[name]!;
     for (const [from, to] of kept) row[to] = attribute(document, from);
-    for (const { name, type } of columns)
-      if (Object.hasOwn(row, name)) row[name] = convertValue(row[name]!, type);
+    for (const column of columns) {
+      const { name, generated } = column;
+      if (Object.hasOwn(row, name))
+        row[name] = generated === undefined ? convertValue(row[name]!, column) : null;
+    }
     return row;
   }
 
   async #check(target: CollectionInfo): Promise<void> {
     const { columns, schema } = target;
     const rules = [
-      columns && columnRules(target, columns),
+      columns && columnRules(target, columns, rowExpressionCompiler(this.#session.database.env)),
       schema?.level === 'strict' ? schemaRules(target, schema) : undefined,
     ];
     const checkRow = async (transaction: Transaction, row: StoredRecord): Promise<void> => {

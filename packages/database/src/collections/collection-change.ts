@@ -1,6 +1,6 @@
-import type { Value } from '@themisdb/base';
 import { convertValue, mustHaveColumn } from '@themisdb/models';
-import { otherAttributes, themisError } from '@themisdb/protocol';
+import { columnTypeText, otherAttributes, themisError } from '@themisdb/protocol';
+import { renameAttributes } from '@themisdb/query';
 import {
   columnIndexes,
   encryptionOf,
@@ -13,6 +13,7 @@ import {
   type IndexSpec,
   type SchemaSpec,
 } from '@themisdb/storage';
+import { attributesOfField } from '../lookup/check-expressions.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
 
 /**
@@ -27,7 +28,7 @@ export interface CollectionChange {
   /** Replaces all columns. Those that are missing from the list are dropped. */
   readonly columns?: CollectionSpec['columns'];
   /** The properties to change in each named column. */
-  readonly alterColumns?: readonly (Partial<ColumnSpec> & Pick<ColumnSpec, 'name'>)[] | undefined;
+  readonly alterColumns?: readonly ColumnChange[] | undefined;
   readonly addColumns?: CollectionSpec['columns'];
   /** Replaces all foreign keys. */
   readonly foreignKeys?: CollectionSpec['foreignKeys'];
@@ -35,6 +36,12 @@ export interface CollectionChange {
   readonly schema?: SchemaSpec | null | undefined;
   readonly retention?: string | null | undefined;
 }
+
+type Removable = 'precision' | 'scale' | 'defaultExpression' | 'generated';
+
+/** The properties to change in a column. A new type also replaces the precision and the scale. */
+export type ColumnChange = Pick<ColumnSpec, 'name'> &
+  Partial<Omit<ColumnSpec, Removable>> & { readonly [Name in Removable]?: ColumnSpec[Name] | null };
 
 /** The outcome of a change. */
 export interface ChangePlan {
@@ -82,13 +89,15 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
         ),
     )
     .filter(
-      ({ paths, storedPaths }) =>
-        ![...paths, ...storedPaths].some(({ steps }) => isDropped(steps[0]!)),
+      ({ fields, storedValues }) =>
+        ![...fields, ...storedValues].flatMap(attributesOfField).some(isDropped),
     )
     .map((index) => {
       const inNewNames = (path: string): string => {
-        const column = parseAttributePath(path).steps[0]!;
-        return path.replace(column, () => renamed(column));
+        const [column] = parseAttributePath(path).steps;
+        if (column !== undefined) return path.replace(column, () => renamed(column));
+        const text = renameAttributes(path, renamed);
+        return text === path || /^\w+\([^()]*\)$/.test(text) ? text : `(${text})`;
       };
       return {
         ...indexSpecOf(index),
@@ -118,22 +127,36 @@ function columnsAfter(
   if (new Set(names.map(([, name]) => name)).size < names.length)
     throw invalid('renameColumns gives two columns the same name');
   const listed =
-    change.columns ?? remaining.map((column, n) => ({ ...column, name: names[n]![1] }));
+    change.columns ??
+    remaining.map((column, n) => ({
+      ...column,
+      name: names[n]![1],
+      ...(column.generated !== undefined && {
+        generated: renameAttributes(column.generated, (name) => renames.get(name) ?? name),
+      }),
+    }));
   for (const { name } of alterColumns) mustBeColumn({ name: old.name, columns: listed }, name);
   const altered = listed.map((column) =>
-    alterColumns
-      .filter(({ name }) => name === column.name)
-      .reduce<ColumnSpec>((before, patch) => {
-        const { type = before.type, default: preset = convertedDefault(before, type) } = patch;
-        return { ...before, ...patch, type, default: preset ?? undefined };
-      }, column),
+    alterColumns.filter(({ name }) => name === column.name).reduce(alterColumn, column),
   );
   const kept = new Map(names.filter(([, name]) => listed.some((column) => column.name === name)));
   return { columns: [...altered, ...addColumns], kept };
 }
 
-function convertedDefault(column: ColumnSpec, type: ColumnSpec['type']): Value {
-  return convertValue(column.default ?? null, type);
+function alterColumn(before: ColumnSpec, change: ColumnChange): ColumnSpec {
+  const patch = Object.entries(change).filter(([, value]) => value !== undefined);
+  const isDefaultReplaced = patch.some(([name, value]) =>
+    name === 'generated' ? value !== null : name.startsWith('default'),
+  );
+  const properties = Object.entries({
+    ...before,
+    ...(change.type !== undefined && { precision: null, scale: null }),
+    ...(isDefaultReplaced && { default: null, defaultExpression: null }),
+    ...Object.fromEntries(patch),
+  }).filter(([, value]) => value !== null);
+  const after = Object.fromEntries(properties) as unknown as ColumnSpec;
+  if (after.default === undefined || isDefaultReplaced) return after;
+  return { ...after, default: convertValue(after.default, after) };
 }
 
 function mustBeColumn(collection: Pick<CollectionInfo, 'name' | 'columns'>, name: string): void {
@@ -147,11 +170,17 @@ function changesRows(
   { columns = [] }: CollectionSpec,
   kept: ChangePlan['kept'],
 ): boolean {
-  const isSame = ({ name, type }: ColumnSpec): boolean =>
-    kept.get(name) === name &&
-    columns.some((column) => column.name === name && column.type === type);
+  const isSame = (before: ColumnSpec): boolean =>
+    kept.get(before.name) === before.name &&
+    columns.some(
+      (column) =>
+        column.name === before.name &&
+        columnTypeText(column) === columnTypeText(before) &&
+        (column.generated ?? before.generated) === before.generated,
+    );
   const isFilled = (column: ColumnSpec): boolean =>
-    !kept.has(column.name) && (column.default ?? null) !== null;
+    !kept.has(column.name) &&
+    (column.default ?? column.defaultExpression ?? column.generated) !== undefined;
   return old.columns !== undefined && (!old.columns.every(isSame) || columns.some(isFilled));
 }
 
@@ -182,6 +211,11 @@ function mustBeRewritable(
     throw invalid(
       `column ${before.name} is the shard key of ${old.name}, so it cannot be dropped or retyped`,
     );
+  for (const { name, type } of old.columns ?? []) {
+    const to = spec.columns?.find((column) => column.name === kept.get(name))?.type ?? type;
+    if (type === 'bytes' && !['bytes', 'string', 'json'].includes(to))
+      throw invalid(`column ${name} holds bytes, which cannot become ${to}, only a string`);
+  }
   if (old.encryption?.keys !== 'client') return;
   const isMoved = [...kept].some(
     ([from, to]) => from !== to && encryptionOf(old, from) !== undefined,

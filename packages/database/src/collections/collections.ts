@@ -1,9 +1,7 @@
 import { hasCode, objectFrom } from '@themisdb/base';
-import { mustHaveColumn } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
-  parseAttributePath,
   type CollectionInfo,
   type CollectionSpec,
   type IndexInfo,
@@ -14,6 +12,7 @@ import { encryptedIndex } from '../encryption/encrypted-index.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { rewriteStale } from '../encryption/rewrite-stale.ts';
 import type { Session } from '../session/session.ts';
+import { checkIndexFields } from '../lookup/check-expressions.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { mustIndex } from '../lookup/must-index.ts';
 import { Alteration } from './alter-collection.ts';
@@ -116,8 +115,7 @@ export class Collections {
   ): Promise<{ readonly index: IndexInfo; readonly isNew: boolean }> {
     const { database } = this.#beginChange();
     const collection = this.get(name);
-    for (const path of [...spec.fields, ...(spec.storedValues ?? [])])
-      mustHaveColumn(collection, parseAttributePath(path).steps[0]!);
+    checkIndexFields(collection, spec);
     const stored = encryptedIndex(collection, this.#withDefinition(spec));
     // Equal values have equal index tokens only after all entities are encrypted with the same key.
     if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);

@@ -13,8 +13,10 @@ import type { DocumentCipher } from './document-cipher.ts';
 /** Rewrites an index definition to index the tokens of encrypted attributes. @throws INVALID_INDEX */
 export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): IndexSpec {
   if (collection.encryption === undefined) return spec;
-  const isEncrypted = (field: string): boolean =>
-    encryptionOf(collection, parseAttributePath(field).steps[0]!) !== undefined;
+  const isEncrypted = (field: string): boolean => {
+    const [attribute] = parseAttributePath(field).steps;
+    return attribute !== undefined && encryptionOf(collection, attribute) !== undefined;
+  };
   const stored = spec.storedValues?.find(isEncrypted);
   if (stored !== undefined) throw invalid(stored, 'an index cannot store its value');
   const fields = spec.fields.map((field, n) => {

@@ -98,8 +98,8 @@ function isPlain(
     ? 'string'
     : columns?.find((each) => each.name === name)?.type;
   if (type === undefined || nested.has(type)) return false;
-  if (!/^[<>]/.test(operator)) return true;
-  const isText = ['string', 'timestamp', 'date', 'uuid'].includes(type);
+  if (type === 'decimal' || !/^[<>]/.test(operator)) return true;
+  const isText = ['string', 'timestamp', 'date', 'uuid', 'bytes'].includes(type);
   return type !== 'bool' && isText === (typeof operand === 'string');
 }
 

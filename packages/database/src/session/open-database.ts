@@ -6,6 +6,7 @@ import { takeOverRule } from '../access/may-take-over.ts';
 import { isAllowed, type Authorizer } from '../access/permission.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { Idempotency } from '../idempotency/idempotency.ts';
+import { checkColumnExpressions } from '../lookup/check-expressions.ts';
 import { Cursors } from './cursors.ts';
 import { KeyedLock } from './keyed-lock.ts';
 import { OpenTransactions } from './open-transactions.ts';
@@ -97,6 +98,7 @@ export class OpenDatabase {
 
   checkSpec(namespace: string, spec: CollectionSpec): void {
     this.#deps.checkSpec(namespace, spec);
+    checkColumnExpressions(spec);
   }
 
   /** Ends the cursors and open transactions of principals who may no longer use them. */

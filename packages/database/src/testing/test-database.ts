@@ -1,8 +1,12 @@
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
-import { checkCollectionSpec, collectionRules, indexKinds } from '@themisdb/models';
+import { checkCollectionSpec } from '@themisdb/models';
 import { RootKeys } from '@themisdb/pki';
 import { defaultNamespace } from '@themisdb/protocol';
-import { makeQueryEngine } from '@themisdb/query';
+import {
+  indexKindsWithExpressions as indexKinds,
+  rulesWithExpressions,
+  makeQueryEngine,
+} from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator';
 import { openStore, type OpenStoreOptions, type RulesFactory, type Store } from '@themisdb/storage';
@@ -49,7 +53,7 @@ export async function openTestDatabase(
   const cipher = new DocumentCipher(rootKeys);
   const {
     files = { engine: makeMemoryEngine(), directory: `wal-${env.prng.between(0, 1e9)}` },
-    rules = cipher.rules(collectionRules),
+    rules = cipher.rules(rulesWithExpressions(env)),
   } = options;
   const wal = await openWal(env, { directory: files.directory });
   const storage = await openShards({ env, wal, engine: files.engine, rules, indexKinds }, shards);

@@ -1,7 +1,16 @@
-import { attribute, makeObject, suggest, type Value, type ValueObject } from '@themisdb/base';
-import { themisError, type ErrorCode } from '@themisdb/protocol';
+import {
+  attribute,
+  equalValues,
+  makeObject,
+  suggest,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
+import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
 import type { CollectionInfo, CollectionRules, ColumnSpec } from '@themisdb/storage';
-import { columnTypes } from './column-types.ts';
+import type { CompileRowExpression } from '../contract/row-expressions.ts';
+import { columnTypes, tryStored } from './column-types.ts';
+import { convertValue } from './convert-value.ts';
 
 const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 
@@ -13,54 +22,72 @@ const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 export function columnRules(
   collection: CollectionInfo,
   columns: readonly ColumnSpec[],
+  compile: CompileRowExpression,
 ): CollectionRules {
   const known = new Set([...systemAttributes, ...columns.map((column) => column.name)]);
+  const computed = new Map<ColumnSpec, (row: Value) => Value>();
+  for (const column of columns) {
+    const text = column.generated ?? column.defaultExpression;
+    const evaluate = text === undefined ? undefined : compile(text, columns);
+    if (evaluate !== undefined) computed.set(column, (row) => convertValue(evaluate(row), column));
+  }
+  const generated = columns.filter((column) => column.generated !== undefined);
   return {
     prepare(document, { operation, before }) {
       const unknown = Object.keys(document).find((name) => !known.has(name));
       if (unknown !== undefined) throw unknownColumn(collection, columns, unknown);
-      return complete(collection, columns, document, operation === 'update' ? before : undefined);
+      // The row has all declared columns, in declared order after the system attributes.
+      const row = makeObject();
+      for (const name of systemAttributes) {
+        if (Object.hasOwn(document, name)) row[name] = document[name]!;
+      }
+      for (const column of columns) {
+        const { name } = column;
+        // A row that is older than a column has null there, which a default declared later must not change.
+        const isOlder = operation === 'update' && !Object.hasOwn(before!, name);
+        if (column.generated !== undefined) row[name] = null;
+        else if (Object.hasOwn(document, name) || isOlder)
+          row[name] = stored(collection, column, attribute(document, name));
+        else
+          row[name] = stored(
+            collection,
+            column,
+            column.default ?? computed.get(column)?.(null) ?? null,
+          );
+      }
+      for (const column of generated) {
+        row[column.name] = stored(collection, column, computed.get(column)!(row));
+        mustNotOverride(collection, column, document, [row, before]);
+      }
+      return row;
     },
   };
 }
 
-/** The row with all declared columns, in declared order after the system attributes. */
-function complete(
-  collection: CollectionInfo,
-  columns: readonly ColumnSpec[],
-  document: ValueObject,
-  patched: ValueObject | undefined,
-): ValueObject {
-  const row = makeObject();
-  for (const name of systemAttributes) {
-    if (Object.hasOwn(document, name)) row[name] = document[name]!;
-  }
-  for (const column of columns) {
-    // A row that is older than a column has null there, which a default declared later must not change.
-    const isOlder = patched !== undefined && !Object.hasOwn(patched, column.name);
-    const value =
-      Object.hasOwn(document, column.name) || isOlder
-        ? attribute(document, column.name)
-        : (column.default ?? null);
-    checkColumn(collection, column, value);
-    row[column.name] =
-      value === null ? null : (columnTypes[column.type].normalize?.(value) ?? value);
-  }
-  return row;
+function stored(collection: CollectionInfo, column: ColumnSpec, value: Value): Value {
+  if (value === null && column.notNull) throw columnError(collection, column, 'must not be null');
+  const form = tryStored(value, column);
+  if (form !== undefined) return form;
+  throw columnError(collection, column, `must be ${columnTypes[column.type].requirement(column)}`);
 }
 
-function checkColumn(collection: CollectionInfo, column: ColumnSpec, value: Value): void {
-  if (value === null) {
-    if (column.notNull) throw columnError(collection, column, 'must not be null');
+/** A write may repeat the new or the old value of a generated column, so that a row can be read and written back. */
+function mustNotOverride(
+  collection: CollectionInfo,
+  column: ColumnSpec,
+  document: ValueObject,
+  rows: readonly (ValueObject | undefined)[],
+): void {
+  const given = tryStored(attribute(document, column.name), column);
+  if (given === null) return;
+  if (given !== undefined && rows.some((row) => equalValues(attribute(row, column.name), given)))
     return;
-  }
-  const type = columnTypes[column.type];
-  if (!type.holds(value)) throw columnError(collection, column, `must be ${type.requirement}`);
+  throw columnError(collection, column, `is generated as ${column.generated}; leave it out`);
 }
 
 function columnError(collection: CollectionInfo, column: ColumnSpec, requirement: string): Error {
   return themisError('SCHEMA_VIOLATION', {
-    message: `column ${column.name} (${column.type}) of ${collection.name} ${requirement}`,
+    message: `column ${column.name} (${columnTypeText(column)}) of ${collection.name} ${requirement}`,
     details: { collection: collection.name, pointer: `/${column.name}`, keyword: column.type },
   });
 }

@@ -1,37 +1,75 @@
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
-import type { ColumnType } from '@themisdb/storage';
+import { doubleDigits, isWideDecimal } from '@themisdb/protocol';
+import type { ColumnSpec, ColumnType } from '@themisdb/storage';
 import { formatChecks } from '../document/formats.ts';
+import { Decimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
 
+/** The part of a column's declaration that determines its values. */
+export type DeclaredType = Pick<ColumnSpec, 'type' | 'precision' | 'scale'>;
+
 interface ColumnTypeRule {
-  readonly holds: (value: Value) => boolean;
+  /** Returns the form in which a value is stored, or undefined if the column cannot hold it. */
+  readonly store: (value: Value, column: DeclaredType) => Value | undefined;
   /** Describes the allowed values in error messages. */
-  readonly requirement: string;
-  /** Returns the form in which a value that `holds` is stored. Default: the value itself. */
-  readonly normalize?: (value: Value) => Value;
+  readonly requirement: (column: DeclaredType) => string;
 }
 
-const isText =
-  (holds: (text: string) => boolean) =>
-  (value: Value): boolean =>
-    typeof value === 'string' && holds(value);
+function plain(requirement: string, holds: (value: Value) => boolean): ColumnTypeRule {
+  return { store: (value) => (holds(value) ? value : undefined), requirement: () => requirement };
+}
+
+function text(requirement: string, store: (text: string) => string | undefined): ColumnTypeRule {
+  return {
+    store: (value) => (typeof value === 'string' ? store(value) : undefined),
+    requirement: () => requirement,
+  };
+}
+
+function formatted(requirement: string, format: string): ColumnTypeRule {
+  return text(requirement, (value) => (formatChecks[format]!(value) ? value : undefined));
+}
 
 export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
-  string: { holds: (v) => typeof v === 'string', requirement: 'a string' },
-  int: {
-    holds: (v) => typeof v === 'bigint' || Number.isSafeInteger(v),
-    requirement: 'a whole number of 64 bits',
-  },
-  float: { holds: isNumber, requirement: 'a number' },
-  bool: { holds: (v) => typeof v === 'boolean', requirement: 'true or false' },
-  timestamp: {
-    holds: isText((text) => tryStoredTimestamp(text) !== undefined),
-    normalize: (value) => tryStoredTimestamp(value as string)!,
-    requirement: 'a string of the form 2026-01-31T12:00:00Z (RFC 3339)',
-  },
-  date: { holds: isText(formatChecks['date']!), requirement: 'a string of the form 2026-01-31' },
-  uuid: { holds: isText(formatChecks['uuid']!), requirement: 'a UUID as a string' },
-  json: { holds: () => true, requirement: 'any value' },
-  array: { holds: isArray, requirement: 'an array' },
-  object: { holds: isObject, requirement: 'an object' },
+  string: plain('a string', (v) => typeof v === 'string'),
+  int: plain('a whole number of 64 bits', (v) => typeof v === 'bigint' || Number.isSafeInteger(v)),
+  float: plain('a number', isNumber),
+  decimal: { store: tryStoredDecimal, requirement: decimalRequirement },
+  bool: plain('true or false', (v) => typeof v === 'boolean'),
+  timestamp: text('a string of the form 2026-01-31T12:00:00Z (RFC 3339)', tryStoredTimestamp),
+  date: formatted('a string of the form 2026-01-31', 'date'),
+  uuid: formatted('a UUID as a string', 'uuid'),
+  bytes: text('a string of two hexadecimal digits for each byte, such as "00ff"', tryStoredBytes),
+  json: plain('any value', () => true),
+  array: plain('an array', isArray),
+  object: plain('an object', isObject),
 };
+
+/** Returns the form in which a column stores a value, or undefined if it cannot hold it. */
+export function tryStored(value: Value, column: DeclaredType): Value | undefined {
+  return value === null ? null : columnTypes[column.type].store(value, column);
+}
+
+/** Returns hexadecimal digits in lower case, whose order is that of the bytes. */
+export function tryStoredBytes(hex: string): string | undefined {
+  return hex.length % 2 === 0 && !/[^0-9a-f]/i.test(hex) ? hex.toLowerCase() : undefined;
+}
+
+/** Equal values of one column have the same form. Nothing is rounded. */
+function tryStoredDecimal(value: Value, column: DeclaredType): Value | undefined {
+  const decimal = Decimal.tryFrom(value);
+  if (decimal === undefined) return undefined;
+  // A longer double may have lost digits before it arrived.
+  const isDouble = typeof value === 'number' && !Number.isSafeInteger(value);
+  if (isDouble && decimal.significantDigits > doubleDigits) return undefined;
+  const { precision, scale = 0 } = column;
+  if (precision === undefined) return decimal.toText();
+  if (decimal.scale > scale || decimal.magnitude > precision - scale) return undefined;
+  return isWideDecimal(column) ? decimal.toText(scale) : Number(decimal.toText());
+}
+
+function decimalRequirement({ precision, scale = 0 }: DeclaredType): string {
+  const form = `a string of digits such as "19.99", or a number of at most ${doubleDigits} digits`;
+  if (precision === undefined) return form;
+  return `${form}, with at most ${precision - scale} digits before the point and ${scale} after it; it is never rounded, so use DECIMAL_ROUND(value, ${scale}) in AQL`;
+}

@@ -1,19 +1,23 @@
 import { isThemisError, type Value } from '@themisdb/base';
 import { parseJson, stringifyJson } from '@themisdb/protocol';
-import type { ColumnType } from '@themisdb/storage';
-import { columnTypes } from './column-types.ts';
+import { tryStored, type DeclaredType } from './column-types.ts';
+import { Decimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
 
 /**
  * Converts the value of a column whose type changes. A value that has no exact counterpart is returned as it
  * is, so that the new type refuses it. Only a timestamp loses something: as a date, it is its day in UTC.
  */
-export function convertValue(value: Value, to: ColumnType): Value {
-  if (value === null || columnTypes[to].holds(value)) return value;
+export function convertValue(value: Value, column: DeclaredType): Value {
+  const to = column.type;
+  if (tryStored(value, column) !== undefined) return value;
   if (to === 'string') return stringifyJson(value);
   if (to === 'bool' && (value === 0 || value === 1)) return value === 1;
   if (to === 'int' && typeof value === 'boolean') return Number(value);
-  if (typeof value !== 'string') return value;
+  if (to === 'decimal' && typeof value === 'number') return String(value);
+  if (typeof value !== 'string' || to === 'decimal' || to === 'bytes') return value;
+  const decimal = to === 'int' ? Decimal.tryFrom(value) : undefined;
+  if (decimal !== undefined) return decimal.tryNumber() ?? value;
   if (to === 'timestamp') return tryStoredTimestamp(`${value}T00:00:00Z`) ?? value;
   if (to === 'date') return tryStoredTimestamp(value)?.slice(0, 10) ?? value;
   try {

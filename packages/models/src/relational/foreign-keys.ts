@@ -11,6 +11,8 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
+import { tryStored } from './column-types.ts';
+import { decimalSortKey } from './decimal.ts';
 
 interface ForeignKey {
   readonly from: CollectionInfo;
@@ -168,7 +170,13 @@ async function findMatching(
   const found: Uuid[] = [];
   const index = indexOn(collection, match);
   if (index !== undefined) {
-    const equal = index.fields.slice(0, match.size).map((field) => match.get(field)!);
+    const equal = index.fields.slice(0, match.size).map((field, n) => {
+      const value = match.get(field)!;
+      if (index.paths[n]!.expression === undefined) return value;
+      // The index holds the keys of wide decimals. As without it, only the stored form matches.
+      const column = collection.columns!.find(({ name }) => name === field)!;
+      return tryStored(value, column) === value && decimalSortKey(value);
+    });
     for await (const batch of transaction.scanIndex(collection, index, { equal }, { limit }))
       found.push(...batch.map((entry) => entry.uuid));
     return found;

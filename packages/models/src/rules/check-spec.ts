@@ -10,7 +10,8 @@ import {
   type ForeignKeySpec,
 } from '@themisdb/storage';
 import { compileSchema } from '../document/json-schema.ts';
-import { columnTypes } from '../relational/column-types.ts';
+import { columnTypes, tryStored } from '../relational/column-types.ts';
+import { decimalDigitsMax } from '../relational/decimal.ts';
 
 const served = ['document', 'relational', 'graph', 'vector', 'timeseries'];
 const levels = ['none', 'new', 'moderate', 'strict'];
@@ -170,13 +171,39 @@ function checkColumn(column: ColumnSpec): void {
       `column ${column.name} has the unknown type ${JSON.stringify(column.type)}${hint ? `; did you mean "${hint}"?` : ''} Types: ${Object.keys(columnTypes).join(', ')}`,
     );
   }
-  const preset = column.default ?? null;
-  if (preset !== null && !columnTypes[column.type].holds(preset)) {
+  checkDigits(column);
+  const { name, default: preset = null, defaultExpression, generated } = column;
+  if (
+    [preset ?? undefined, defaultExpression, generated].filter((one) => one !== undefined).length >
+    1
+  )
     throw invalid(
       'columns',
-      `the default of column ${column.name} must be ${columnTypes[column.type].requirement}`,
+      `column ${name} can have only one of default, defaultExpression and generated`,
     );
-  }
+  if (tryStored(preset, column) !== undefined) return;
+  const isCall = typeof preset === 'string' && /^\w+\(\)$/.test(preset);
+  const hint = isCall ? `; to compute it for each row, write "defaultExpression": "${preset}"` : '';
+  throw invalid(
+    'columns',
+    `the default of column ${name} must be ${columnTypes[column.type].requirement(column)}${hint}`,
+  );
+}
+
+function checkDigits({ name, type, precision, scale }: ColumnSpec): void {
+  if (precision === undefined && scale === undefined) return;
+  if (type !== 'decimal')
+    throw invalid(
+      'columns',
+      `column ${name} has the type ${type}; only decimal has a precision and a scale`,
+    );
+  const isBetween = (value: number | undefined, min: number, max: number): boolean =>
+    Number.isInteger(value) && value! >= min && value! <= max;
+  if (!isBetween(precision, 1, decimalDigitsMax) || !isBetween(scale ?? 0, 0, precision!))
+    throw invalid(
+      'columns',
+      `column ${name} needs a precision from 1 to ${decimalDigitsMax}, and a scale from 0 to the precision`,
+    );
 }
 
 function checkForeignKey(

@@ -1,5 +1,7 @@
 import { makeObject, type ValueObject } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, CollectionRules, RulesFactory } from '@themisdb/storage';
+import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { schemaRules } from '../document/schema-rules.ts';
 import { edgeRules } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
@@ -7,12 +9,14 @@ import { foreignKeyRules } from '../relational/foreign-keys.ts';
 import { tryStoredTimestamp } from '../relational/timestamps.ts';
 
 /** The rules of a collection for its model, which storage runs on every write. */
-export const collectionRules: RulesFactory = (
+export function collectionRules(
   collection: CollectionInfo,
   catalog: Catalog,
-): CollectionRules | undefined => {
+  compile: CompileRowExpression = refuseExpression,
+): CollectionRules | undefined {
   const parts: CollectionRules[] = [];
-  if (collection.columns !== undefined) parts.push(columnRules(collection, collection.columns));
+  if (collection.columns !== undefined)
+    parts.push(columnRules(collection, collection.columns, compile));
   // A migration copies rows in any order, and checks the other rules when all of them have arrived.
   if (collection.state === 'hidden') return parts[0];
   if (collection.schema !== undefined) parts.push(schemaRules(collection, collection.schema));
@@ -21,7 +25,13 @@ export const collectionRules: RulesFactory = (
   const foreignKeys = foreignKeyRules(collection, catalog);
   if (foreignKeys !== undefined) parts.push(foreignKeys);
   return parts.length === 0 ? undefined : combine(parts);
-};
+}
+
+function refuseExpression(text: string): never {
+  throw themisError('NOT_IMPLEMENTED', {
+    message: `this store cannot evaluate the expression ${text}`,
+  });
+}
 
 type Prepare = NonNullable<CollectionRules['prepare']>;
 type AfterWrite = NonNullable<CollectionRules['afterWrite']>;

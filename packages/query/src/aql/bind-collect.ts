@@ -5,7 +5,8 @@ import { bindExpression } from './bind-expression.ts';
 import { bindCollectMethod } from './bind-options.ts';
 import { declare, type BindSite } from './bind-site.ts';
 import { reference } from '../plan/build.ts';
-import type { CollectNode, NamedExpression, PlanAggregate } from '../plan/node.ts';
+import type { CollectNode, NamedExpression, PlanAggregate, PlanNode } from '../plan/node.ts';
+import { arrayOf, call } from './static-types.ts';
 
 /** Binds all forms of COLLECT. Its expressions see the earlier variables, and later clauses see only the new ones. */
 export function bindCollect(clause: Collect, site: BindSite): void {
@@ -15,15 +16,20 @@ export function bindCollect(clause: Collect, site: BindSite): void {
   const aggregateValues = clause.aggregates.map((entry) => bindAggregate(entry, site));
   const intoValue = clause.into === undefined ? undefined : bindInto(clause, site);
   scope.leaveLoops();
-  const groups = clause.groups.map(({ variable }, i): NamedExpression => ({
-    variable: declare(variable.name, variable.span, site),
-    value: groupValues[i]!,
-  }));
-  const aggregates = clause.aggregates.map(({ variable, call }, i): PlanAggregate => ({
-    variable: declare(variable.name, variable.span, site),
-    function: call.name,
-    argument: aggregateValues[i]!,
-  }));
+  const { types } = context;
+  const aggregates: PlanAggregate[] = [];
+  const groups = clause.groups.map(({ variable: { name, span } }, i): NamedExpression => {
+    const variable = declare(name, span, site);
+    const value = groupValues[i]!;
+    const key = types.sortKey(value);
+    types.declare(variable, types.of(value));
+    if (key === value) return { variable, value };
+    // Rows are grouped by the sort key, and the variable gets one of the equal values.
+    aggregates.push({ variable, function: 'MAX', argument: value });
+    return { variable: context.names.temporary(), value: key };
+  });
+  const after: PlanNode[] = [];
+  aggregates.push(...declareAggregates(clause.aggregates, aggregateValues, site, after));
   const { into, countInto } = clause;
   const node: CollectNode = {
     type: 'collect',
@@ -38,10 +44,31 @@ export function bindCollect(clause: Collect, site: BindSite): void {
     method: 'hash',
     ordered: groups.length > 0,
   };
-  if (method !== 'sorted' || groups.length === 0) return site.emit(node);
-  const keys = groupValues.map((expression) => ({ expression, descending: false }));
-  site.emit({ type: 'sort', id: context.id(), keys, top: undefined });
-  site.emit({ ...node, method: 'sorted' });
+  if (node.into !== undefined) types.declare(node.into.variable, arrayOf(types.of(intoValue!)));
+  const isSorted = method === 'sorted' && groups.length > 0;
+  const keys = groups.map(({ value }) => ({ expression: value, descending: false }));
+  if (isSorted) site.emit({ type: 'sort', id: context.id(), keys, top: undefined });
+  site.emit(isSorted ? { ...node, method } : node);
+  after.forEach(site.emit);
+}
+
+/** Declares the variables of AGGREGATE. `after` receives the nodes that must follow the aggregation. */
+export function declareAggregates(
+  entries: readonly Aggregate[],
+  values: readonly Expression[],
+  site: BindSite,
+  after: PlanNode[],
+): PlanAggregate[] {
+  const { context } = site;
+  return entries.map(({ variable: { name, span }, call: { name: called } }, i) => {
+    const variable = declare(name, span, site);
+    const aggregate = context.types.aggregate({ variable, function: called, argument: values[i]! });
+    if (called !== 'SORTED_UNIQUE' || context.types.of(values[i]!) !== 'decimal') return aggregate;
+    const unsorted = context.names.temporary();
+    const value = call('decimal_sorted', reference(unsorted, span));
+    after.push({ type: 'let', id: context.id(), variable, value });
+    return { ...aggregate, variable: unsorted };
+  });
 }
 
 export function bindAggregate({ call }: Aggregate, site: BindSite): Expression {

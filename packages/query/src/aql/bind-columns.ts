@@ -1,7 +1,8 @@
-import type { Binary, Expression, Span } from '@themisdb/aql';
+import type { Expression, Span } from '@themisdb/aql';
 import { mustHaveColumn } from '@themisdb/models';
 import type { CollectionInfo } from '@themisdb/storage';
 import type { BindContext } from './bind-context.ts';
+import { rowType } from './static-types.ts';
 
 /** Returns the relational collection of which a bound expression is a row, if that is known. */
 function tableOf(node: Expression, { tables }: BindContext): CollectionInfo | undefined {
@@ -30,43 +31,16 @@ export function checkedColumn(node: Expression, context: BindContext): Expressio
   return node;
 }
 
-function isTimestamp(node: Expression, context: BindContext): boolean {
-  if (node.type === 'Reference') return context.timestamps.has(node.name);
-  const access = accessOf(node);
-  const columns = access && tableOf(access.object, context)?.columns;
-  return columns?.find(({ name }) => name === access!.name)?.type === 'timestamp';
+/** Notes that a variable holds the entities of a collection. */
+export function noteRows(variable: string, collection: CollectionInfo, context: BindContext): void {
+  if (collection.columns === undefined) return;
+  context.tables.set(variable, collection);
+  context.types.declare(variable, rowType(collection.columns));
 }
 
-/** Notes that a variable holds a row or a timestamp, if its value does. */
+/** Notes that a variable holds a row or a typed value, if its expression does. */
 export function noteColumnType(variable: string, value: Expression, context: BindContext): void {
   const table = tableOf(value, context);
   if (table !== undefined) context.tables.set(variable, table);
-  if (isTimestamp(value, context)) context.timestamps.add(variable);
-}
-
-const comparisons: ReadonlySet<string> = new Set([
-  '==',
-  '!=',
-  '<',
-  '<=',
-  '>',
-  '>=',
-  'IN',
-  'NOT IN',
-]);
-
-/** Converts the operand that is compared with a `timestamp` column. The column's indexes remain usable. */
-export function comparedByType(node: Binary, context: BindContext): Binary {
-  if (context.tables.size === 0 || !comparisons.has(node.operator)) return node;
-  const isLeft = isTimestamp(node.left, context);
-  if (isLeft === isTimestamp(node.right, context)) return node;
-  const side = isLeft ? 'right' : 'left';
-  const { span } = node[side];
-  const converted: Expression = {
-    type: 'FunctionCall',
-    span,
-    name: 'UTC_TIMESTAMP',
-    arguments: [node[side]],
-  };
-  return { ...node, [side]: converted };
+  context.types.declare(variable, context.types.of(value));
 }

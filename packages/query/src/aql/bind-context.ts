@@ -4,6 +4,7 @@ import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
 import type { PlanWarning } from '../plan/node.ts';
 import { Names } from './scope.ts';
+import { StaticTypes } from './static-types.ts';
 import type { Loop } from '../plan/search/search-term.ts';
 
 export interface BindInput {
@@ -26,8 +27,7 @@ export class BindContext {
   readonly loops: Map<string, Loop> = new Map();
   /** The variables that hold a row of a relational collection. */
   readonly tables: Map<string, CollectionInfo> = new Map();
-  /** The variables that hold the value of a `timestamp` column. */
-  readonly timestamps: Set<string> = new Set();
+  readonly types: StaticTypes = new StaticTypes();
   /** Parameters that are read at run time. Structural parameters, in contrast, are embedded in the plan. */
   readonly runtimeParams: Set<string> = new Set();
   readonly structuralParams: Set<string> = new Set();

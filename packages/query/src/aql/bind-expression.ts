@@ -26,14 +26,19 @@ import { withStoredVectorFirst } from '../plan/nearness.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { requireUndeclared, type BindSite } from './bind-site.ts';
 import { reference } from '../plan/build.ts';
-import { checkedColumn, comparedByType } from './bind-columns.ts';
+import { checkedColumn } from './bind-columns.ts';
 import { Scope } from './scope.ts';
+import { arrayOf, elementOf, expansionItem, rowType, type StaticType } from './static-types.ts';
 
 /**
  * Resolves names and parameters. Asynchronous parts (subqueries, DOCUMENT(), collection counts) are hoisted into plan
  * nodes that precede the expression's own node.
  */
 export function bindExpression(node: Expression, site: BindSite): Expression {
+  return site.context.types.apply(bindUntyped(node, site));
+}
+
+function bindUntyped(node: Expression, site: BindSite): Expression {
   switch (node.type) {
     case 'Reference':
       return bindReference(node, site);
@@ -57,16 +62,13 @@ export function bindExpression(node: Expression, site: BindSite): Expression {
       return bindTernary(node, site);
     case 'Binary':
       if (node.operator === '&&' || node.operator === '||') return bindLogic(node, site);
-      return comparedByType(
-        {
-          ...node,
-          left: bindExpression(node.left, site),
-          right: hasFixedOperand(node.operator)
-            ? bindFixed(node.right, site)
-            : bindExpression(node.right, site),
-        },
-        site.context,
-      );
+      return {
+        ...node,
+        left: bindExpression(node.left, site),
+        right: hasFixedOperand(node.operator)
+          ? bindFixed(node.right, site)
+          : bindExpression(node.right, site),
+      };
     case 'Expansion':
     case 'ArrayTest':
       return bindInline(node, site);
@@ -139,6 +141,7 @@ function emitBranches(
   const { span } = node;
   const variable = site.context.names.temporary();
   const condition = reference(variable, span);
+  site.context.types.declare(variable, site.context.types.of(bound));
   site.emit({ type: 'let', id: site.context.id(), variable, value: bound });
   for (const each of branches['&&'] ?? []) site.emit(onlyWhere(condition, each));
   const opposite: Expression = { type: 'Unary', span, operator: '!', operand: condition };
@@ -305,9 +308,18 @@ function bindInline(node: Inline, site: BindSite): Expression {
   if (node.type === 'Expansion' && mustBeSubquery(node)) return expansionAsSubquery(node, site);
   const source = bindExpression(node.source, site);
   const inner: BindSite = { ...site, inline: new Map([...site.inline, ['CURRENT', 'CURRENT']]) };
-  return mapOperands(node, (operand) =>
-    operand === node.source ? source : bindExpression(operand, inner),
-  );
+  const { types } = site.context;
+  const element = elementOf(types.of(source), node.type === 'Expansion' ? node.levels : 1);
+  let item = element;
+  return mapOperands(node, (operand) => {
+    if (operand === node.source) return source;
+    const bind = (): Expression => bindExpression(operand, inner);
+    const isExpansion = node.type === 'Expansion';
+    if (isExpansion && operand === node.body) return types.within(expansionItem, item, bind);
+    const bound = types.within('CURRENT', element, bind);
+    if (isExpansion && operand === node.projection) item = types.of(bound);
+    return bound;
+  });
 }
 
 /** Whether an expansion needs asynchronous work for each element, such as a subquery or a document lookup. */
@@ -335,7 +347,7 @@ function expansionAsSubquery(node: Expansion, site: BindSite): Expression {
   const body: PlanNode[] = [];
   const inner: BindSite = { ...site, scope, inline: new Map(), emit: (each) => body.push(each) };
   const bind = (part: Expression): Expression => bindExpression(part, inner);
-  const list: Expression = {
+  const list: Expansion = {
     ...node,
     source: bindExpression(node.source, site),
     filter: undefined,
@@ -345,6 +357,7 @@ function expansionAsSubquery(node: Expansion, site: BindSite): Expression {
   };
   body.push({ type: 'enumerate', id: context.id(), variable: element, list });
   scope.declare('CURRENT', element);
+  context.types.declare(element, elementOf(context.types.of(list.source), node.levels));
   if (filter !== undefined) {
     const condition = bind(filter);
     body.push({ type: 'filter', id: context.id(), condition });
@@ -357,9 +370,11 @@ function expansionAsSubquery(node: Expansion, site: BindSite): Expression {
   const value = projection === undefined ? reference(element, span) : bind(projection);
   body.push({ type: 'let', id: context.id(), variable: item, value });
   scope.declare(item, item);
+  context.types.declare(item, context.types.of(value));
   const result = bind(withItem(node.body, reference(item, span)));
   body.push({ type: 'return', id: context.id(), value: result, distinct: false });
   const variable = context.names.temporary();
+  context.types.declare(variable, arrayOf(context.types.of(result)));
   site.emit({
     type: 'subquery',
     id: context.id(),
@@ -384,10 +399,12 @@ function bindSatisfies(node: Satisfies, site: BindSite): Expression {
   requireUndeclared(variable.name, variable.span, site);
   const unique = site.context.names.declare(variable.name);
   const inner: BindSite = { ...site, inline: new Map([...site.inline, [variable.name, unique]]) };
+  const source = bindExpression(node.source, site);
+  site.context.types.declare(unique, elementOf(site.context.types.of(source)));
   return {
     ...node,
     variable: { ...variable, name: unique },
-    source: bindExpression(node.source, site),
+    source,
     condition: bindExpression(node.condition, inner),
   };
 }
@@ -405,6 +422,9 @@ export function emitSubquery(node: Subquery, variable: string, site: BindSite): 
   const writesBefore = context.writes.size;
   const scope = new Scope(site.scope, new Set(site.inline.keys()));
   const body = site.bindSubquery(node.clauses, scope);
+  const last = body.at(-1);
+  if (last?.type === 'return')
+    context.types.declare(variable, arrayOf(context.types.of(last.value)));
   site.emit({
     type: 'subquery',
     id: context.id(),
@@ -529,7 +549,20 @@ function bindDocument(node: FunctionCall, site: BindSite): Expression {
     ids: bindExpression(second ?? first, site),
   };
   site.emit(lookup);
+  context.types.declare(variable, lookupType(first, second ?? first, named, site));
   return reference(variable, node.span);
+}
+
+/** The type of DOCUMENT() if the query names its collection. Keys that are not a literal array count as one key. */
+function lookupType(
+  first: Expression,
+  keys: Expression,
+  named: CollectionInfo | undefined,
+  { context }: BindSite,
+): StaticType {
+  const name = first.type === 'String' ? first.value.split('/')[0]! : '';
+  const row = rowType((named ?? context.findCollection(name))?.columns);
+  return keys.type === 'Array' ? arrayOf(row) : row;
 }
 
 /** Finds an inline variable that `node` depends on. Such a node cannot be hoisted. */

@@ -9,7 +9,7 @@ import type {
 } from '@themisdb/aql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { valueToExpression } from '../expression/index.ts';
-import { checkedColumn, comparedByType } from './bind-columns.ts';
+import { checkedColumn, noteRows } from './bind-columns.ts';
 import { bindExpression } from './bind-expression.ts';
 import { bindModifyOptions } from './bind-options.ts';
 import { scanAll } from '../plan/build.ts';
@@ -17,6 +17,7 @@ import type { ModifyNode, ModifyOptions, PlanNode } from '../plan/node.ts';
 import { type BindSite } from './bind-site.ts';
 import { reference } from '../plan/build.ts';
 import { Scope } from './scope.ts';
+import { rowType } from './static-types.ts';
 import { definitionsOf, variablesOfNode } from '../plan/variables.ts';
 
 /** Binds INSERT, UPDATE, REPLACE, REMOVE and UPSERT, and brings OLD and NEW into scope. */
@@ -40,7 +41,7 @@ export function bindModification(clause: Modification, site: BindSite): void {
     key,
     document,
     options,
-    ...declareOldAndNew(site, options.overwriteMode !== 'ignore'),
+    ...declareOldAndNew(site, collection, options.overwriteMode !== 'ignore'),
     oldUsed: true,
     newUsed: true,
   });
@@ -70,9 +71,14 @@ function bindTarget(ref: CollectionRef, site: BindSite): CollectionInfo {
   return collection;
 }
 
-function declareOldAndNew(site: BindSite, hasOld: boolean): { old: string; new: string } {
+function declareOldAndNew(
+  site: BindSite,
+  { columns }: CollectionInfo,
+  hasOld: boolean,
+): { old: string; new: string } {
   const old = site.context.names.declare('OLD');
   const fresh = site.context.names.declare('NEW');
+  for (const name of [old, fresh]) site.context.types.declare(name, rowType(columns));
   if (hasOld) site.scope.declare('OLD', old);
   site.scope.declare('NEW', fresh);
   return { old, new: fresh };
@@ -82,13 +88,14 @@ function bindUpsert(clause: Upsert, site: BindSite): void {
   const { context } = site;
   const candidate = context.names.declare('CURRENT');
   const table = context.findCollection(context.collectionName(clause.collection));
-  if (table?.columns !== undefined) context.tables.set(candidate, table);
+  if (table !== undefined) noteRows(candidate, table, context);
   const conditions = bindSearch(clause, candidate, site);
   const insert = bindExpression(clause.insert, site);
   const { hint, ...options } = bindModifyOptions(clause.options, 'UPSERT', context);
   const scope = new Scope(site.scope);
   const old = context.names.declare('OLD');
   scope.declare('OLD', old);
+  context.types.declare(old, rowType(table?.columns));
   const modify: PlanNode[] = [];
   // Nodes that depend on the matched document run after the search. The others are computed for all rows up front.
   const late = new Set([old]);
@@ -102,6 +109,7 @@ function bindUpsert(clause: Upsert, site: BindSite): void {
   const collection = bindTarget(clause.collection, site);
   if (collection.model === 'timeseries') mustSuitPoints(clause, options, site);
   const fresh = context.names.declare('NEW');
+  context.types.declare(fresh, rowType(collection.columns));
   site.scope.declare('OLD', old);
   site.scope.declare('NEW', fresh);
   const scan: PlanNode = { ...scanAll(context.id(), candidate, collection), hint };
@@ -142,7 +150,7 @@ function bindSearch(clause: Upsert, candidate: string, site: BindSite): Expressi
     );
   }
   return exampleConditions(example, reference(candidate, search.span), site).map((condition) =>
-    condition.type === 'Binary' ? comparedByType(condition, site.context) : condition,
+    site.context.types.apply(condition),
   );
 }
 

@@ -1,8 +1,8 @@
 import type { Expression, Span, Window } from '@themisdb/aql';
-import { bindAggregate } from './bind-collect.ts';
+import { bindAggregate, declareAggregates } from './bind-collect.ts';
 import { bindExpression } from './bind-expression.ts';
-import { declare, type BindSite } from './bind-site.ts';
-import type { PlanAggregate } from '../plan/node.ts';
+import { type BindSite } from './bind-site.ts';
+import type { PlanNode } from '../plan/node.ts';
 
 /** Binds WINDOW, which adds aggregates to each row and keeps all variables in scope. */
 export function bindWindow(clause: Window, site: BindSite): void {
@@ -17,12 +17,10 @@ export function bindWindow(clause: Window, site: BindSite): void {
     const keys = [{ expression: range, descending: false }];
     site.emit({ type: 'sort', id: context.id(), keys, top: undefined });
   }
-  const aggregates = clause.aggregates.map(({ variable, call }, i): PlanAggregate => ({
-    variable: declare(variable.name, variable.span, site),
-    function: call.name,
-    argument: values[i]!,
-  }));
+  const after: PlanNode[] = [];
+  const aggregates = declareAggregates(clause.aggregates, values, site, after);
   site.emit({ type: 'window', id: context.id(), range, preceding, following, aggregates });
+  after.forEach(site.emit);
 }
 
 function zero(span: Span): Expression {

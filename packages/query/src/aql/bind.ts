@@ -15,7 +15,7 @@ import type {
 } from '@themisdb/aql';
 import { isNumber, type Value } from '@themisdb/base';
 import { bindCollect } from './bind-collect.ts';
-import { checkedColumn, noteColumnType } from './bind-columns.ts';
+import { checkedColumn, noteColumnType, noteRows } from './bind-columns.ts';
 import { BindContext, type BindInput } from './bind-context.ts';
 import { bindBranch, bindExpression, canWait, emitSubquery } from './bind-expression.ts';
 import { bindModification } from './bind-modify.ts';
@@ -35,6 +35,7 @@ import { reference } from '../plan/build.ts';
 import { isMovable } from '../expression/movable.ts';
 import { conjuncts, substitute } from '../plan/rewrite.ts';
 import { Scope } from './scope.ts';
+import { elementOf } from './static-types.ts';
 import { variablesOf } from '../plan/variables.ts';
 
 export interface BoundQuery {
@@ -144,9 +145,10 @@ function bindFor(clause: For, site: BindSite): void {
   if (name === undefined) {
     const list = bindExpression(source, site);
     scope.enterLoop();
-    return bindTarget(clause.target, site, (variable) =>
-      site.emit({ type: 'enumerate', id: context.id(), variable, list }),
-    );
+    return bindTarget(clause.target, site, (variable) => {
+      context.types.declare(variable, elementOf(context.types.of(list)));
+      site.emit({ type: 'enumerate', id: context.id(), variable, list });
+    });
   }
   const collection = context.mustCollection(name, source.span);
   context.noteRead(collection, source.span);
@@ -154,7 +156,7 @@ function bindFor(clause: For, site: BindSite): void {
   bindTarget(clause.target, site, (variable) => {
     site.emit({ ...scanAll(context.id(), variable, collection), hint });
     context.loops.set(variable, { collection, searched: undefined });
-    if (collection.columns !== undefined) context.tables.set(variable, collection);
+    noteRows(variable, collection, context);
     if (clause.search === undefined) return;
     const { condition, searched } = bindSearch(clause.search, variable, site);
     context.loops.set(variable, { collection, searched });
@@ -259,7 +261,7 @@ function emitLet(variable: string, value: Expression, { context, emit }: BindSit
 
 function bindSort(clause: Sort, site: BindSite): void {
   const keys = clause.keys.map((key): PlanSortKey => ({
-    expression: bindExpression(key.expression, site),
+    expression: site.context.types.sortKey(bindExpression(key.expression, site)),
     descending: isDescending(key, site),
   }));
   site.emit({ type: 'sort', id: site.context.id(), keys, top: undefined });

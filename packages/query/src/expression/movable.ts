@@ -13,13 +13,14 @@ const effects: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether an expression may be moved, repeated or removed. DATE_NOW() qualifies, because it is constant within a query.
+ * Whether an expression may be moved, repeated or removed. NOW() and DATE_NOW() qualify: they are constant within a query.
  */
 export function isMovable(expression: Expression): boolean {
   let movable = true;
   const visit = (part: Expression): Expression => {
     if (part.type === 'FunctionCall') {
-      const isSteady = part.name === 'DATE_NOW' || findFunction(part.name)?.deterministic !== false;
+      const isSteady =
+        /^(DATE_)?NOW$/.test(part.name) || findFunction(part.name)?.deterministic !== false;
       movable &&= !effects.has(part.name) && isSteady;
     }
     return mapOperands(part, visit);

@@ -154,6 +154,13 @@ export const dateFunctions: readonly AqlFunction[] = [
       (_values, context) => context.nowMs,
     ),
   ),
+  perRun(
+    define(
+      'NOW() → string',
+      'The time the query started, in the form of `timestamp` columns.',
+      (_values, context) => utcTimestamp(context.nowMs),
+    ),
+  ),
   define(
     'DATE_TIMESTAMP(date, month?, day?, hour?, minute?, second?, millisecond?) → number',
     'Converts a date or its components to milliseconds since 1970.',

@@ -4,6 +4,7 @@ import { bitFunctions } from './bit.ts';
 import type { AqlFunction } from './contract.ts';
 import { dateArithmeticFunctions } from './date-arithmetic.ts';
 import { dateFunctions } from './date.ts';
+import { decimalFunctions, typedFunctions } from './decimal.ts';
 import type { Family } from './define.ts';
 import { distanceFunctions } from './distance.ts';
 import { encodingFunctions } from './encoding.ts';
@@ -41,7 +42,10 @@ export const functionFamilies: ReadonlyMap<Family, readonly AqlFunction[]> = new
       ...ipFunctions,
     ],
   ],
-  ['Numeric', [...numericFunctions, ...statisticsFunctions, ...distanceFunctions]],
+  [
+    'Numeric',
+    [...numericFunctions, ...decimalFunctions, ...statisticsFunctions, ...distanceFunctions],
+  ],
   ['Bit', bitFunctions],
   ['Array', [...arrayFunctions, ...arraySetFunctions]],
   ['Object and document', [...objectFunctions, ...identifierFunctions]],
@@ -66,5 +70,5 @@ export const functionTable: ReadonlyMap<string, AqlFunction> = new Map(
 
 /** Looks up a public or internal function. */
 export function findFunction(name: string): AqlFunction | undefined {
-  return functionTable.get(name) ?? plannedFunctions.get(name);
+  return functionTable.get(name) ?? plannedFunctions.get(name) ?? typedFunctions.get(name);
 }

@@ -9,6 +9,7 @@ import type { Expression } from '../plan/expression.ts';
 import { sameSteps } from '../plan/attribute-access.ts';
 import { excludesNull, type Condition } from './condition.ts';
 import { estimateAccess } from './cost.ts';
+import { plannedPaths } from './indexed-expressions.ts';
 import type {
   EqualBound,
   IndexAccess,
@@ -94,7 +95,8 @@ interface IndexedPath extends AttributePath {
 }
 
 /** The index's paths, in the form that conditions use. */
-function pathsOf({ collection }: ScanNode, { paths }: IndexInfo): readonly IndexedPath[] {
+function pathsOf({ collection }: ScanNode, index: IndexInfo): readonly IndexedPath[] {
+  const paths = plannedPaths(index);
   if (collection.encryption === undefined) return paths;
   return paths.map((path) => {
     const tokens = tokensAt(collection, path);

@@ -1,4 +1,5 @@
 import { compareValues, type Value } from '@themisdb/base';
+import { withoutConversion } from '../aql/static-types.ts';
 import type { Binary, Expression } from '../plan/expression.ts';
 import { constantValue, isConstant } from '../expression/index.ts';
 import { asAccess } from '../plan/attribute-access.ts';
@@ -172,7 +173,7 @@ export function excludesNull(
   condition: Condition,
   param: (name: string) => Value | undefined,
 ): boolean {
-  const known = knownValue(condition.value, param);
+  const known = knownValue(withoutConversion(condition.value), param);
   switch (condition.kind) {
     case 'equal':
     case 'contains':

@@ -2,17 +2,16 @@ import { encryptionOf, hasServerKeys } from '@themisdb/storage';
 import type { Expression } from '../plan/expression.ts';
 import { isMovable } from '../expression/movable.ts';
 import { compare, conditionsOf, type Condition } from './condition.ts';
+import { expressionConditions } from './indexed-expressions.ts';
 import type { ScanNode } from '../plan/node.ts';
 
 /**
  * Extracts a filter's conditions for a scan. An index of prefix tokens is unordered, so instead of range bounds it gets
  * the prefix or pattern itself as its lower bound.
  */
-export function scanConditions(
-  filter: Expression,
-  { collection, variable }: ScanNode,
-): Condition[] {
-  const conditions = conditionsOf(filter, variable);
+export function scanConditions(filter: Expression, scan: ScanNode): Condition[] {
+  const { collection, variable } = scan;
+  const conditions = [...conditionsOf(filter, variable), ...expressionConditions(filter, scan)];
   if (!hasServerKeys(collection)) return conditions;
   const isPrefixBound = ({ kind, steps }: Condition): boolean =>
     (kind === 'lower' || kind === 'upper') &&

@@ -1,8 +1,9 @@
 import { themisError } from '@themisdb/protocol';
 import type { AttributePath } from '../contract/catalog.ts';
 
-/** Parses a path such as `a.b`, `tags[*]` or `items[*].sku`. @throws INVALID_INDEX */
+/** Parses a path such as `a.b`, `tags[*]` or `items[*].sku`, or recognizes an expression. @throws INVALID_INDEX */
 export function parseAttributePath(text: string): AttributePath {
+  if (/^\w*\(.*\)$/s.test(text)) return { steps: [], expression: text };
   const parts = text.split('.');
   const steps: string[] = [];
   let expandAfter: number | undefined;
@@ -21,6 +22,6 @@ export function parseAttributePath(text: string): AttributePath {
 
 function refuse(text: string, why: string): never {
   throw themisError('INVALID_INDEX', {
-    message: `index field ${JSON.stringify(text.slice(0, 200))} ${why}; allowed are dotted attribute names with at most one [*], such as "name.last" or "items[*].sku"`,
+    message: `index field ${JSON.stringify(text.slice(0, 200))} ${why}; allowed are dotted attribute names with at most one [*], such as "name.last" or "items[*].sku", and expressions such as "LOWER(email)" or "(a + b)"`,
   });
 }

@@ -11,8 +11,7 @@ import type {
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { CatalogEntry } from './catalog.ts';
-import { indexInfo } from './index-info.ts';
-import { type ShardKeySpec } from './shard-key.ts';
+import { indexInfo, type IndexedCollection } from './index-info.ts';
 
 /** Encodes a catalog entry without the collection id, which is part of the key. */
 export function encodeEntry({
@@ -47,6 +46,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     shardKey: stored['shardKey'] as string | undefined,
     disjoint: stored['disjoint'] as true | undefined,
   };
+  const columns = stored['columns'] as unknown as readonly ColumnSpec[] | undefined;
   const info: CollectionInfo = {
     id,
     namespace,
@@ -54,12 +54,12 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     model: stored['model'] as Model,
     ...placement,
     schema: stored['schema'] as unknown as SchemaSpec | undefined,
-    columns: stored['columns'] as unknown as readonly ColumnSpec[] | undefined,
+    columns,
     foreignKeys: stored['foreignKeys'] as unknown as readonly ForeignKeySpec[] | undefined,
     retention: stored['retention'] as string | undefined,
     encryption: stored['encryption'] as unknown as EncryptionSpec | undefined,
     indexes: (stored['indexes'] as readonly ValueObject[]).map((each) =>
-      indexFromValue(id, each, placement),
+      indexFromValue(id, each, { ...placement, columns }),
     ),
     uuidNamespace: collectionUuidNamespace(namespace, name),
     schemaVersion: stored['schemaVersion'] as number,
@@ -84,7 +84,7 @@ function indexToValue(index: IndexInfo): Value {
 function indexFromValue(
   collectionId: number,
   stored: ValueObject,
-  collection: ShardKeySpec,
+  collection: IndexedCollection,
 ): IndexInfo {
   const identity = {
     id: stored['id'] as number,

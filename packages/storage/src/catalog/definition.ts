@@ -14,9 +14,8 @@ import type {
   VectorSpec,
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
-import { indexInfo } from './index-info.ts';
+import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
-import { type ShardKeySpec } from './shard-key.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
@@ -138,7 +137,7 @@ export function defineIndex(
   kinds: IndexKinds,
   spec: IndexSpec,
   { id, collectionId }: Pick<IndexInfo, 'id' | 'collectionId'>,
-  collection: ShardKeySpec,
+  collection: IndexedCollection,
 ): IndexInfo {
   const definition = kinds.declared(spec.type).define(spec);
   const name = spec.name ?? `idx_${id}`;

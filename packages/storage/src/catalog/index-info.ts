@@ -1,19 +1,31 @@
-import type { IndexInfo } from '../contract/catalog.ts';
+import { isWideDecimal } from '@themisdb/protocol';
+import type { AttributePath, CollectionSpec, IndexInfo } from '../contract/catalog.ts';
 import type { IndexDefinition } from '../contract/index-kind.ts';
 import { parseAttributePath } from './attribute-path.ts';
 import { isPersistent } from './persistent-index.ts';
 import { determinesPrefix, type ShardKeySpec } from './shard-key.ts';
 
+/** The properties of a collection that its indexes depend on. */
+export type IndexedCollection = ShardKeySpec & Pick<CollectionSpec, 'columns'>;
+
 /** Builds the catalog description of an index from its definition, parsing the attribute paths. */
 export function indexInfo(
   identity: Pick<IndexInfo, 'id' | 'claimsId' | 'collectionId' | 'name' | 'type' | 'state'>,
   { fields, unique, sparse, deduplicate, storedValues, params }: IndexDefinition,
-  collection: ShardKeySpec,
+  collection: IndexedCollection,
 ): IndexInfo {
   const routingField = isPersistent(identity)
     ? fields.findIndex((field) => determinesPrefix(collection, field))
     : -1;
+  const { columns } = collection;
+  const paths = fields.map((field): AttributePath => {
+    const column = isPersistent(identity) ? columns?.find(({ name }) => name === field) : undefined;
+    return column !== undefined && isWideDecimal(column)
+      ? { steps: [], expression: `\`${field}\`` }
+      : parseAttributePath(field);
+  });
   return {
+    ...(paths.some(({ expression }) => expression !== undefined) && { columns }),
     ...(routingField >= 0 && { routingField }),
     ...identity,
     fields,
@@ -22,7 +34,7 @@ export function indexInfo(
     deduplicate,
     storedValues,
     params,
-    paths: fields.map(parseAttributePath),
+    paths,
     storedPaths: storedValues.map(parseAttributePath),
   };
 }

@@ -18,7 +18,7 @@
 //     after another leader has released its locks.
 
 import { assert } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { columnTypeText, themisError } from '@themisdb/protocol';
 import type {
   CollectionInfo,
   ForeignKeySpec,
@@ -168,7 +168,7 @@ export class Migrations {
       columns,
       foreignKeys,
       retention,
-      indexes: await this.#indexesOf(collection, indexes),
+      indexes: await this.#indexesOf({ ...collection, columns }, indexes),
     };
   }
 
@@ -316,7 +316,8 @@ function typeOf(
   { columns }: Pick<CollectionInfo, 'columns'>,
   column: string | undefined,
 ): string | undefined {
-  return columns?.find(({ name }) => name === column)?.type;
+  const found = columns?.find(({ name }) => name === column);
+  return found && columnTypeText(found);
 }
 
 function asReady(index: IndexInfo): IndexInfo {

@@ -1,7 +1,7 @@
 import { makeObject, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { isDerived, valueAt } from '../format/codec/path-reader.ts';
-import type { IndexInfo, IndexSpec } from '../contract/catalog.ts';
+import type { ColumnSpec, IndexInfo, IndexSpec } from '../contract/catalog.ts';
 import type { IndexDefinition, IndexKind } from '../contract/index-kind.ts';
 import { parseAttributePath } from './attribute-path.ts';
 
@@ -9,20 +9,37 @@ type Tuple = readonly Value[];
 
 const none: readonly Tuple[] = [];
 
+type Read = (document: Value) => Value;
+
+/** Compiles an expression to the function that computes its sort key. See `IndexKind.tuplesOf`. */
+type Compile = (expression: string, columns: readonly ColumnSpec[] | undefined) => Read;
+
 /** A sorted index over the values of its fields, like ArangoDB's persistent index. */
-export const persistentIndex: IndexKind = {
-  type: 'persistent',
-  define: definePersistent,
-  tuplesOf: (index) => {
-    const expanded = index.paths.findIndex(({ expandAfter }) => expandAfter !== undefined);
-    if (expanded >= 0) return (document) => expandedTuples(index, expanded, document);
-    const { paths, sparse } = index;
-    return (document) => {
-      const values = paths.map(({ steps }) => valueAt(document, steps));
-      return sparse && values.includes(null) ? none : [values];
-    };
-  },
-};
+export function persistentIndexWith(compile: Compile): IndexKind {
+  return {
+    type: 'persistent',
+    define: definePersistent,
+    tuplesOf: (index) => {
+      const reads = index.paths.map(({ steps, expression }): Read =>
+        expression === undefined
+          ? (document) => valueAt(document, steps)
+          : compile(expression, index.columns),
+      );
+      const expanded = index.paths.findIndex(({ expandAfter }) => expandAfter !== undefined);
+      if (expanded >= 0) return (document) => expandedTuples(index, reads, expanded, document);
+      const { sparse } = index;
+      return (document) => {
+        const values = reads.map((read) => read(document));
+        return sparse && values.includes(null) ? none : [values];
+      };
+    },
+  };
+}
+
+/** The persistent index of a store that was opened without a query engine. */
+export const persistentIndex: IndexKind = persistentIndexWith((expression) =>
+  refuse(`this store cannot evaluate the expression ${expression}`),
+);
 
 /**
  * Whether an index's tuples are the plain values of its fields, so that conditions on those fields map
@@ -44,6 +61,8 @@ function definePersistent(spec: IndexSpec): IndexDefinition {
   const storedPaths = storedValues.map(parseAttributePath);
   if (storedPaths.some(({ expandAfter }) => expandAfter !== undefined))
     refuse('stored values cannot expand arrays');
+  if (storedPaths.some(({ expression }) => expression !== undefined))
+    refuse('stored values cannot be expressions');
   if ([...paths, ...storedPaths].some(({ steps }) => isDerived(steps[0])))
     refuse('_id, _rev and _urn cannot be indexed; _key can');
   if (spec.params !== undefined && Object.keys(spec.params).length > 0)
@@ -54,13 +73,14 @@ function definePersistent(spec: IndexSpec): IndexDefinition {
 /** One tuple per element. An attribute that is not an array has no elements, so it has no entries. */
 function expandedTuples(
   { paths, sparse }: IndexInfo,
+  reads: readonly Read[],
   expanded: number,
   document: Value,
 ): readonly Tuple[] {
   const path = paths[expanded]!;
   const array = valueAt(document, path.steps.slice(0, path.expandAfter));
   if (!Array.isArray(array)) return none;
-  const outer = paths.map((each, i) => (i === expanded ? null : valueAt(document, each.steps)));
+  const outer = reads.map((read, i) => (i === expanded ? null : read(document)));
   const inner = path.steps.slice(path.expandAfter);
   const tuples = (array as readonly Value[]).map((element) =>
     outer.with(expanded, valueAt(element, inner)),

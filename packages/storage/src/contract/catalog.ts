@@ -1,4 +1,4 @@
-import type { EncryptionBody, Model, Uuid } from '@themisdb/protocol';
+import type { columnTypeNames, EncryptionBody, Model, Uuid } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { IndexDefinition } from './index-kind.ts';
 
@@ -85,8 +85,7 @@ export interface SchemaSpec {
   readonly message?: string | undefined;
 }
 
-export type ColumnType =
-  'string' | 'int' | 'float' | 'bool' | 'timestamp' | 'date' | 'uuid' | 'json' | 'array' | 'object';
+export type ColumnType = (typeof columnTypeNames)[number];
 
 export interface ColumnSpec {
   readonly name: string;
@@ -95,6 +94,13 @@ export interface ColumnSpec {
   /** Whether to create a unique index on this column. */
   readonly unique?: boolean | undefined;
   readonly default?: Value | undefined;
+  /** For `decimal`: the total number of digits, and those after the point. Default: any number of each. */
+  readonly precision?: number | undefined;
+  readonly scale?: number | undefined;
+  /** An AQL expression that computes the default of each row, such as `NOW()`. */
+  readonly defaultExpression?: string | undefined;
+  /** An AQL expression that computes the value from other columns at every write. */
+  readonly generated?: string | undefined;
 }
 
 export interface ForeignKeySpec {
@@ -136,7 +142,10 @@ export interface IndexSpec {
   readonly name?: string | undefined;
   /** The kind of index, such as `persistent`; see `IndexKind`. */
   readonly type: string;
-  /** Dotted attribute paths; `[*]` after the last or a middle step expands an array. */
+  /**
+   * Dotted attribute paths; `[*]` after the last or a middle step expands an array. A persistent index
+   * also takes expressions: a function call such as `LOWER(email)`, or anything in parentheses.
+   */
   readonly fields: readonly string[];
   readonly unique?: boolean | undefined;
   /** Entities in which any indexed attribute is null or absent are left out. */
@@ -159,6 +168,8 @@ export interface IndexInfo extends IndexDefinition {
   /** `fields` parsed: one list of steps per field. */
   readonly paths: readonly AttributePath[];
   readonly storedPaths: readonly AttributePath[];
+  /** The columns whose types apply to the expressions among `paths`. */
+  readonly columns?: readonly ColumnSpec[] | undefined;
   /**
    * The id under which a unique index stores its claims (the entries that reserve each unique value). It
    * equals `id` until the collection is truncated. Truncation assigns a new id, which invalidates the
@@ -175,6 +186,11 @@ export interface AttributePath {
   readonly steps: readonly string[];
   /** Number of steps before the `[*]`, or undefined: `tags[*].name` has steps [tags, name], 1. */
   readonly expandAfter?: number | undefined;
+  /**
+   * Set, with empty `steps`, if an index holds the sort key of an expression instead of an attribute. That
+   * includes a column of wide decimals, whose strings do not sort as numbers.
+   */
+  readonly expression?: string | undefined;
 }
 
 export interface IndexStatistics {

@@ -188,7 +188,7 @@ export interface StoreStats {
  * them inside the transaction. Throwing rejects that one write.
  */
 export interface CollectionRules {
-  /** Validates and completes (defaults) a document to be written. Pure. */
+  /** Validates and completes (defaults) a document to be written. Pure, but for the time and random numbers. */
   prepare?(
     document: ValueObject,
     context: {

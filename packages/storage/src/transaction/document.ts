@@ -117,7 +117,9 @@ export function toStored(
 
 function indexesKey({ indexes }: CollectionInfo): boolean {
   return indexes.some((index) =>
-    [...index.paths, ...index.storedPaths].some(({ steps }) => steps[0] === '_key'),
+    [...index.paths, ...index.storedPaths].some(
+      ({ steps, expression }) => steps[0] === '_key' || expression !== undefined,
+    ),
   );
 }
 

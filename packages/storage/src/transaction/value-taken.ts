@@ -44,7 +44,9 @@ export function valueTaken(
   const values = valuesOfClaim(claim.key);
   const shown = fields
     .map((field, i) =>
-      encryptionOf(collection, field) ? `this ${field}` : `${field} ${show(values[i] ?? null)}`,
+      encryptionOf(collection, field) || claim.index.paths[i]!.expression !== undefined
+        ? `this ${field}`
+        : `${field} ${show(values[i] ?? null)}`,
     )
     .join(', ');
   const other = holder === undefined ? 'another one' : `the one with the key ${show(holder)}`;

@@ -1,12 +1,13 @@
-import type { ColumnBody } from '@themisdb/protocol';
+import { columnTypeNames, type ColumnBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { Checkbox, InputRows, Select, TextInput } from '../../components/inputs.tsx';
 import { useWords } from '../../i18n/language.ts';
 import { words } from './texts.ts';
 
-const types = 'string int float bool timestamp date uuid json array object'.split(' ');
-
 export const blankColumn: ColumnBody = { name: '', type: 'string' };
+
+const money = { precision: 15, scale: 2 };
+const noDigits: object = { precision: undefined, scale: undefined };
 
 interface ColumnInputsProps {
   readonly value: readonly ColumnBody[];
@@ -32,13 +33,41 @@ export function ColumnInputs({ value, onChange }: ColumnInputsProps): ReactEleme
             value={column.name}
             onChange={(name) => change({ name: name.trim() })}
           />
-          <Select
+          <Select<string>
             isBare
             label={text.type}
-            options={types}
+            options={columnTypeNames}
             value={column.type}
-            onChange={(type) => change({ type })}
+            onChange={(type) => change({ type, ...(type === 'decimal' ? money : noDigits) })}
           />
+          {column.type === 'decimal' &&
+            (['precision', 'scale'] as const).map((part) => (
+              <TextInput
+                key={part}
+                isBare
+                type="number"
+                min={0}
+                label={text[part]}
+                value={String(column[part] ?? '')}
+                onChange={(digits) =>
+                  change({ [part]: digits === '' ? undefined : Number(digits) })
+                }
+              />
+            ))}
+          {column.default === undefined && (
+            <TextInput
+              isBare
+              label={column.generated === undefined ? text.defaultExpression : text.generated}
+              suggestions={['NOW()', 'UUID()']}
+              value={column.generated ?? column.defaultExpression ?? ''}
+              onChange={(expression) =>
+                change({
+                  [column.generated === undefined ? 'defaultExpression' : 'generated']:
+                    expression || undefined,
+                })
+              }
+            />
+          )}
           <Checkbox
             label={text.notNull}
             value={column.notNull === true}

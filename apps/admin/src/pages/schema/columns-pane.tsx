@@ -1,4 +1,9 @@
-import type { CollectionBody, CollectionChangeBody, ColumnBody } from '@themisdb/protocol';
+import {
+  columnTypeText,
+  type CollectionBody,
+  type CollectionChangeBody,
+  type ColumnBody,
+} from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
 import { FormDialog } from '../../components/form-dialog.tsx';
@@ -70,19 +75,29 @@ export function Columns({ collection }: { readonly collection: CollectionBody })
             </tr>
           </thead>
           <tbody>
-            {columns.map(({ name, type, notNull, unique, default: preset }) => {
-              const key = foreignKeys.find(({ column }) => column === name);
+            {columns.map((column) => {
+              const {
+                name,
+                notNull,
+                unique,
+                default: preset,
+                defaultExpression,
+                generated,
+              } = column;
+              const key = foreignKeys.find((each) => each.column === name);
               const traits = [
                 notNull && text.notNull,
                 unique && text.unique,
                 preset !== undefined && `= ${stringifyJson(preset)}`,
+                defaultExpression && `= ${defaultExpression}`,
+                generated && `${text.generated} ${generated}`,
               ];
               return (
                 <tr key={name}>
                   <td className="mono m">
                     <bdi>{name}</bdi>
                   </td>
-                  <td>{type}</td>
+                  <td>{columnTypeText(column)}</td>
                   <td className="dim">{traits.filter(Boolean).join(', ')}</td>
                   <td className="dim">
                     {key &&

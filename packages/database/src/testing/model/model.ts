@@ -15,7 +15,7 @@ export interface Table {
   retentionDays: number | undefined;
   isEncrypted: boolean;
   /** The indexes that were created explicitly, by name. Each has one field and is sparse. */
-  indexes: Map<string, { field: string; unique: boolean }>;
+  indexes: Map<string, { field: string; unique: boolean; isExpression: boolean }>;
   /** Rows by key, or points by time. Null values are left out. */
   rows: Map<string, Row>;
 }
@@ -88,15 +88,27 @@ function mustFitColumns(name: string, { columns, rows, indexes, foreignKeys }: T
     const values = [...rows.values()].map((row) => row[column.name]);
     refuseUnless(!column.notNull || !values.includes(undefined), `${column.name} is null`);
     const fits = (value: Value | undefined): boolean =>
-      value === undefined || typeof value === (column.type === 'int' ? 'number' : 'string');
+      value === undefined || storedAs(value, column) === value;
     refuseUnless([...values, column.default].every(fits), `${column.name} has another type`);
   }
 }
 
-function uniqueFields({ columns, indexes }: Table): string[] {
+/** The form that a value takes in a column when its type changes, or undefined if it has none. */
+export function storedAs(value: Value, { type, precision }: ColumnSpec): Value | undefined {
+  if (type === 'string') return String(value);
+  if (type === 'bytes')
+    return typeof value === 'string' && /^0[a-d]$/.test(value) ? value : undefined;
+  const number = Number(value);
+  if (Number.isNaN(number) || (type === 'int' && !Number.isInteger(number))) return undefined;
+  return precision === 20 ? number.toFixed(2) : number;
+}
+
+function uniqueFields({ columns, indexes }: Table, orExpressions = true): string[] {
   return [
     ...columns.flatMap(({ name, unique }) => (unique ? [name] : [])),
-    ...[...indexes.values()].flatMap(({ field, unique }) => (unique ? [field] : [])),
+    ...[...indexes.values()].flatMap(({ field, unique, isExpression }) =>
+      unique && (orExpressions || !isExpression) ? [field] : [],
+    ),
   ];
 }
 
@@ -109,7 +121,7 @@ function mustRefer(
   const { column: target } = references;
   refuseUnless(to.kind !== 'timeseries', 'series expire');
   refuseUnless(
-    target === undefined || uniqueFields(to).includes(target),
+    target === undefined || uniqueFields(to, false).includes(target),
     `${target} is not unique`,
   );
   const isNotNull = from.columns.find(({ name }) => name === column)?.notNull;

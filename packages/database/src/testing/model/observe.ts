@@ -1,4 +1,6 @@
 import { equalValues } from '@themisdb/base';
+import { decimalSortKey } from '@themisdb/models';
+import { isWideDecimal } from '@themisdb/protocol';
 import { declaredFields, type CollectionInfo, type Transaction } from '@themisdb/storage';
 import type { TestDatabase } from '../test-database.ts';
 import type { Model, Row, Table } from './model.ts';
@@ -22,7 +24,11 @@ export async function observe({ database, open }: TestDatabase): Promise<Model> 
       indexes: new Map(
         extra.map((index) => [
           index.name,
-          { field: declaredFields(info, index)[0]!, unique: index.unique },
+          {
+            field: attributeOf(declaredFields(info, index)[0]!),
+            unique: index.unique,
+            isExpression: index.fields[0]!.endsWith(')'),
+          },
         ]),
       ),
       rows: new Map(found.map(keyed)),
@@ -41,6 +47,11 @@ export async function observe({ database, open }: TestDatabase): Promise<Model> 
   return { tables, graphs: new Map(graphs) };
 }
 
+/** The attribute of a field, or of the one expression that the test indexes. */
+function attributeOf(field: string): string {
+  return field.replace(/^NOT_NULL\((.*)\)$/, '$1');
+}
+
 function keyed({ _key, _id, _rev, _urn, time, ...row }: Row): [string, Row] {
   const entries = Object.entries(row).filter(([, value]) => value !== null);
   return [String(time ?? _key), Object.fromEntries(entries)];
@@ -50,8 +61,11 @@ async function mustEqualScan(transaction: Transaction, info: CollectionInfo): Pr
   const records = [];
   for await (const batch of transaction.scan(info)) records.push(...batch);
   for (const index of info.indexes) {
+    const name = attributeOf(index.fields[0]!);
+    const isKeyed = info.columns?.some((each) => each.name === name && isWideDecimal(each));
     const wanted = records
-      .map((record) => [record.uuid, record.read(index.paths[0]!)])
+      .map((record) => [record.uuid, record.read({ steps: name.split('.') })] as const)
+      .map(([uuid, value]) => [uuid, isKeyed === true ? decimalSortKey(value) : value])
       .filter(([, value]) => value !== null || !index.sparse);
     const found = [];
     for await (const batch of transaction.scanIndex(info, index, { equal: [] }))

@@ -10,6 +10,7 @@ import {
   referencesTo,
   refuseUnless,
   removeRow,
+  storedAs,
   tableOf,
   type Model,
   type Row,
@@ -44,15 +45,29 @@ function pickTable({ prng, model }: Draw, ...kinds: Table['kind'][]): [string, T
   return found.length === 0 ? ['missing', undefined] : prng.pick(found);
 }
 
-function drawValue(prng: Prng, type: string): Value {
-  return type === 'int' ? prng.between(1, 4) : prng.pick(keys);
+type Typed = Pick<ColumnSpec, 'type' | 'precision' | 'scale'>;
+
+const types: readonly Typed[] = [
+  ...Array.from({ length: 5 }, () => ({ type: 'string' as const })),
+  { type: 'int' },
+  { type: 'int' },
+  { type: 'decimal', precision: 10, scale: 2 },
+  { type: 'decimal', precision: 20, scale: 2 },
+  { type: 'bytes' },
+];
+
+function drawValue(prng: Prng, column: Typed): Value {
+  if (column.type === 'int') return prng.between(1, 4);
+  if (column.type === 'decimal')
+    return storedAs(prng.pick([1, 2, 2.5, -10]), { name: '', ...column })!;
+  return prng.pick(column.type === 'bytes' ? ['0a', '0b', '0c', '0d'] : keys);
 }
 
 function drawColumn(prng: Prng, name: string): ColumnSpec {
-  const type = prng.chance(0.3) ? 'int' : 'string';
+  const type = prng.pick(types);
   return {
     name,
-    type,
+    ...type,
     notNull: prng.chance(0.15),
     unique: prng.chance(0.25),
     ...(prng.chance(0.3) && { default: drawValue(prng, type) }),
@@ -72,19 +87,22 @@ function drawForeignKey(draw: Draw, columns: readonly ColumnSpec[]): ForeignKeyS
 
 function drawRow({ prng, model }: Draw, table: Table | undefined): Row {
   const row: Row = {};
-  const columns =
+  const columns: readonly ColumnSpec[] =
     table?.kind === 'relational'
       ? table.columns
       : [
           { name: 'a', type: 'string' },
           { name: 'b', type: 'int' },
         ];
-  for (const { name, type } of columns) if (prng.chance(0.7)) row[name] = drawValue(prng, type);
+  for (const column of columns) if (prng.chance(0.7)) row[column.name] = drawValue(prng, column);
   for (const { column, references } of table?.foreignKeys ?? []) {
     const parents = [...(model.tables.get(references.collection)?.rows ?? [])];
     if (parents.length === 0 || prng.chance(0.2)) continue;
     const [key, parent] = prng.pick(parents);
     row[column] = references.column === undefined ? key : (parent[references.column] ?? key);
+    // A decimal column also accepts other forms of its values, which the model does not.
+    const declared = columns.find(({ name }) => name === column);
+    if (declared?.type === 'decimal') row[column] = storedAs(row[column], declared) ?? row[column];
   }
   if (table?.kind !== 'edge') return row;
   const vertices = prng.pick(names);
@@ -194,6 +212,7 @@ function index(draw: Draw): Operation {
   const { prng } = draw;
   const [name, table] = pickTable(draw, 'relational', 'document');
   const [field, unique] = [prng.pick(['a', 'b', 'c']), prng.chance(0.5)];
+  const isExpression = table?.isEncrypted === false && prng.chance(0.4);
   const [existing] = table?.indexes.keys() ?? [];
   if (existing !== undefined)
     return {
@@ -206,15 +225,16 @@ function index(draw: Draw): Operation {
   const spec = {
     name: 'extra',
     type: 'persistent',
-    fields: [field],
+    fields: [isExpression ? `NOT_NULL(${field})` : field],
     unique,
     sparse: true,
     storedValues: ['_key'],
   };
   return {
-    text: `create index ${name} ${JSON.stringify({ field, unique })}`,
+    text: `create index ${name} ${JSON.stringify({ field, unique, isExpression })}`,
     run: (database) => database.collection(name).createIndex(spec),
-    apply: (model) => void tableOf(model, name).indexes.set(spec.name, { field, unique }),
+    apply: (model) =>
+      void tableOf(model, name).indexes.set(spec.name, { field, unique, isExpression }),
   };
 }
 
@@ -242,12 +262,15 @@ function declareColumn(draw: Draw): Operation {
     const isReferenced = referencesTo(model, name).some(
       ([from, , key]) => from !== name && key.references.column === column.name,
     );
-    refuseUnless(!isReferenced || old?.type === column.type, 'it is referenced');
+    const isSameType = old?.type === column.type && old.precision === column.precision;
+    refuseUnless(!isReferenced || isSameType, 'it is referenced');
+    refuseUnless(old?.type !== 'bytes' || /bytes|string/.test(column.type), 'bytes are no numbers');
     for (const row of table.rows.values()) {
       const value = old === undefined ? column.default : row[column.name];
-      if (value !== undefined)
-        row[column.name] = column.type === 'int' ? Number(value) : String(value);
-      refuseUnless(!Number.isNaN(row[column.name]), 'it is no number');
+      if (value === undefined) continue;
+      const converted = storedAs(value, column);
+      refuseUnless(converted !== undefined, 'it has another type');
+      row[column.name] = converted;
     }
   });
 }

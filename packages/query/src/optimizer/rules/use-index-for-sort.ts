@@ -2,6 +2,7 @@ import { isPersistent, type IndexInfo } from '@themisdb/storage';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess, shareOf } from '../cost.ts';
+import { indexedAttributes, plannedPaths } from '../indexed-expressions.ts';
 import type {
   IndexAccess,
   IndexRangePlan,
@@ -68,7 +69,8 @@ function orderedAccess(
   pipeline: Pipeline,
   context: RuleContext,
 ): IndexAccess | undefined {
-  const keys = sort.keys.map((key) => asAccess(key.expression));
+  const asIndexed = indexedAttributes(scan);
+  const keys = sort.keys.map((key) => asAccess(asIndexed(key.expression)));
   const reverse = sort.keys[0]!.descending;
   if (keys.some((key) => key?.variable !== scan.variable || key.steps.length === 0))
     return undefined;
@@ -110,7 +112,7 @@ function isOrdered(
   steps: readonly (readonly string[])[],
 ): boolean {
   let matched = 0;
-  for (const [i, path] of index.paths.entries()) {
+  for (const [i, path] of plannedPaths(index).entries()) {
     if (matched === steps.length) break;
     const isFixed = equal[i] !== undefined && !equal[i].many;
     const isKey = path.expandAfter === undefined && sameSteps(path.steps, steps[matched]!);

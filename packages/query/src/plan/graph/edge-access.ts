@@ -71,7 +71,7 @@ function isUsable(index: IndexInfo, attribute: string): boolean {
     index.state === 'ready' &&
     first?.steps.length === 1 &&
     first.steps[0] === attribute &&
-    index.paths.every(({ expandAfter }) => expandAfter === undefined) &&
+    index.paths.every(({ expandAfter, expression }) => (expandAfter ?? expression) === undefined) &&
     (!index.sparse || index.paths.length === 1)
   );
 }

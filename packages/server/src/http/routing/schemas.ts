@@ -8,6 +8,7 @@ import {
   type IndexSpecBody,
   type SchemaBody,
 } from '@themisdb/protocol';
+import { columnTypeNames } from '@themisdb/protocol';
 import { z } from 'zod';
 
 /** Casts the output of a schema to a protocol type. The route table's test checks that the two match. */
@@ -96,7 +97,10 @@ export const problem: z.ZodObject = z
 const index = {
   name: z.string().optional(),
   type: z.enum(indexKinds.map(({ type }) => type)).optional(),
-  fields: z.array(z.string()).min(1).max(32),
+  fields: z.array(z.string()).min(1).max(32).meta({
+    description:
+      'Attribute paths or, in a persistent index, expressions such as `LOWER(email)` and `(a + b)`.',
+  }),
   unique: z.boolean().optional(),
   sparse: z.boolean().optional(),
   storedValues: z.array(z.string()).max(32).optional(),
@@ -152,30 +156,38 @@ export const schemaSpec: z.ZodType<SchemaBody> = typed(
 
 export const schemaResponse: z.ZodObject = z.object(schemaShape).partial();
 
-const columnTypes = [
-  'string',
-  'int',
-  'float',
-  'bool',
-  'timestamp',
-  'date',
-  'uuid',
-  'json',
-  'array',
-  'object',
-] as const;
-
 const column = z.strictObject({
   name: z.string(),
-  type: z.enum(columnTypes),
+  type: z.enum(columnTypeNames),
   notNull: z.boolean().optional(),
   unique: z.boolean().optional(),
   default: anyJson.optional(),
+  precision: z.int().optional().meta({
+    description:
+      'For `decimal`: the total number of digits. Up to 15 the values are numbers; above, or without a precision, strings.',
+  }),
+  scale: z.int().optional().meta({ description: 'For `decimal`: the digits after the point.' }),
+  defaultExpression: z.string().optional().meta({
+    description:
+      'An AQL expression that computes the default of each row, such as `NOW()` or `UUID()`.',
+  }),
+  generated: z.string().optional().meta({
+    description:
+      'An AQL expression that computes the value from other columns at every write, such as `price * quantity`.',
+  }),
 });
 
 export const columns: z.ZodType<readonly ColumnBody[]> = typed(z.array(column));
 
-export const columnChanges: z.ZodType = z.array(column.partial().extend({ name: z.string() }));
+export const columnChanges: z.ZodType = z.array(
+  column.partial().extend({
+    name: z.string(),
+    precision: z.int().nullish(),
+    scale: z.int().nullish(),
+    defaultExpression: z.string().nullish(),
+    generated: z.string().nullish(),
+  }),
+);
 
 export const foreignKeys: z.ZodType<readonly ForeignKeyBody[]> = typed(
   z.array(

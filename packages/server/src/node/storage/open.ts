@@ -14,8 +14,14 @@ import {
 import { defaultNamespace } from '@themisdb/protocol';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { openRocksDB } from '@themisdb/kv-rocksdb';
-import { checkCollectionSpec, collectionRules, indexKinds } from '@themisdb/models';
-import { makeQueryEngine, type QueryEngineOptions, type QueryLimits } from '@themisdb/query';
+import { checkCollectionSpec } from '@themisdb/models';
+import {
+  indexKindsWithExpressions as indexKinds,
+  makeQueryEngine,
+  rulesWithExpressions,
+  type QueryEngineOptions,
+  type QueryLimits,
+} from '@themisdb/query';
 import { NodeReplicas, type NodeReplicasOptions, type Replica } from '@themisdb/replication';
 import type { RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
@@ -119,13 +125,13 @@ const embeddedLimits: DatabaseLimits = {
  */
 export async function openData(path: string, given: OpenDataOptions): Promise<NodeData> {
   const cipher = new DocumentCipher(given.rootKeys);
-  const options = { ...given, rules: given.rules ?? cipher.rules(collectionRules) };
-  const isMemory = options.engine === 'memory';
-  const machine = envOf(path, options);
-  if (!isMemory && options.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
+  const isMemory = given.engine === 'memory';
+  const machine = envOf(path, given);
+  if (!isMemory && given.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
   const disk = isMemory ? undefined : machine.disk;
-  const clock = options.clock ?? (await ClusterClock.open({ env: machine, disk }));
+  const clock = given.clock ?? (await ClusterClock.open({ env: machine, disk }));
   const env = { ...machine, clock };
+  const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustFitProcesses(env.disk, 1);
   const openEngine = async (): Promise<KvEngine> =>
     isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0);

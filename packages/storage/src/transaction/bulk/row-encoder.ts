@@ -27,7 +27,12 @@ export function takesRows(context: ShardContext, collection: CollectionInfo): bo
     collection.model !== 'timeseries' &&
     collection.shardKey === undefined &&
     context.rulesOf(collection) === undefined &&
-    !collection.indexes.some((index) => index.unique || context.indexKinds.checks(index))
+    !collection.indexes.some(
+      (index) =>
+        index.unique ||
+        context.indexKinds.checks(index) ||
+        index.paths.some(({ expression }) => expression !== undefined),
+    )
   );
 }
 

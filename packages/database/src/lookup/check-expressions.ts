@@ -1,0 +1,59 @@
+import { mustHaveColumn } from '@themisdb/models';
+import { themisError } from '@themisdb/protocol';
+import { checkRowExpression } from '@themisdb/query';
+import {
+  encryptionOf,
+  isPersistent,
+  parseAttributePath,
+  type CollectionInfo,
+  type CollectionSpec,
+  type IndexSpec,
+} from '@themisdb/storage';
+
+/** Validates the computed defaults and generated columns of a declaration. @throws INVALID_FIELD, UNKNOWN_COLUMN */
+export function checkColumnExpressions(spec: CollectionSpec): void {
+  for (const { name, defaultExpression, generated } of spec.columns ?? []) {
+    const invalid = (why: string): Error =>
+      themisError('INVALID_FIELD', { message: `column ${name}: ${why}` });
+    const [read] =
+      defaultExpression === undefined ? [] : checkRowExpression(defaultExpression, 'default');
+    if (read !== undefined)
+      throw invalid(
+        `a default cannot read ${read}; use "generated" to compute it from other columns`,
+      );
+    if (generated === undefined) continue;
+    for (const source of checkRowExpression(generated, 'generated column')) {
+      mustHaveColumn(spec, source);
+      const column = spec.columns!.find((each) => each.name === source);
+      if (column === undefined || column.generated !== undefined)
+        throw invalid(`it cannot be generated from ${source}, only from columns that are written`);
+      if (encryptionOf(spec, source) !== undefined && encryptionOf(spec, name) === undefined)
+        throw invalid(`it would reveal the encrypted column ${source}; encrypt it too`);
+    }
+  }
+}
+
+/** Returns the top-level attributes that a field of an index reads. @throws INVALID_INDEX */
+export function attributesOfField(field: string): readonly string[] {
+  const { steps, expression } = parseAttributePath(field);
+  return expression === undefined ? [steps[0]!] : checkRowExpression(expression, 'index');
+}
+
+/** Validates the fields of a new index against its collection. @throws INVALID_INDEX, UNKNOWN_COLUMN */
+export function checkIndexFields(collection: CollectionInfo, spec: IndexSpec): void {
+  for (const field of [...spec.fields, ...(spec.storedValues ?? [])]) {
+    const attributes = attributesOfField(field);
+    for (const name of attributes) mustHaveColumn(collection, name);
+    if (parseAttributePath(field).expression === undefined) continue;
+    const invalid = (why: string): Error =>
+      themisError('INVALID_INDEX', {
+        message: `the expression ${field} cannot be indexed: ${why}`,
+      });
+    if (!isPersistent(spec)) throw invalid('only persistent indexes accept expressions');
+    if (attributes.length === 0) throw invalid('it reads no attribute');
+    for (const name of attributes) {
+      if (/^_(id|rev|urn)$/.test(name)) throw invalid(`${name} is not stored; _key is`);
+      if (encryptionOf(collection, name) !== undefined) throw invalid(`${name} is encrypted`);
+    }
+  }
+}

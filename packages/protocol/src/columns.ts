@@ -1,0 +1,34 @@
+/** The types that a column of a relational collection can have. */
+export const columnTypeNames = [
+  'string',
+  'int',
+  'float',
+  'decimal',
+  'bool',
+  'timestamp',
+  'date',
+  'uuid',
+  'bytes',
+  'json',
+  'array',
+  'object',
+] as const;
+
+/** Every decimal of up to this many significant digits survives the conversion to a double and back. */
+export const doubleDigits = 15;
+
+interface Typed {
+  readonly type: string;
+  readonly precision?: number | undefined;
+  readonly scale?: number | undefined;
+}
+
+/** Whether a column holds decimals that a double cannot keep. Its values are then strings of digits. */
+export function isWideDecimal({ type, precision = Infinity }: Typed): boolean {
+  return type === 'decimal' && precision > doubleDigits;
+}
+
+/** The type as SQL writes it, such as `decimal(10,2)`. Columns with equal texts hold the same values. */
+export function columnTypeText({ type, precision, scale = 0 }: Typed): string {
+  return precision === undefined ? type : `${type}(${precision},${scale})`;
+}

@@ -1,0 +1,108 @@
+// The expressions in a schema: those of indexes, defaults and generated columns. They are AQL, in which a bare name is
+// an attribute of the row, as in `LOWER(email)`.
+
+import { parseExpression, printExpression, type Expression } from '@themisdb/aql';
+import { isThemisError } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { ColumnSpec } from '@themisdb/storage';
+import { mustFindFunction } from '../expression/call.ts';
+import { foldConstants } from '../expression/index.ts';
+import { mapOperands } from '../expression/map-node.ts';
+import { reference } from '../plan/build.ts';
+import { rowType, StaticTypes } from './static-types.ts';
+
+const textLengthMax = 1_000;
+/** The nondeterministic functions that a default may call. */
+const ofDefaults: ReadonlySet<string> = new Set([
+  'NOW',
+  'DATE_NOW',
+  'UUID',
+  'RAND',
+  'RANDOM',
+  'RANDOM_TOKEN',
+]);
+
+type Attribute = Extract<Expression, { type: 'Reference' }>;
+
+/** Parses an expression, and replaces its attributes and then each operation. */
+function transform(
+  text: string,
+  attribute: (node: Attribute) => Expression,
+  operation: (node: Expression) => Expression = (node) => node,
+): Expression {
+  const visit = (node: Expression, inline: readonly string[]): Expression => {
+    if (node.type === 'Reference') return inline.includes(node.name) ? node : attribute(node);
+    if (!('source' in node)) return operation(mapOperands(node, (each) => visit(each, inline)));
+    const inner = [...inline, node.type === 'Satisfies' ? node.variable.name : 'CURRENT'];
+    return operation(
+      mapOperands(node, (each) => visit(each, each === node.source ? inline : inner)),
+    );
+  };
+  return visit(parseExpression(text, { textLengthMax }), []);
+}
+
+/**
+ * Validates an expression, and returns the attributes that it reads. Only a default may use the time or random numbers.
+ *
+ * @throws INVALID_INDEX for an index, and otherwise INVALID_FIELD.
+ */
+export function checkRowExpression(
+  text: string,
+  use: 'index' | 'default' | 'generated column',
+): string[] {
+  const refuse = (why: string): Error =>
+    themisError(use === 'index' ? 'INVALID_INDEX' : 'INVALID_FIELD', {
+      message: `${JSON.stringify(text.slice(0, 200))} cannot be the expression of ${use === 'index' ? 'an' : 'a'} ${use}: ${why}`,
+    });
+  const attributes = new Set<string>();
+  const check = (node: Expression): Expression => {
+    if (/^(Subquery|BoundMember|.*Parameter)$/.test(node.type) || hasBoundProperty(node))
+      throw new Refusal('it must not contain subqueries or bind parameters');
+    if (node.type !== 'FunctionCall' || mustFindFunction(node).deterministic) return node;
+    if (use === 'default' && ofDefaults.has(node.name)) return node;
+    throw new Refusal(`the result of ${node.name}() does not depend on its arguments alone`);
+  };
+  try {
+    transform(text, (node) => (attributes.add(node.name), node), check);
+  } catch (error) {
+    throw error instanceof Refusal || isThemisError(error) ? refuse(error.message) : error;
+  }
+  return [...attributes];
+}
+
+class Refusal extends Error {
+  override readonly name = 'Refusal';
+}
+
+function hasBoundProperty(node: Expression): boolean {
+  return node.type === 'Object' && node.properties.some(({ type }) => type === 'BoundProperty');
+}
+
+/** Rewrites an expression for renamed columns. The text stays as it is if it names none of them. */
+export function renameAttributes(text: string, rename: (name: string) => string): string {
+  let isChanged = false;
+  const renamed = transform(text, (node) => {
+    isChanged ||= rename(node.name) !== node.name;
+    return { ...node, name: rename(node.name) };
+  });
+  return isChanged ? printExpression(renamed) : text;
+}
+
+/**
+ * Binds a valid expression as the binder would bind it in a query on the row `variable`. `key` is what an index on it
+ * holds.
+ */
+export function bindRowExpression(
+  text: string,
+  variable: string,
+  columns: readonly ColumnSpec[] | undefined,
+): Record<'value' | 'key', Expression> {
+  const types = new StaticTypes();
+  types.declare(variable, rowType(columns));
+  const value = transform(
+    text,
+    ({ name, span }) => ({ type: 'Member', span, object: reference(variable, span), name }),
+    (node) => types.apply(node),
+  );
+  return { value, key: foldConstants(types.sortKey(value), { bind: () => undefined }) };
+}

@@ -1,0 +1,105 @@
+// Storage and the data models know nothing of AQL. These are the parts that they need to evaluate the expressions in
+// a schema.
+
+import type { Expression } from '@themisdb/aql';
+import type { Env, Value } from '@themisdb/base';
+import {
+  collectionRules,
+  indexKinds,
+  type CompileRowExpression,
+  type PlannedIndexKind,
+} from '@themisdb/models';
+import { themisError } from '@themisdb/protocol';
+import { isPersistent, persistentIndexWith, type RulesFactory } from '@themisdb/storage';
+import { bindRowExpression } from './aql/row-expression.ts';
+import { compileExpression, type EvaluationContext } from './expression/index.ts';
+import { QueryLocalCache } from './runtime/query-local-cache.ts';
+
+type Sources = Pick<Env, 'clock' | 'random'>;
+
+const rowVariable = '#row';
+// A write cannot yield to other requests, so one evaluation gets about 20 ms.
+const workUnitsMax = 1_000_000;
+const bytesMax = 16 * 1024 * 1024;
+
+/** The index kinds of the data models, with persistent indexes that accept expressions. */
+export const indexKindsWithExpressions: readonly PlannedIndexKind[] = indexKinds.map((kind) =>
+  isPersistent(kind)
+    ? persistentIndexWith((text, columns) =>
+        evaluator(text, bindRowExpression(text, rowVariable, columns).key),
+      )
+    : kind,
+);
+
+/** The rules of the data models, with computed defaults and generated columns. */
+export function rulesWithExpressions(env: Sources): RulesFactory {
+  const compile = rowExpressionCompiler(env);
+  return (collection, catalog) => collectionRules(collection, catalog, compile);
+}
+
+/** Compiles defaults and generated columns, which take the time and random numbers from `env`. */
+export function rowExpressionCompiler(env: Sources): CompileRowExpression {
+  return (text, columns) =>
+    evaluator(text, bindRowExpression(text, rowVariable, columns).value, env);
+}
+
+function evaluator(text: string, node: Expression, env?: Sources): (row: Value) => Value {
+  let registers = 1;
+  const run = compileExpression(node, {
+    register: (name) => (name === rowVariable ? 0 : undefined),
+    projection: () => undefined,
+    hoisted: () => undefined,
+    allocate: () => registers++,
+    bind: () => undefined,
+  });
+  return (row) => run([row], new RowContext(text, env));
+}
+
+/** The context of one evaluation. An operation that would warn in a query gives null. */
+class RowContext implements EvaluationContext {
+  readonly namespace = '';
+  readonly canPause = false;
+  replayLog = undefined;
+  readonly #text: string;
+  /** Absent for indexes, whose expressions are deterministic. */
+  readonly #env: Sources | undefined;
+  #units = 0;
+  #bytes = 0;
+
+  constructor(text: string, env: Sources | undefined) {
+    this.#text = text;
+    this.#env = env;
+  }
+  get nowMs(): number {
+    return this.#env!.clock.nowMs();
+  }
+  get listIndexes(): EvaluationContext['listIndexes'] {
+    return new QueryLocalCache(this);
+  }
+  get invariantLists(): EvaluationContext['invariantLists'] {
+    return new QueryLocalCache(this);
+  }
+  random(): number {
+    return this.#env!.random.float();
+  }
+  randomBytes(length: number): Uint8Array {
+    return this.#env!.random.bytes(length);
+  }
+  warn(): void {}
+  release(): void {}
+  nextTimeSlice(): void {}
+  charge(bytes: number): void {
+    if ((this.#bytes += bytes) > bytesMax) throw this.#tooExpensive();
+  }
+  work(units: number): boolean {
+    if ((this.#units += units) > workUnitsMax) throw this.#tooExpensive();
+    return false;
+  }
+
+  #tooExpensive(): Error {
+    return themisError('LIMIT_EXCEEDED', {
+      message: `the expression ${this.#text} takes too much time or memory for this entity; simplify it, or store a smaller value`,
+      details: { limit: 'row expression', expression: this.#text },
+    });
+  }
+}

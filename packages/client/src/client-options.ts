@@ -18,6 +18,8 @@ export interface ClientOptions {
    * the next; writes go to the leader, and with several shards each key goes to the leader of its shard.
    */
   readonly urls?: readonly string[] | undefined;
+  /** Another name for `urls`. */
+  readonly endpoints?: readonly string[] | undefined;
   /** Distributes reads across all nodes round-robin even with one shard. Off by default. */
   readonly spreadReads?: boolean | undefined;
   /** The default read consistency level. Defaults to `strong`. */
@@ -31,7 +33,11 @@ export interface ClientOptions {
   readonly namespace?: string | undefined;
   /** The timeout of a call, including retries. Defaults to 30 seconds. */
   readonly timeoutMs?: number | undefined;
+  /** Another name for `timeoutMs`, which takes precedence. */
+  readonly timeout?: number | undefined;
   readonly retry?: RetryOptions | undefined;
+  /** The attempts after the first. `retry.attemptsMax` takes precedence. */
+  readonly maxRetries?: number | undefined;
   /**
    * The maximum number of connections to each node. Defaults to 16. Transactions that are retried
    * after a conflict use a separate pool of the same size.
@@ -84,11 +90,14 @@ const isTexts = (value: unknown): boolean =>
 const checkOptions = members<ClientOptions>({
   url: must('a string or an array of strings', (value) => isTexts([value].flat())),
   urls: must('an array of strings', isTexts),
+  endpoints: must('an array of strings', isTexts),
   spreadReads: flag,
   consistency: text,
   session: flag,
   namespace: text,
   timeoutMs: atLeast(1),
+  timeout: atLeast(1),
+  maxRetries: atLeast(0),
   retry: members<RetryOptions>({
     attemptsMax: atLeast(1),
     delayMsMin: atLeast(0),
@@ -117,7 +126,8 @@ const checkOptions = members<ClientOptions>({
 export function sessionFrom(options: ClientOptions): Session {
   checkOptions(options, '');
   const { spreadReads = false, consistency, session: readsOwnWrites = false } = options;
-  const { auth, certs, tls, protocol, connectionsMax = 16 } = options;
+  const { auth, certs, tls, protocol, connectionsMax = 16, maxRetries } = options;
+  const attempts = maxRetries === undefined ? {} : { attemptsMax: maxRetries + 1 };
   const caller = new Caller({
     endpoints: new Endpoints(originsOf(options), { spreadReads }),
     consistency,
@@ -126,8 +136,8 @@ export function sessionFrom(options: ClientOptions): Session {
       options.transport === undefined
         ? makeTransport({ connectionsMax, certs, tls, protocol })
         : withoutFastPath(options.transport),
-    retry: new RetryPolicy(options.retry, Math.random),
-    timeoutMs: options.timeoutMs ?? 30_000,
+    retry: new RetryPolicy({ ...attempts, ...options.retry }, Math.random),
+    timeoutMs: options.timeoutMs ?? options.timeout ?? 30_000,
     largeIntegers: options.largeIntegers ?? 'bigint',
     authorization: auth === undefined ? undefined : new Authorization(auth),
     tracer: options.tracer,
@@ -143,8 +153,8 @@ export function sessionFrom(options: ClientOptions): Session {
   });
 }
 
-function originsOf({ url, urls = [] }: ClientOptions): string[] {
-  const all = [...(typeof url === 'string' ? [url] : (url ?? [])), ...urls];
+function originsOf({ url, urls = [], endpoints = [] }: ClientOptions): string[] {
+  const all = [...(typeof url === 'string' ? [url] : (url ?? [])), ...urls, ...endpoints];
   const given = all.length === 0 ? ['http://127.0.0.1:8080'] : all;
   return [...new Set(given.map(originOf))];
 }

@@ -30,7 +30,7 @@ import type {
   VectorSearchRequest,
 } from '@themisdb/protocol';
 import { hasCode, isThemisError } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { looksLikeUrn, parseUrn, themisError } from '@themisdb/protocol';
 import { isAqlQuery, type AqlQuery, type RowsOf } from './aql-tag.ts';
 import type { CallOptions } from './caller.ts';
 import { sessionFrom, type ClientOptions } from './client-options.ts';
@@ -39,6 +39,7 @@ import { Collection } from './collection.ts';
 import { Commit } from './commit.ts';
 import { QueryCursor, type QueryOptions } from './cursor.ts';
 import { EntityCalls } from './entity-calls.ts';
+import { ModelCalls } from './model-calls.ts';
 import type { OperatorKey, RequestSigner } from './request-signer.ts';
 import { Session } from './session.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
@@ -47,10 +48,12 @@ import type { Entity, WriteOptions, WriteResult } from './types.ts';
 export class Scope {
   protected readonly session: Session;
   readonly #entities: EntityCalls;
+  readonly #byModel: ModelCalls;
 
   constructor(session: Session) {
     this.session = session;
     this.#entities = new EntityCalls(session);
+    this.#byModel = new ModelCalls(this.#entities, session.namespace);
   }
 
   /**
@@ -78,8 +81,26 @@ export class Scope {
   get<T = Record<string, unknown>>(
     reference: string,
     options?: CallOptions,
-  ): Promise<Entity<T> | undefined> {
-    return this.#entities.get<T>(reference, options);
+  ): Promise<Entity<T> | undefined>;
+  /**
+   * Reads one entity by model, collection and UUID, or by model and `collection:key`.
+   *
+   * @returns The entity, or null if it or its collection does not exist.
+   * @throws MODEL_MISMATCH if the collection has another model.
+   */
+  get<T = Record<string, unknown>>(
+    model: string,
+    collection: string,
+    uuid?: string,
+  ): Promise<Entity<T> | null>;
+  get<T>(
+    first: string,
+    second?: CallOptions | string,
+    uuid?: string,
+  ): Promise<Entity<T> | undefined | null> {
+    return typeof second === 'string'
+      ? this.#byModel.get<T>(first, second, uuid)
+      : this.#entities.get<T>(first, second);
   }
 
   /**
@@ -97,8 +118,22 @@ export class Scope {
    * await client.put('users/ada', { name: 'Ada', age: 36 }, { ifMatch: _rev });
    * ```
    */
-  put(reference: string, document: object, options?: WriteOptions): Promise<WriteResult> {
-    return this.#entities.put(reference, document, options);
+  put(reference: string, document: object, options?: WriteOptions): Promise<WriteResult>;
+  /**
+   * Creates or replaces an entity by model, collection and UUID. A missing collection is created.
+   *
+   * @returns True. A failure is thrown.
+   */
+  put(model: string, collection: string, uuid: string, data: object): Promise<boolean>;
+  put(
+    first: string,
+    second: object | string,
+    third?: WriteOptions | string,
+    data?: object,
+  ): Promise<WriteResult | boolean> {
+    return typeof third === 'string'
+      ? this.#byModel.put(first, second as string, third, data!)
+      : this.#entities.put(first, second as object, third);
   }
 
   /**
@@ -123,8 +158,17 @@ export class Scope {
    * @throws ENTITY_NOT_FOUND if the entity does not exist.
    * @throws PRECONDITION_FAILED if the entity does not have the expected revision.
    */
-  delete(reference: string, options?: WriteOptions): Promise<WriteResult> {
-    return this.#entities.delete(reference, options);
+  delete(reference: string, options?: WriteOptions): Promise<WriteResult>;
+  /**
+   * Deletes an entity by model, collection and UUID.
+   *
+   * @returns Whether the entity existed.
+   */
+  delete(model: string, collection: string, uuid: string): Promise<boolean>;
+  delete(first: string, second?: WriteOptions | string, uuid?: string): Promise<WriteResult | boolean> {
+    return typeof second === 'string'
+      ? this.#byModel.delete(first, second, uuid!)
+      : this.#entities.delete(first, second);
   }
 
   /**
@@ -138,8 +182,25 @@ export class Scope {
   batchGet<T = Record<string, unknown>>(
     references: readonly string[],
     options?: CallOptions,
-  ): Promise<(Entity<T> | undefined)[]> {
-    return this.#entities.batchGet<T>(references, options);
+  ): Promise<(Entity<T> | undefined)[]>;
+  /**
+   * Reads several entities of one collection by their UUIDs.
+   *
+   * @returns The entities in request order, with null for each missing one.
+   */
+  batchGet<T = Record<string, unknown>>(
+    model: string,
+    collection: string,
+    uuids: readonly string[],
+  ): Promise<(Entity<T> | null)[]>;
+  batchGet<T>(
+    first: readonly string[] | string,
+    second?: CallOptions | string,
+    uuids?: readonly string[],
+  ): Promise<(Entity<T> | undefined | null)[]> {
+    return typeof second === 'string'
+      ? this.#byModel.batchGet<T>(first as string, second, uuids!)
+      : this.#entities.batchGet<T>(first as readonly string[], second);
   }
 
   /**
@@ -216,7 +277,8 @@ export class Scope {
   /**
    * Finds the vertices that are reachable from a start vertex.
    *
-   * @param start - The URN or `collection/key` of the start vertex.
+   * @param start - The URN or `collection/key` of the start vertex. Outside a transaction, the
+   *   traversal runs in the namespace of the URN.
    * @param maxDepth - The maximum number of edges from the start vertex.
    * @param edgeType - An edge collection, or a value of the edges' `type` attribute.
    * @returns The URNs of the vertices, nearest first, excluding the start vertex.
@@ -239,7 +301,9 @@ export class Scope {
       return this.#post<TraverseResponse>('/graph/traverse', start, second as CallOptions);
     const maxDepth = (second as number | undefined) ?? 3;
     const type = edgeType === undefined ? {} : { edge_type: edgeType };
-    const response = await this.graphTraverse({ start, max_depth: maxDepth, ...type });
+    const isFree = looksLikeUrn(start) && this.session.transaction === undefined;
+    const scope = isFree ? new Scope(this.session.with({ namespace: parseUrn(start).namespace })) : this;
+    const response = await scope.graphTraverse({ start, max_depth: maxDepth, limit: 100_000, ...type });
     return response.nodes;
   }
 
@@ -302,13 +366,14 @@ export class Scope {
    *
    * @param embedding - The query vector, with the dimension of the index.
    * @param k - The maximum number of results.
+   * @param filter - Conditions on attributes, such as `{ lang: 'de', year: { gte: 2020 } }`.
    * @returns The hits, nearest first.
    * @example
    * ```ts
    * const hits = await client.vectorSearch([1, 0], 5);
    * ```
    */
-  vectorSearch(embedding: Embedding, k?: number): Promise<readonly VectorHitBody[]>;
+  vectorSearch(embedding: Embedding, k?: number, filter?: VectorSearchRequest['filter']): Promise<readonly VectorHitBody[]>;
   /**
    * Runs a nearest-neighbor search on a vector index.
    *
@@ -324,9 +389,10 @@ export class Scope {
   async vectorSearch(
     given: Embedding | VectorSearchRequest,
     second?: number | CallOptions,
+    filter?: VectorSearchRequest['filter'],
   ): Promise<readonly VectorHitBody[]> {
     const [k, options] = typeof second === 'number' ? [second, {}] : [10, second];
-    const request = isEmbedding(given) ? { embedding: [...given], k } : given;
+    const request = isEmbedding(given) ? { embedding: [...given], k, filter } : given;
     return (await this.#post<VectorSearchResponse>('/vector/search', request, options)).results;
   }
 

@@ -14,8 +14,16 @@ export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, Cal
 /** Detects modifying queries. A false positive only sends a read to the leader. */
 const modifyingWords = /\b(insert|update|replace|remove|upsert)\b/i;
 
+/** The first page of a query's rows. */
+export interface QueryResult<T = unknown> {
+  /** At most `batchSize` rows, by default 1,000. `all()` returns these and the rest. */
+  readonly results: readonly T[];
+  /** Set if there are more rows than `results` holds. */
+  readonly cursor?: string | undefined;
+}
+
 /** A cursor whose query has run. */
-export type StartedCursor<T = unknown> = Omit<QueryCursor<T>, 'then'>;
+export type StartedCursor<T = unknown> = Omit<QueryCursor<T>, 'then'> & QueryResult<T>;
 
 /**
  * The rows of one query, which can be read once. The query is sent when the cursor is awaited or the first row is
@@ -67,8 +75,11 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   ): Promise<A | B> {
     this.#started ??= this.#start();
     // Hides `then`, because a promise would recursively unwrap a thenable.
-    const withoutThen = (): StartedCursor<T> =>
-      Object.defineProperty(this, 'then', { value: undefined });
+    const withoutThen = ({ results, cursor }: QueryResponse): StartedCursor<T> =>
+      Object.assign(Object.defineProperty(this, 'then', { value: undefined }), {
+        results: results as readonly T[],
+        cursor,
+      });
     return this.#started.then(withoutThen).then(onStarted, onError);
   }
 

@@ -7,7 +7,7 @@ import type {
 } from '@themisdb/protocol';
 import { bodyText } from './body-text.ts';
 import type { CallOptions } from './caller.ts';
-import { errorFromBody, themisError } from '@themisdb/protocol';
+import { errorFromBody, looksLikeUrn, themisError } from '@themisdb/protocol';
 import type { Session } from './session.ts';
 import type { Entity, WriteOptions, WriteResult } from './types.ts';
 
@@ -44,7 +44,8 @@ export class EntityCalls {
     const sendSingle = (body: string): Promise<WriteResult> =>
       this.#write('PUT', reference, body, options);
     if (document === undefined) return this.#write('PUT', reference, undefined, options);
-    const mayCombine = writes !== undefined && options === undefined && !caller.routes.isSharded;
+    // A put by URN creates a missing collection, which a batch does not.
+    const mayCombine = writes !== undefined && options === undefined && !caller.routes.isSharded && !looksLikeUrn(reference);
     return mayCombine
       ? writes.put(reference, bodyText(document), sendSingle)
       : sendSingle(bodyText(document));

@@ -11,9 +11,9 @@ export {
   type BeginOptions,
   type TransactionOptions,
 } from './client.ts';
-export type { ClientOptions } from './client-options.ts';
+export type { ClientOptions, ClientOptions as ThemisConfig } from './client-options.ts';
 export { Collection, type ImportOptions } from './collection.ts';
-export { QueryCursor, type QueryOptions, type StartedCursor } from './cursor.ts';
+export { QueryCursor, type QueryOptions, type QueryResult, type StartedCursor } from './cursor.ts';
 export { EncryptedCollection, type ClientEncryption } from './encryption/encrypted-collection.ts';
 export { parseJson, stringifyJson, type LargeIntegers } from './json.ts';
 export {

@@ -322,7 +322,7 @@ export interface GraphVisitBody {
   readonly graph?: string;
   readonly edges?: readonly string[];
   /** An edge collection, or a value of the attribute `type` of edges: only such edges are followed. */
-  readonly edge_type?: string;
+  readonly edge_type?: string | null;
   /** Default `outbound`. */
   readonly direction?: 'outbound' | 'inbound' | 'any';
 }
@@ -398,6 +398,8 @@ export interface VectorSearchResponse {
 
 export interface VectorHitBody {
   readonly urn: string;
+  /** The last part of the URN. */
+  readonly uuid: string;
   /** Higher is more similar: the cosine, the inner product or, for l2, 1 / (1 + distance). */
   readonly score: number;
   readonly entity: ValueObject;

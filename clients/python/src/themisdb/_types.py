@@ -100,6 +100,8 @@ class SearchHit(TypedDict):
     """A search hit. A higher `score` is a better match."""
 
     urn: str
+    #: The last part of the URN, in the hits of a vector or hybrid search.
+    uuid: NotRequired[str]
     score: float
     entity: Document
     #: The best excerpt of each searched attribute, as HTML with the matches in `<em>` tags.

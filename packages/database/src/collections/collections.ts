@@ -1,5 +1,5 @@
-import { hasCode, objectFrom } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { hasCode, objectFrom, type ValueObject } from '@themisdb/base';
+import { parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
   type CollectionInfo,
@@ -17,6 +17,7 @@ import { mustCollection } from '../lookup/must-collection.ts';
 import { mustIndex } from '../lookup/must-index.ts';
 import { Alteration } from './alter-collection.ts';
 import type { CollectionChange } from './collection-change.ts';
+import { impliedCollection } from './implied-collection.ts';
 
 export interface CreateOptions {
   /**
@@ -66,7 +67,8 @@ export class Collections {
     { ifNotExists = false }: CreateOptions = {},
   ): Promise<{ readonly collection: CollectionInfo; readonly isNew: boolean }> {
     const { database, namespace } = this.#beginChange();
-    database.checkSpec(namespace, spec);
+    // Only `createImplied` may leave the columns open.
+    database.checkSpec(namespace, spec.model === 'relational' ? { ...spec, columns: spec.columns ?? [] } : spec);
     const keyring =
       hasServerKeys(spec) && database.cipher.keyrings.make({ namespace, name: spec.name });
     const keyed = keyring ? { ...spec, encryption: { ...spec.encryption!, keyring } } : spec;
@@ -77,6 +79,25 @@ export class Collections {
       if (!ifNotExists || !hasCode(error, 'COLLECTION_EXISTS') || found === undefined) throw error;
       mustBeCompatible(found, spec);
       return { collection: found, isNew: false };
+    }
+  }
+
+  /**
+   * Creates the collection that a URN names, before its first document is written. Does nothing if it
+   * exists or cannot be inferred, so that the write reports what is wrong.
+   */
+  async createImplied(reference: string, document: ValueObject): Promise<void> {
+    const urn = parseUrn(reference);
+    const { namespace } = this.#session;
+    if (urn.namespace !== namespace || this.#store.catalog().find(namespace, urn.collection)) return;
+    const spec = impliedCollection(urn, document);
+    if (spec === undefined) return;
+    try {
+      const { database } = this.#beginChange();
+      database.checkSpec(namespace, spec);
+      await database.store.createCollection(namespace, spec);
+    } catch (error) {
+      if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
     }
   }
 

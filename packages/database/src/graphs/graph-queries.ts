@@ -68,7 +68,8 @@ interface EdgeSource {
 }
 
 function edgeSourceOf(request: GraphVisitBody, catalog: Catalog, namespace: string): EdgeSource {
-  const { graph, edge_type: type, direction = 'outbound' } = request;
+  const { graph, direction = 'outbound' } = request;
+  const type = request.edge_type ?? undefined;
   const collections = edgeCollectionsOf(request, catalog, namespace);
   const isCollection = type !== undefined && collections.includes(type);
   const params: Record<string, Value> = {};

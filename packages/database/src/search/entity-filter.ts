@@ -58,7 +58,7 @@ export interface FilterText {
  *
  * @throws INVALID_FIELD for an unknown operator or an operand of the wrong type.
  */
-export function filterText(collection: CollectionInfo, filter: ValueObject = {}): FilterText {
+export function filterText(collection: CollectionInfo, filter?: ValueObject | null): FilterText {
   const lines: string[] = [];
   const params: Record<string, Value> = {};
   let count = 0;
@@ -66,7 +66,7 @@ export function filterText(collection: CollectionInfo, filter: ValueObject = {})
     params[`${prefix}${count}`] = value;
     return `@${prefix}${count++}`;
   };
-  for (const [name, wanted] of Object.entries(filter)) {
+  for (const [name, wanted] of Object.entries(filter ?? {})) {
     const [first, ...rest] = name.split('.');
     const attribute = `d.${param('name', first!)}`;
     // A literal, so that the optimizer can pass the condition to a vector index.

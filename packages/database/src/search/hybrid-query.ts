@@ -8,7 +8,7 @@ import { metricSyntax, resolveVectorIndex, type VectorQuery } from './vector-que
 const countDefault = 10;
 
 /**
- * Builds a hybrid search query, which fuses the full-text and vector rankings. Rows are `{urn, score,
+ * Builds a hybrid search query, which fuses the full-text and vector rankings. Rows are `{urn, uuid, score,
  * entity}`, best first.
  */
 export function hybridSearchQuery(
@@ -29,7 +29,7 @@ export function hybridSearchQuery(
 ${text}  LET score = FUSE(${rankings.join(', ')}, @fusion)
   SORT score DESC
   LIMIT @k
-  RETURN { urn: d._urn, score, entity: d }`,
+  RETURN { urn: d._urn, uuid: RIGHT(d._urn, 36), score, entity: d }`,
     params: {
       ...params,
       ...words.params,

@@ -30,7 +30,7 @@ export function metricSyntax({ params }: IndexInfo): MetricSyntax {
 const countDefault = 10;
 
 /**
- * Builds a nearest-neighbour query. Rows are `{urn, score, entity}`, nearest first. @throws
+ * Builds a nearest-neighbour query. Rows are `{urn, uuid, score, entity}`, nearest first. @throws
  * INDEX_NOT_FOUND or INVALID_FIELD.
  */
 export function vectorSearchQuery(
@@ -48,7 +48,7 @@ export function vectorSearchQuery(
 ${text}  LET near = ${call}(d.@field, @embedding${options})
   SORT near ${order}
   LIMIT @k
-  RETURN { urn: d._urn, score: ${score}, entity: d }`,
+  RETURN { urn: d._urn, uuid: RIGHT(d._urn, 36), score: ${score}, entity: d }`,
     params: {
       ...params,
       '@collection': collection.name,

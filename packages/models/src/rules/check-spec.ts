@@ -145,7 +145,7 @@ export function checkSchema(schema: NonNullable<CollectionSpec['schema']>): void
 
 function checkRelational(namespace: string, spec: CollectionSpec, catalog: Catalog): void {
   const columns = spec.columns ?? [];
-  if (columns.length === 0)
+  if (spec.columns?.length === 0)
     throw invalid('columns', 'a relational collection declares at least one column');
   const names = new Set<string>();
   for (const column of columns) {

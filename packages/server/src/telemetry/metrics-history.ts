@@ -93,7 +93,7 @@ export function byKind<T>(valueOf: (kind: RequestKind) => T): Record<RequestKind
 
 /** Undefined for routes that neither read nor write data. */
 export function kindOfRoute(method: string, route: string): RequestKind | undefined {
-  if (/^\/(query|cursor|v1\/execute)/.test(route)) return 'queries';
+  if (/^\/(query|api\/query|cursor|v1\/execute)/.test(route)) return 'queries';
   if (route === '/batch/get') return 'reads';
   if (/^\/batch\/|\/import$/.test(route)) return 'writes';
   if (/^\/entit(y|ies)\//.test(route)) return method === 'GET' ? 'reads' : 'writes';

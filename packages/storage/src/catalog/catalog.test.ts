@@ -39,7 +39,6 @@ test.each<[string, Partial<CollectionSpec>, string]>([
   ['a bad name', { name: '9' }, 'INVALID_NAME'],
   ['an unknown model', { model: 'blob' as 'graph' }, 'INVALID_FIELD'],
   ['an unknown type', { type: 'x' as 'edge' }, 'INVALID_FIELD'],
-  ['relational without columns', { model: 'relational' }, 'INVALID_FIELD'],
   ['columns without relational', { columns }, 'INVALID_FIELD'],
   ['a column twice', { model: 'relational', columns: [...columns, ...columns] }, 'INVALID_FIELD'],
 ])('%s is refused', (_, spec, code) =>

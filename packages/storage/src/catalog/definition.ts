@@ -60,8 +60,6 @@ export function checkColumns(
   spec: Pick<CollectionSpec, 'columns' | 'foreignKeys'>,
   model: string,
 ): void {
-  if (model === 'relational' && spec.columns === undefined)
-    invalid('a relational collection needs columns');
   if (model !== 'relational' && spec.columns !== undefined)
     invalid(`columns are for model relational; the model is ${model}`);
   const names = spec.columns?.map(({ name }) => name) ?? [];

@@ -11,7 +11,7 @@ export interface CollectionSpec {
   readonly type?: 'document' | 'edge' | undefined;
   /** JSON Schema validation; see `models`. */
   readonly schema?: SchemaSpec | undefined;
-  /** Declared columns; required for model `relational`, refused for others. */
+  /** Declared columns; only for model `relational`. Without them, rows may have any attributes. */
   readonly columns?: readonly ColumnSpec[] | undefined;
   readonly foreignKeys?: readonly ForeignKeySpec[] | undefined;
   /** The attribute with the vectors; required for model `vector`, refused for others. */

@@ -150,6 +150,7 @@ class AsyncThemisClient(AsyncScope):
         endpoints: str | Sequence[str] = "http://127.0.0.1:8080",
         namespace: str = "default",
         timeout: float = 30,
+        max_retries: int | None = None,
         *,
         token: str | Callable[[], str] | None = None,
         renew_token: Callable[[], Awaitable[str]] | None = None,
@@ -173,6 +174,7 @@ class AsyncThemisClient(AsyncScope):
                 until it fails, then fails over to the next. Writes go to the leader.
             namespace: The namespace to use.
             timeout: The timeout of a call in seconds, including retries.
+            max_retries: The attempts after the first, instead of `attempts_max`.
             token: An API key or access token, or a function that supplies one for every request.
             renew_token: Returns a new access token when the server rejects the current one. The
                 call is retried with the new token, which is also used for later calls.
@@ -204,7 +206,7 @@ class AsyncThemisClient(AsyncScope):
         is_secure = any(origin.startswith("https:") for origin in nodes.origins)
         caller = AsyncCaller(
             endpoints=nodes,
-            retry=RetryPolicy(attempts_max=attempts_max),
+            retry=RetryPolicy(attempts_max=attempts_max if max_retries is None else max_retries + 1),
             timeout=timeout,
             consistency=consistency,
             session=session,

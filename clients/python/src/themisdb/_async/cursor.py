@@ -14,19 +14,20 @@ from .._call import Call
 from .._error import ThemisError
 from .._types import QueryOptions
 from ..errors import BadRequest
-from .runtime import Startable
+from .runtime import ListLike, Startable
 from .session import AsyncSession
 
 # Detects modifying queries. A false positive only sends a read to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
-class AsyncCursor(Startable):
+class AsyncCursor(Startable, ListLike):
     """The rows of one query, which can be read once.
 
     A read-only query is sent when the first row is requested, and pages are fetched on
     demand. Leaving the loop early or exiting a `with` block closes the server-side
-    cursor.
+    cursor. With `ThemisClient`, `len()`, indexing and `==` fetch all rows and keep them,
+    so that the cursor acts as a list.
     """
 
     def __init__(
@@ -118,7 +119,9 @@ class AsyncCursor(Startable):
         await self.aclose()
 
     def _begin_reading(self) -> None:
-        if self._is_read:
+        if self._kept is not None:
+            self._page = list(self._kept)
+        elif self._is_read:
             raise BadRequest(
                 "the rows of a cursor can only be read once; store them, or run the query again"
             )

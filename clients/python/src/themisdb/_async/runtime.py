@@ -39,3 +39,9 @@ class Startable(ABC):
 
     def __await__(self) -> Generator[Any, None, Self]:
         return self._start().__await__()
+
+
+class ListLike:
+    """Only the blocking cursor acts as a list, because `len()` and indexing cannot be awaited."""
+
+    _kept: list[Any] | None = None

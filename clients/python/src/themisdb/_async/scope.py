@@ -1,11 +1,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Literal, cast
+from dataclasses import replace
+from typing import Any, Literal, cast, overload
 from urllib.parse import quote
 
 from typing_extensions import Unpack
 
+from .._arguments import bind
 from .._call import Call
 from .._responses import error_from_body
 from .._series import TagFilter, Tags, Time, Times, times_in_json
@@ -24,16 +26,22 @@ from .._types import (
     SeriesPutResult,
     WriteResult,
 )
-from ..errors import BadUtf8, EntityNotFound
+from ..errors import BadUtf8, CollectionNotFound, EntityNotFound, NamespaceNotFound
+from ..keys import parse_urn
 from .collection import AsyncCollection
 from .cursor import AsyncCursor
 from .session import AsyncSession
+
+_BY_UUID = ("model", "collection", "uuid")
+_NO_COLLECTION = (CollectionNotFound, NamespaceNotFound)
 
 
 class AsyncScope:
     """The operations shared by clients and transactions.
 
-    Entities are referenced by URN or `collection/key`.
+    Entities are referenced by URN or `collection/key`. `get`, `put`, `delete` and `batch_get` also
+    take a model, a collection and a UUID. In that form a missing collection counts as empty, `put`
+    creates it, and `put` and `delete` return whether they wrote.
     """
 
     def __init__(self, session: AsyncSession) -> None:
@@ -49,9 +57,11 @@ class AsyncScope:
         """
         return AsyncCollection(self, name)
 
-    async def get(
-        self, reference: str, *, consistency: str | None = None, timeout: float | None = None
-    ) -> Document | None:
+    @overload
+    async def get(self, reference: str, *, consistency: str | None = None, timeout: float | None = None) -> Document | None: ...
+    @overload
+    async def get(self, model: str, collection: str, uuid: str, *, consistency: str | None = None, timeout: float | None = None) -> Document | None: ...
+    async def get(self, *args: Any, consistency: str | None = None, timeout: float | None = None, **kwargs: Any) -> Document | None:
         """Reads one entity.
 
         Args:
@@ -68,6 +78,8 @@ class AsyncScope:
         Example:
             ada = await client.get("users/ada")
         """
+        name = bind("get", args, kwargs, ("reference",), _BY_UUID)
+        reference = self._reference(*name)
         path = _path(reference)
         placement = self._session.placement_of(reference)
         try:
@@ -76,17 +88,16 @@ class AsyncScope:
             )
         except EntityNotFound:
             return None
+        except _NO_COLLECTION:
+            if len(name) == 1:
+                raise
+            return None
 
-    async def put(
-        self,
-        reference: str,
-        document: Mapping[str, object],
-        *,
-        if_match: str | None = None,
-        if_none_match: str | None = None,
-        idempotency_key: str | None = None,
-        timeout: float | None = None,
-    ) -> WriteResult:
+    @overload
+    async def put(self, reference: str, document: Mapping[str, object], *, if_match: str | None = None, if_none_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> WriteResult: ...
+    @overload
+    async def put(self, model: str, collection: str, uuid: str, data: Mapping[str, object], *, if_match: str | None = None, if_none_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> bool: ...
+    async def put(self, *args: Any, if_match: str | None = None, if_none_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None, **kwargs: Any) -> WriteResult | bool:
         """Creates or replaces an entity.
 
         Args:
@@ -109,8 +120,11 @@ class AsyncScope:
             written = await client.put("users/ada", {"name": "Ada"})
             await client.put("users/ada", {"name": "Ada", "age": 36}, if_match=written["_rev"])
         """
+        *name, document = bind("put", args, kwargs, ("reference", "document"), (*_BY_UUID, "data"))
+        reference = self._reference(*name)
         headers = _conditions(if_match, if_none_match)
-        return await self._write("PUT", reference, document, headers, idempotency_key, timeout)
+        written = await self._write("PUT", reference, document, headers, idempotency_key, timeout)
+        return written if len(name) == 1 else True
 
     async def patch(
         self,
@@ -141,14 +155,11 @@ class AsyncScope:
         headers = _conditions(if_match, None)
         return await self._write("PATCH", reference, changes, headers, idempotency_key, timeout)
 
-    async def delete(
-        self,
-        reference: str,
-        *,
-        if_match: str | None = None,
-        idempotency_key: str | None = None,
-        timeout: float | None = None,
-    ) -> WriteResult:
+    @overload
+    async def delete(self, reference: str, *, if_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> WriteResult: ...
+    @overload
+    async def delete(self, model: str, collection: str, uuid: str, *, if_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> bool: ...
+    async def delete(self, *args: Any, if_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None, **kwargs: Any) -> WriteResult | bool:
         """Deletes an entity.
 
         Args:
@@ -162,12 +173,22 @@ class AsyncScope:
             EntityNotFound: If the entity does not exist.
             PreconditionFailed: If the entity does not have the expected revision.
         """
+        name = bind("delete", args, kwargs, ("reference",), _BY_UUID)
+        reference = self._reference(*name)
         headers = _conditions(if_match, None)
-        return await self._write("DELETE", reference, None, headers, idempotency_key, timeout)
+        try:
+            gone = await self._write("DELETE", reference, None, headers, idempotency_key, timeout)
+        except (EntityNotFound, *_NO_COLLECTION):
+            if len(name) == 1:
+                raise
+            return False
+        return gone if len(name) == 1 else True
 
-    async def batch_get(
-        self, references: Sequence[str], *, consistency: str | None = None
-    ) -> list[Document | None]:
+    @overload
+    async def batch_get(self, references: Sequence[str], *, consistency: str | None = None) -> list[Document | None]: ...
+    @overload
+    async def batch_get(self, model: str, collection: str, uuids: Sequence[str], *, consistency: str | None = None) -> list[Document | None]: ...
+    async def batch_get(self, *args: Any, consistency: str | None = None, **kwargs: Any) -> list[Document | None]:
         """Reads several entities in one request.
 
         Args:
@@ -180,15 +201,21 @@ class AsyncScope:
         Raises:
             CollectionNotFound: If a collection does not exist.
         """
-        items = list(references)
+        *place, keys = bind("batch_get", args, kwargs, ("references",), (*_BY_UUID[:2], "uuids"))
+        items = [self._reference(*place, key) for key in keys]
         placement = self._session.placement_of(items[0]) if items else None
         response = await self._session.read(
             "POST", "/batch/get", {"items": items}, placement=placement, consistency=consistency
         )
-        return [
-            result["entity"] if "entity" in result else _absent(result["error"])
-            for result in response["results"]
-        ]
+        try:
+            return [
+                result["entity"] if "entity" in result else _absent(result["error"])
+                for result in response["results"]
+            ]
+        except _NO_COLLECTION:
+            if not place:
+                raise
+            return [None] * len(items)
 
     async def batch_put(
         self, items: Iterable[Mapping[str, object]], *, idempotency_key: str | None = None
@@ -271,7 +298,7 @@ class AsyncScope:
 
     async def graph_traverse(
         self,
-        start: str,
+        start_node: str,
         max_depth: int = 3,
         edge_type: str | None = None,
         *,
@@ -283,7 +310,8 @@ class AsyncScope:
         """Finds the vertices that are reachable from a start vertex.
 
         Args:
-            start: The URN or `collection/key` of the start vertex.
+            start_node: The URN or `collection/key` of the start vertex. Outside a transaction,
+                the traversal runs in the namespace of the URN.
             max_depth: The maximum number of edges from the start vertex.
             edge_type: An edge collection, or a value of the edges' `type` attribute.
             graph: Follows only the edges of this named graph.
@@ -295,8 +323,11 @@ class AsyncScope:
             The URNs of the vertices, nearest first, excluding the start vertex.
         """
         scope = _graph_options(graph, edges, edge_type, direction)
-        body = {"start": start, "max_depth": max_depth, "limit": limit, **scope}
-        return (await self._session.read("POST", "/graph/traverse", body))["nodes"]
+        body = {"start": start_node, "max_depth": max_depth, "limit": limit, **scope}
+        session = self._session
+        if session.transaction is None and start_node.lower().startswith("urn:"):
+            session = replace(session, namespace=parse_urn(start_node).namespace)
+        return (await session.read("POST", "/graph/traverse", body))["nodes"]
 
     async def shortest_path(
         self,
@@ -560,6 +591,13 @@ class AsyncScope:
             "timezone": timezone,
         }
         return (await self._session.read("POST", "/ts/aggregate", _given(body)))["series"]
+
+    def _reference(self, *name: str) -> str:
+        """Takes a reference, or a model, a collection and a UUID."""
+        if len(name) == 1:
+            return name[0]
+        model, collection, uuid = name
+        return f"urn:themis:{model}:{self._session.namespace}:{collection}:{uuid}"
 
     async def _write(
         self,

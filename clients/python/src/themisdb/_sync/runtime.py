@@ -5,6 +5,7 @@ import threading
 import time
 from abc import ABC, abstractmethod
 from contextlib import nullcontext
+from typing import Any
 
 from typing_extensions import Self
 
@@ -23,3 +24,28 @@ class Startable(ABC):
 
     def _start_if_blocking(self) -> None:
         self._start()
+
+
+class ListLike(ABC):
+    """Gives a cursor `len()`, indexing and `==`. The first of them fetches and keeps all rows."""
+
+    _kept: list[Any] | None = None
+
+    @abstractmethod
+    def all(self) -> list[Any]: ...
+
+    def _rows(self) -> list[Any]:
+        if self._kept is None:
+            self._kept = self.all()
+        return self._kept
+
+    def __len__(self) -> int:
+        return len(self._rows())
+
+    def __getitem__(self, index: int | slice) -> Any:
+        return self._rows()[index]
+
+    def __eq__(self, other: object) -> bool:
+        return self._rows() == other if isinstance(other, list) else self is other
+
+    __hash__ = object.__hash__

@@ -70,7 +70,7 @@ export class Listener {
     for (const route of routes) {
       const metrics = services.metrics.forRoute(route.method, route.path);
       const template = route.takesRest === true ? route.path.replace(/\}$/, '*}') : route.path;
-      const isInteractive = route.isInteractive === true || route.path === '/query/aql';
+      const isInteractive = route.isInteractive === true;
       const isSmall = route.permission === 'public' || route.body === undefined;
       const bodyBytesMax = Math.min(
         services.config.limits.bodyBytesMax,

@@ -50,6 +50,7 @@ import {
   type Describe,
 } from './late-commit.ts';
 import type { Services } from './services.ts';
+import { namespaceInUrn } from './urn-namespace.ts';
 import { smallBodyBytesMax } from '../transport/body.ts';
 
 /** The status of NOT_IMPLEMENTED, which is not a failure of the server and is not logged. */
@@ -159,8 +160,13 @@ export class RequestContext implements Caller {
     return (this.#namespace ??= this.#readNamespace());
   }
 
-  #readNamespace(): string {
-    const name = this.header('x-themis-namespace');
+  /** Takes the namespace from a URN, unless the request has the header. Call before any permission check. */
+  takeNamespaceOf(reference: string): void {
+    if (this.header('x-themis-namespace') === undefined)
+      this.#namespace = this.#readNamespace(namespaceInUrn(reference));
+  }
+
+  #readNamespace(name = this.header('x-themis-namespace')): string {
     if (name === undefined) return defaultNamespace;
     if (name !== systemNamespace) return mustName(name, 'namespace');
     throw themisError('INVALID_NAME', {

@@ -72,6 +72,8 @@ export interface BodySpec<Body extends z.ZodType> {
   /** Default `application/json`. */
   readonly mediaTypes?: readonly string[];
   readonly isOptional?: boolean;
+  /** The entity whose URN tells the namespace of a request without X-Themis-Namespace. */
+  subject?(body: z.output<Body>): string;
   /** The memory that handling the body takes, if that is much more than the parsed body. */
   heapBytes?(body: z.output<Body>): number;
   /**

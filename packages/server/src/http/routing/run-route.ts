@@ -26,6 +26,16 @@ export async function runRoute(
 ): Promise<HttpResponse> {
   const { cluster, isAllowed } = ctx.services;
   const { permission } = route;
+  let input: Awaitable<Input> | undefined;
+  if (path.names[0] === 'urn') ctx.takeNamespaceOf(path.values[0]!);
+  else if (route.body?.subject !== undefined && ctx.header('x-themis-namespace') === undefined) {
+    // No body is read for a caller who must log in first.
+    if (ctx.principal.type === 'anonymous') mustBeAllowed(ctx, permission, isAllowed);
+    input = Promise.resolve().then(() => readInput(route, ctx, path));
+    // Invalid input is reported below, after the permission check.
+    const given = await input.catch(() => undefined);
+    if (given !== undefined) ctx.takeNamespaceOf(route.body.subject(given.body));
+  }
   try {
     mustBeAllowed(ctx, permission, isAllowed);
   } catch (error) {
@@ -38,7 +48,6 @@ export async function runRoute(
   if (ctx.principal.type === 'user' && route.isAlwaysServed !== true) {
     ctx.services.access.mustBeCurrent();
   }
-  let input: Awaitable<Input> | undefined;
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
     andThen((input ??= readInput(route, ctx, path)), use);
   const execute = (): Awaitable<HttpResponse> =>
@@ -138,9 +147,9 @@ function shardOfWrite(
       (key === undefined ? undefined : idempotencyToken(idempotencyRecordKey(ctx, key)));
     return token === undefined ? undefined : map.shardOf(token);
   } catch (error) {
-    // The handler reports an invalid name.
     if (!isThemisError(error)) throw error;
-    return undefined;
+    // The handler reports an invalid name, or creates the collection at the leader of the catalog.
+    return isUnknownName(error) ? map.shards[0] : undefined;
   }
 }
 

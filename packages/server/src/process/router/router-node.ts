@@ -72,7 +72,7 @@ export class RouterNode {
     }
     const [path] = transport.url.split('?', 1) as [string];
     if (path === '/livez' || path === '/startupz') return sendHealth(transport, true);
-    if (path === '/readyz')
+    if (path === '/readyz' || path === '/health')
       return sendHealth(transport, this.#connected(this.#table.ready).length > 0);
     const duplex: ShardChannel['duplex'] = (...call) => this.#send(transport, path, call);
     await proxyRequest(

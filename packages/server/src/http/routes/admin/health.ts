@@ -40,9 +40,9 @@ export const healthRoutes: readonly Route[] = [
     responses: { 200: { description: 'Started.', schema: health } },
     handle: () => json(200, { status: 'ok' }),
   }),
-  defineRoute({
+  ...['/readyz', '/health'].map((path) => defineRoute({
     ...place,
-    path: '/readyz',
+    path,
     summary: 'Readiness probe: whether the server accepts requests.',
     query: z.strictObject({ verbose: z.boolean().optional() }),
     responses: {
@@ -54,7 +54,7 @@ export const healthRoutes: readonly Route[] = [
       },
     },
     handle: (ctx, { query }) => readiness(ctx, query.verbose === true),
-  }),
+  })),
   defineRoute({
     ...place,
     path: '/metrics',

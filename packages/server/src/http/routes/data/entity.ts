@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { isObject, type ValueObject } from '@themisdb/base';
 import {
+  Collections,
   getEntity,
   insertEntity,
   removeEntity,
@@ -8,7 +9,7 @@ import {
   type EntityReference,
   type WriteMode,
 } from '@themisdb/database';
-import { themisError, type WriteResponse } from '@themisdb/protocol';
+import { looksLikeUrn, themisError, type WriteResponse } from '@themisdb/protocol';
 import { formatTimestamp, type WriteCheck } from '@themisdb/storage';
 import { dataRead, writeOf, withPlacementRule } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -134,7 +135,7 @@ function putRoute(path: string): Route {
     permission: 'entity:write',
     summary: 'Create or replace an entity.',
     description:
-      'With `If-None-Match: *`, the request only creates. With `If-Match`, it only replaces the given version.',
+      'With `If-None-Match: *`, the request only creates. With `If-Match`, it only replaces the given version. With a URN, a missing collection is created with the model of the URN, if the caller may manage collections and the request is not part of a transaction.',
     query: z.strictObject(returns),
     headers: conditional,
     body: { schema: jsonObject, kind: 'value' },
@@ -151,9 +152,22 @@ function putRoute(path: string): Route {
       },
     },
     errors: [...writeErrors, 'IMMUTABLE_ATTRIBUTE'],
-    handle: (ctx, { params, query, body }) =>
-      write(ctx, params['urn']!, mustDocument(body), 'put', query),
+    handle(ctx, { params, query, body }) {
+      const [reference, document] = [params['urn']!, mustDocument(body)];
+      const put = (): Promise<HttpResponse> => write(ctx, reference, document, 'put', query);
+      if (!looksLikeUrn(reference) || !mayCreateCollection(ctx)) return put();
+      return new Collections(ctx.session).createImplied(reference, document).then(put);
+    },
   });
+}
+
+function mayCreateCollection(ctx: RequestContext): boolean {
+  const { principal, namespace, transactionId, services } = ctx;
+  return (
+    transactionId === undefined &&
+    ctx.header('if-match') === undefined &&
+    services.isAllowed(principal, { permission: 'collection:manage', namespace })
+  );
 }
 
 function patchRoute(path: string): Route {

@@ -47,7 +47,8 @@ const searchRequest = z
 
 const searchResponse = z
   .object({
-    results: z.array(z.object({ urn: z.string(), score: z.number(), entity })),
+    results: z.array(z.object({ urn: z.string(),
+uuid: z.string(), score: z.number(), entity })),
     warnings: z.array(queryWarning),
   })
   .meta({ id: 'HybridSearchResponse' });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { jsonObject } from '../../routing/schemas.ts';
 
-export const searchFilter: z.ZodType = jsonObject.optional().meta({
+export const searchFilter: z.ZodType = jsonObject.nullish().meta({
   description:
     'Conditions on attributes, such as `{"tags": "red", "year": {"gte": 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`, `all` and `exists`. A condition on an array holds if it holds for an element. A range matches only values of its own type, and so no missing attribute.',
 });

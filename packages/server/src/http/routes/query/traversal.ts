@@ -22,7 +22,7 @@ const place = {
   edges: z.array(z.string()).min(1).max(100).optional().meta({
     description: 'Edge collections to use if no graph is given. Default: all in the namespace.',
   }),
-  edge_type: z.string().optional().meta({
+  edge_type: z.string().nullish().meta({
     description: 'Follow only edges of this collection, or with this value of attribute `type`.',
   }),
   direction: z.enum(['outbound', 'inbound', 'any']).optional(),
@@ -90,7 +90,7 @@ export const traversalRoutes: readonly Route[] = [
     description:
       'Each node is listed once, and the start node is excluded. For more options, use AQL; `explain` shows the equivalent query.',
     headers: ['X-Themis-Transaction'],
-    body: { schema: traverseRequest },
+    body: { schema: traverseRequest, subject: ({ start }) => start },
     responses: { 200: { description: 'URNs of the nodes.', schema: traverseResponse } },
     errors,
     handle(ctx, { body }) {
@@ -106,7 +106,7 @@ export const traversalRoutes: readonly Route[] = [
     path: '/graph/shortest-path',
     summary: 'Find the shortest paths between two nodes, by length or by weight.',
     headers: ['X-Themis-Transaction'],
-    body: { schema: shortestPathRequest },
+    body: { schema: shortestPathRequest, subject: ({ start }) => start },
     responses: {
       200: {
         description: 'The paths; an empty list if there is none.',

@@ -316,6 +316,19 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   }
 
   /**
+   * Runs a nearest-neighbor search with a single-precision vector, as embedding models return it.
+   *
+   * @param embedding The query vector, with the dimension of the index.
+   * @param topK The maximum number of results.
+   * @return The hits, nearest first.
+   */
+  public List<SearchHit> vectorSearch(float[] embedding, int topK) {
+    double[] widened = new double[embedding.length];
+    for (int i = 0; i < widened.length; i++) widened[i] = embedding[i];
+    return vectorSearch(widened, topK);
+  }
+
+  /**
    * Runs a nearest-neighbor search on a vector index.
    *
    * @param embedding The query vector, with the dimension of the index.
